@@ -8,8 +8,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            The chat is unavailable: too few replicas can reach each other. Start those that are down, with `paxos-chat cluster` on
-            their machines, or repair the network between them.
+            The chat is unavailable: too few replicas hear each other. `paxos-chat monitor --once` says whether they are stopped,
+            cut off, or held up by slow disks.
 
       - alert: PaxosChatOneFailureFromNoQuorum
         expr: max by (job) (paxos_chat_voters_reached - floor(paxos_chat_voters / 2) - 1 and paxos_chat_voters > 1) == 0
@@ -46,6 +46,17 @@ groups:
           summary: >-
             The disk of the replica at {{ $labels.instance }} is nearly full. Free some space, or move its data to a larger disk,
             before new messages are refused.
+
+      - alert: PaxosChatDiskSlow
+        expr: >-
+          histogram_quantile(0.99, rate(paxos_chat_journal_sync_duration_seconds_bucket[5m])) > 0.5
+          or paxos_chat_disk_slow == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            The disk of the replica at {{ $labels.instance }} takes more than half a second to sync, which delays messages
+            and causes elections. Find out what else uses that disk, or move the data to a faster one.
 
       - alert: PaxosChatClocksApart
         expr: abs(paxos_chat_clock_difference_seconds) > 0

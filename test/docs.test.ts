@@ -161,7 +161,7 @@ describe('messages', () => {
 test('docs/prometheus-rules.yml uses metrics that exist', () => {
 	const used = matchesOf(/(paxos_chat_\w+)/g, textOf('docs/prometheus-rules.yml'));
 	expect(used.length).toBeGreaterThan(5);
-	expect(used.filter(name => !(name in metrics))).toEqual([]);
+	expect(used.filter(name => !(name.replace(/_bucket$/, '') in metrics))).toEqual([]);
 });
 
 test('docs/protocol.md explains the terms of types.ts', () => {

@@ -25,7 +25,8 @@ export async function withMonitor<Result>(
 export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 	if (!refusal) return;
 	// A closed chat treats a client with the wrong secret as a non-member.
-	const isOtherSecret = refusal.isOtherSecret || (!cluster.invitation && existsSync(secretPath(flags)));
+	const isOtherSecret =
+		refusal.kind === 'otherSecret' || (!cluster.invitation && existsSync(secretPath(flags)));
 	const advice = `${secretPath(flags)} is the secret of another cluster; pass the replicas' directory with --data`;
 	throw new UserError(
 		`the replicas are running, but ${isOtherSecret ? advice : `refused the connection: ${refusal.reason}`}`,

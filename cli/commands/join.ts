@@ -8,7 +8,7 @@ import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {joinedConfig} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {formatAddress, otherCertificate} from '../../source/common/sockets/address.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
 import {createPrivateDirectory, systemDisk, writeAtomically} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
@@ -140,8 +140,8 @@ function connectOnce(
 				resolve();
 			},
 			onServerEvent: () => {},
-			onClosed(reason) {
-				if (reason.startsWith(otherCertificate)) reject(new UserError(otherCluster));
+			onClosed({kind, reason}) {
+				if (kind === 'otherCertificate') reject(new UserError(otherCluster));
 				else if (connection.challenge !== null) reject(new UserError(reason));
 				else reject(new UserError(`${formatAddress(address)} ${reason}`, unreachableCode));
 			},

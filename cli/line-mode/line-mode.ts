@@ -324,14 +324,14 @@ class LineMode {
 
 	/** Logs connection changes. The initial connection attempt is logged only if it fails. */
 	#onConnection(status: ConnectionStatus): void {
-		const {state, description, isDenied} = status;
+		const {state, description, cause = null, isDenied} = status;
 		if (isDenied) {
 			this.earlyExit.reject(new UserError(description));
 			return;
 		}
 
 		if (this.#isJson && description !== this.#connectionDescription)
-			printJson({type: 'connection', state, description});
+			printJson({type: 'connection', state, description, cause});
 		this.#connectionDescription = description;
 		if (state !== 'connecting' && state !== 'offline') this.#connected.resolve();
 		clearTimeout(this.#problemTimer);

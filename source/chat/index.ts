@@ -18,6 +18,7 @@ export type {ClusterHealth} from './monitor/cluster-health.ts';
 export {Monitor, type MonitorOptions} from './monitor/monitor.ts';
 export type {MonitorReport, ReplicaReport} from './monitor/monitor-report.ts';
 export type {Agreement, MonitoredReplica, MonitorSnapshot, MonitorStore} from './monitor/monitor-store.ts';
+export type {Diagnosis, Outage, Warning} from './protocol/diagnosis.ts';
 export type {
 	FaultCommand,
 	IndexedResult,

@@ -52,16 +52,17 @@ export function stateOf({state, reachedBy, isConnected, isDenied}: MonitoredRepl
 
 /** Describes why a replica is not up; empty if it is. */
 export function describeProblem(replica: MonitoredReplica): string {
-	const {killedBy, description, reachedBy} = replica;
-	if (stateOf(replica) === 'unseen') return `${description}; connected to ${replicaNames(reachedBy)}`;
-	if (killedBy !== null) return `killed by ${killedBy}`;
-	return stateOf(replica) === 'down' && description === 'refused' ? 'is not running' : description;
+	const {killedBy, description, isStopped, reachedBy} = replica;
+	// A replica that its peers reach is running, even if its port refuses connections from here.
+	if (stateOf(replica) === 'unseen')
+		return `${isStopped ? 'refused' : description}; connected to ${replicaNames(reachedBy)}`;
+	return killedBy === null ? description : `killed by ${killedBy}`;
 }
 
 /** Describes the connection. Members are told only whether the chat is available, not about replicas. */
 export function connectionText({client: {connection}, info}: ScreenInput): string {
 	const {state, description, isDenied} = connection;
-	if (!info.isMember || isDenied) return description.replace(/\b(r\d+) refused/g, '$1 is not running');
+	if (!info.isMember || isDenied) return description;
 	return state === 'online' ? 'online' : 'the chat is unavailable; your messages are queued';
 }
 

@@ -419,7 +419,9 @@ describe('without a majority', () => {
 		expect(chat.stderr).toMatch(
 			/^paxos-chat: nothing was acknowledged for 3 s \(.*\); see npx paxos-chat monitor --once$/m,
 		);
-		expect(monitor.stdout).toMatch(/^no quorum: 1 of 3 replicas can vote, and 2 are needed to decide$/m);
+		expect(monitor.stdout).toMatch(
+			/^no quorum: r\d and r\d are not running, which leaves 1 of 3 voters \(2 needed\)$/m,
+		);
 		expect(batch.stdout).toContain('2 failed, 3 never sent');
 		expect(kill.stderr).toContain('does not accept fault commands');
 		const {code: exitCode, ms} = await replica.stop('SIGTERM');

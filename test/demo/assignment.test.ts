@@ -153,9 +153,9 @@ r1$ paxos-chat replica 1 &
 r2$ paxos-chat replica 2 &
 … WARN  r2 ${advice}
 client$ paxos-chat monitor --once
-no quorum: ${advice}
+founding: ${advice}
 client$ echo hello | paxos-chat --nick alice
-no quorum: ${advice}
+founding: ${advice}
 r3$ paxos-chat replica 3 &
 client$
 #1 alice: hello

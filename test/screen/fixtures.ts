@@ -94,7 +94,8 @@ export const downReplica = (id: ReplicaId): MonitoredReplica =>
 		state: 'down',
 		isConnected: false,
 		roundTripMs: null,
-		description: 'refused',
+		isStopped: true,
+		description: 'is not running',
 		sinceMs: noon - 120_000,
 	});
 

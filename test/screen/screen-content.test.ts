@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
+import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {Status} from '../../source/chat/protocol/events.ts';
 import {firstViewOf} from '../../source/consensus/views.ts';
@@ -164,7 +165,7 @@ test('removes control characters from all untrusted text', () => {
 test('does not report a cluster as down when it denies access', () => {
 	const description = 'this chat is members-only';
 	const store = new MonitorStore(placesOf('a b c'), noon);
-	for (const id of [0, 1, 2]) store.onDisconnected(id, description, noon, true);
+	for (const id of [0, 1, 2]) store.onDisconnected(id, {kind: 'denied', reason: description}, noon);
 	const connection = {state: 'offline', description, isDenied: true} as const;
 	const input = screenInputOf({connection, monitor: store.getSnapshot()});
 	const text = pictureOf(uiStateOf({view: 'monitor'}), input);
@@ -173,8 +174,25 @@ test('does not report a cluster as down when it denies access', () => {
 	expect(text).toContain(`r0 ${description}`);
 	expect(text).not.toMatch(/offline|NO QUORUM|\bdown\b|looking for/);
 
-	store.onDisconnected(2, 'refused', noon + 1);
+	store.onDisconnected(2, notRunning, noon + 1);
 	expect([store.replica(1)?.isDenied, store.replica(2)?.isDenied]).toEqual([true, undefined]);
+});
+
+test('the monitor names a slow disk instead of the election that it causes', () => {
+	const slowDisks = [{replica: 1, ms: 2000, isRunning: false}];
+	const textWith = (leader: number | null) => {
+		const replicas = [0, 1, 2].map(id => reporting(id, {view: 1, leader, slowDisks}));
+		return pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({monitor: {replicas}}));
+	};
+	expect(textWith(null)).toContain('SLOW DISK: the disk of r1 took 2.0 s to sync');
+	expect(textWith(1)).toContain('1 more may fail  ! the disk of r1 took 2.0 s to sync');
+});
+
+test('the view ruler does not go back after a slot that a later view has filled', () => {
+	const slotStates = {from: 1, states: 'EENEEE', views: [2, 2, 3, 2, 3, 3]};
+	const replicas = [0, 1, 2].map(id => reporting(id, {slotStates, accepted: 6, decided: 6, appliedSlot: 6}));
+	const text = pictureOf(uiStateOf({view: 'log'}), screenInputOf({monitor: {replicas}}));
+	expect(/│ view ([\d─ ]+)/.exec(text)![1]!.match(/\d/g)).toEqual(['2', '3']);
 });
 
 test('wraps text without losing characters or exceeding the width', () => {
@@ -218,7 +236,7 @@ describe('replicas in state unknown', () => {
 			'one answered, one refused',
 			store => {
 				store.onStatus(statusOf(0), noon + 5);
-				store.onDisconnected(1, 'refused', noon + 5);
+				store.onDisconnected(1, notRunning, noon + 5);
 			},
 		],
 	] as ReadonlyArray<readonly [string, (store: MonitorStore) => void]>)(
@@ -249,14 +267,14 @@ describe('replicas in state unknown', () => {
 
 	test('show NO QUORUM after a majority has refused, or has been silent for three seconds', () => {
 		const refused = framesAfter(store => {
-			for (const id of [0, 1]) store.onDisconnected(id, 'refused', noon + 5);
+			for (const id of [0, 1]) store.onDisconnected(id, notRunning, noon + 5);
 		});
 		const silent = framesAfter(store => store.refresh(noon + 3001));
 		for (const frame of [...refused, ...silent]) expect(textOf(frame)).toContain('NO QUORUM');
 	});
 
 	test('are not shown as down while this program starts them', () => {
-		const refused = {state: 'down', lastSeenAt: null, status: null, description: 'refused'} as const;
+		const refused = {state: 'down', lastSeenAt: null, status: null, description: 'is not running'} as const;
 		const seen = screenInputOf({monitor: {replicas: [0, 1, 2].map(id => monitoredReplicaOf(id, refused))}});
 		const input = {
 			...seen,

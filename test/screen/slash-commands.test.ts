@@ -161,7 +161,7 @@ describe('replica table', () => {
 		});
 		const refusal = (selectedReplica: number) => pressAt(selectedReplica, 'K', all).state.toast?.text;
 		expect(refusal(2)).toBe('r2 does not answer (refused; connected to r0 r1)');
-		expect(refusal(3)).toBe('r3 is silent (refused): /restart r3 kills and restarts it');
+		expect(refusal(3)).toBe('r3 is silent (is not running): /restart r3 kills and restarts it');
 		// An isolated replica does not count towards the quorum, so killing it changes nothing.
 		const cut = pressAt(4, 'K', all).state;
 		expect(cut.overlay).toMatchObject({

@@ -27,9 +27,9 @@ import {
 test('advises once what to do if no replica answers, but not while replicas are starting', () => {
 	const inputWith = (description: string, startupStatus: 'starting' | null) =>
 		screenInputOf({connection: {state: 'offline', description}, info: {startupStatus}});
-	const starting = update(uiStateOf(), news, inputWith('offline: r0 refused', 'starting')).state;
+	const starting = update(uiStateOf(), news, inputWith('offline: r0 is not running', 'starting')).state;
 	expect(starting.notices).toEqual([]);
-	const offline = update(starting, news, inputWith('offline: r0 refused', null)).state;
+	const offline = update(starting, news, inputWith('offline: r0 is not running', null)).state;
 	const later = update(offline, news, inputWith('offline: r0 unreachable', null)).state;
 	expect(later.notices.map(({text}) => text)).toEqual([
 		'offline: r0 is not running; start one: paxos-chat cluster',

@@ -83,6 +83,10 @@ export class RunningChatReplica {
 		return this.#chat!.state;
 	}
 
+	get chat(): ChatReplica {
+		return this.#chat!;
+	}
+
 	/** The whole chat log. */
 	get log(): string {
 		const {disk, paths} = this.#machine;

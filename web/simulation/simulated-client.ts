@@ -1,4 +1,5 @@
 import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
 import type {MessageRange, ReadRequest, Rejection} from '../../source/chat/protocol/events.ts';
@@ -122,10 +123,12 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 				isSilent: false,
 				roundTripMs: 20,
 				serviceState,
-				isHolePersistent: slot !== null && Date.now() - this.#hole.sinceMs >= minHoleMs,
-				isLeaderless: serviceState?.leader === null,
+				isStallPersistent: slot === null || Date.now() - this.#hole.sinceMs >= minHoleMs,
+				isDelayed: false,
 				dialing: null,
-				attempts: new Map(ids.map(id => [id, alive.includes(id) ? null : 'refused'])),
+				attempts: new Map(
+					ids.map(id => [id, this.#cluster.replica(id)?.status.serviceState() ?? notRunning]),
+				),
 				hasTriedAll: alive.length === 0,
 				denial: null,
 				retryAt: null,

@@ -1,3 +1,4 @@
+import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
 import {createCluster} from '../../source/chat/directory/create-cluster.ts';
 import {replicaPath, replicaPaths} from '../../source/chat/directory/paths.ts';
@@ -125,7 +126,7 @@ export class SimulatedCluster {
 		process!.kill();
 		this.#machines[id] = {disk: disk.killProcess()};
 		this.changedAt = performance.now();
-		this.monitor.onDisconnected(id, 'refused', Date.now());
+		this.monitor.onDisconnected(id, notRunning, Date.now());
 		for (const client of this.clientsOf(id)) this.network.send(id, 'clients', () => client.onDisconnected());
 	}
 

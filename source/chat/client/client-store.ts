@@ -1,4 +1,5 @@
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Outage, Warning} from '../protocol/diagnosis.ts';
 import type {
 	MessageRange,
 	PeopleList,
@@ -27,7 +28,7 @@ export type ConnectionStatus = {
 		| 'online'
 		| 'electing' // connected, but the view has no leader
 		| 'no quorum' // connected, but too few replicas reach each other
-		| 'waiting' // connected, but messages wait for a hole, for disk space, or for the replica
+		| 'waiting' // connected, but messages wait for a hole, for a disk, or for the replica
 		| 'offline'; // no replica is reachable; the next round of attempts starts at `retryAt`
 	/** When this state began, in Unix milliseconds. */
 	readonly sinceMs: number;
@@ -39,6 +40,8 @@ export type ConnectionStatus = {
 	readonly retryAt: number | null;
 	/** A human-readable state and reason, such as `waiting: slot 12 is a hole`. */
 	readonly description: string;
+	/** The diagnosis behind `description`, if the client is connected but messages wait. */
+	readonly cause?: Outage | Warning | null;
 	/** True if the client is offline because the user is not allowed to read the chat. */
 	readonly isDenied?: boolean;
 	/** True if messages wait for a slot that the leader has skipped by fault injection. */

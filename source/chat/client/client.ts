@@ -17,7 +17,7 @@ import {AttachedSessions} from './attached-sessions.ts';
 import type {ClientOptions} from './client-options.ts';
 import {ClientStore, type ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
-import {describeConnection} from './connection-state.ts';
+import {describeConnection, isStalled} from './connection-state.ts';
 import {newCredentials} from './credentials.ts';
 import {LogReads} from './log-reads.ts';
 import {OwnMessages} from './own-messages.ts';
@@ -32,7 +32,7 @@ const idleScanMs = 500;
 /** Caps how far the client's clock advances per scan, so that suspending the process causes no timeouts. */
 const maxScanMs = 500;
 const probeIntervalMs = 1000;
-/** How long a hole or a missing leader must persist before it is reported. */
+/** How long a hole, a lag or a missing leader must persist before it is reported. */
 const minReportedMs = 300;
 /** The request timeout doubles after each timeout, up to this factor. */
 const maxTimeoutFactor = 4;
@@ -82,8 +82,8 @@ export class Client implements SessionClient {
 	#seenEventCount = 0;
 	#lastSeenAt = 0;
 	#serviceState: ServiceState | null = null;
-	#hole: {readonly slot: number | null; readonly sinceMs: number} = {slot: null, sinceMs: 0};
-	#leaderlessSince: number | null = null;
+	/** When the replica's current stall began, on the client's clock; null if it is not stalled. */
+	#stalledSince: number | null = null;
 	/** The outstanding hash request, which serves as a liveness probe and measures the round-trip time. */
 	#probe: {readonly slot: number; readonly at: number} | null = null;
 	#probedAt = Number.NEGATIVE_INFINITY;
@@ -308,11 +308,11 @@ export class Client implements SessionClient {
 	}
 
 	#onServiceState(serviceState: ServiceState, hasFaultInjection?: boolean): void {
+		const isOtherHole = serviceState.hole !== null && serviceState.hole !== this.#serviceState?.hole;
 		this.#serviceState = serviceState;
-		if (serviceState.hole !== this.#hole.slot) this.#hole = {slot: serviceState.hole, sinceMs: this.#clockMs};
-		if (serviceState.leader !== null) this.#leaderlessSince = null;
-		else this.#leaderlessSince ??= this.#clockMs;
-		if (this.#isIdle && (serviceState.leader === null || serviceState.hole !== null)) this.#wake();
+		if (!isStalled(serviceState)) this.#stalledSince = null;
+		else if (isOtherHole || this.#stalledSince === null) this.#stalledSince = this.#clockMs;
+		if (this.#isIdle && this.#stalledSince !== null) this.#wake();
 		this.store.setServiceState(serviceState, hasFaultInjection);
 	}
 
@@ -493,8 +493,7 @@ export class Client implements SessionClient {
 			this.#retryAt = nextRoundAt === null ? null : Math.round(Date.now() + nextRoundAt - this.#clockMs);
 		}
 
-		const isPersistent = (sinceMs: number | null) =>
-			sinceMs !== null && this.#clockMs - sinceMs >= minReportedMs;
+		const hasSlowDisk = Boolean(this.#serviceState?.slowDisks.length);
 		const connection = describeConnection(
 			{
 				cluster: this.#cluster,
@@ -502,8 +501,9 @@ export class Client implements SessionClient {
 				isSilent: this.#isSilent,
 				roundTripMs: this.#roundTrip.ms,
 				serviceState: this.#serviceState,
-				isHolePersistent: this.#hole.slot !== null && isPersistent(this.#hole.sinceMs),
-				isLeaderless: isPersistent(this.#leaderlessSince),
+				isStallPersistent: this.#stalledSince !== null && this.#clockMs - this.#stalledSince >= minReportedMs,
+				// A slow disk stays reported until it is fast again, so that the state does not change with every sync.
+				isDelayed: last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#hasOverdueRequest()),
 				dialing: selector.dialing?.id ?? null,
 				attempts: selector.attempts,
 				denial: selector.denial,

@@ -1,10 +1,11 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {viewName} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig} from '../cluster.ts';
-import {describeFounding, describeFullDisks} from '../protocol/event-text.ts';
+import {diagnose, type Outage, type ReplicaFacts, type Warning} from '../protocol/diagnosis.ts';
+import {describeOutage, describeWarning} from '../protocol/diagnosis-text.ts';
 import type {ServiceState} from '../protocol/events.ts';
 import type {ConnectionStatus} from './client-store.ts';
+import type {ConnectionFailure} from './connection-failure.ts';
 
 export type ConnectionFacts = {
 	readonly cluster: ClusterConfig;
@@ -13,13 +14,13 @@ export type ConnectionFacts = {
 	readonly isSilent: boolean;
 	readonly roundTripMs: number | null;
 	readonly serviceState: ServiceState | null;
-	/** True if a hole has persisted for a while. Short-lived holes are normal in a busy cluster. */
-	readonly isHolePersistent: boolean;
-	/** True if the view has had no leader for a while. */
-	readonly isLeaderless: boolean;
+	/** True if the replica has stalled for a while (see `isStalled`). Short stalls are normal. */
+	readonly isStallPersistent: boolean;
+	/** True if a slow disk is worth reporting even while messages are decided, because they take too long. */
+	readonly isDelayed: boolean;
 	readonly dialing: ReplicaId | null;
-	/** The failure reason for each replica tried, or null if it answered. */
-	readonly attempts: ReadonlyMap<ReplicaId, string | null>;
+	/** For each replica tried, the failure or the state that it answered with. */
+	readonly attempts: ReadonlyMap<ReplicaId, ConnectionFailure | ServiceState>;
 	readonly hasTriedAll: boolean;
 	/** Why the user is denied read access, or null if the replicas have not denied it. */
 	readonly denial: string | null;
@@ -27,52 +28,110 @@ export type ConnectionFacts = {
 	readonly retryAt: number | null;
 };
 
+/** Whether a replica waits for a leader or for a slot. */
+export const isStalled = ({leader, hole, slotsBehind}: ServiceState): boolean =>
+	leader === null || hole !== null || slotsBehind > 0;
+
 /** Describes a client's connection to the cluster, including why messages are waiting, if they are. */
 export function describeConnection(facts: ConnectionFacts, now: number): ConnectionStatus {
-	const {cluster, connectedTo, roundTripMs, dialing} = facts;
+	const {cluster, connectedTo, roundTripMs, dialing, serviceState} = facts;
 	const replica = connectedTo ?? dialing;
 	const address = replica === null ? null : nameOf(cluster, replica);
 	const retryAt = connectedTo === null ? facts.retryAt : null;
-	const [state, description] = stateOf(facts);
+	const [state, description, cause = null] = stateOf(facts);
 	const isDenied = state === 'offline' && facts.denial !== null;
-	const isHeldBySkip = state === 'waiting' && !facts.isSilent && facts.serviceState?.isHoleSkipped === true;
-	return {state, sinceMs: now, replica, address, roundTripMs, retryAt, description, isDenied, isHeldBySkip};
+	const isHeldBySkip = connectedTo !== null && !facts.isSilent && serviceState?.isHoleSkipped === true;
+	return {
+		state,
+		sinceMs: now,
+		replica,
+		address,
+		roundTripMs,
+		retryAt,
+		description,
+		cause,
+		isDenied,
+		isHeldBySkip,
+	};
 }
 
-function stateOf(facts: ConnectionFacts): readonly [ConnectionStatus['state'], description: string] {
-	const {cluster, connectedTo, serviceState} = facts;
+type StateWithCause = readonly [ConnectionStatus['state'], description: string, cause?: Outage | Warning];
+
+function stateOf(facts: ConnectionFacts): StateWithCause {
+	const {attempts, cluster, connectedTo, isDelayed, isStallPersistent, serviceState} = facts;
 	if (connectedTo === null || serviceState === null)
 		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
 	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} is not responding; trying others`];
-	if (serviceState.replicasToStart > 0)
-		return ['no quorum', `no quorum: ${describeFounding(serviceState.replicasToStart, cluster.f)}`];
-	if (!serviceState.hasQuorum) {
-		const isCutOff = cluster.replicas.some(({id}) => id !== connectedTo && !facts.attempts.has(id));
-		return isCutOff
-			? ['waiting', `waiting: r${connectedTo} reaches too few replicas; trying others`]
-			: ['no quorum', describeQuorum(facts)];
-	}
-
-	const {fullDisks, hole, view} = serviceState;
-	if (fullDisks.length > 0)
-		return ['waiting', `no space: ${describeFullDisks(fullDisks, cluster.f)}; messages are queued`];
-	if (facts.isHolePersistent) return ['waiting', `waiting: slot ${hole} is a hole`];
-	if (facts.isLeaderless) return ['electing', `electing: view ${viewName(view)} has no leader yet`];
+	const others = cluster.replicas.map(({id}) => id).filter(id => id !== connectedTo);
+	// The attempts are current only while the client is looking for a replica with a quorum.
+	const known = others.map(id => factsOf(id, serviceState.hasQuorum ? undefined : attempts.get(id)));
+	const own: ReplicaFacts = {id: connectedTo, contact: 'reporting', report: serviceState};
+	const {outage, warnings} = diagnose(
+		[own, ...known].sort((one, other) => one.id - other.id),
+		cluster.f,
+	);
+	const mayPass = serviceState.hasQuorum && outage?.code !== 'fullDisk' && !isStallPersistent;
+	if (outage && !mayPass)
+		return [
+			...stateDuring(
+				outage,
+				connectedTo,
+				others.every(id => attempts.has(id)),
+			),
+			outage,
+		];
+	const slowDisk = warnings.find(warning => warning.code === 'slowDisk');
+	if (slowDisk && isDelayed) return ['waiting', describeOutage(slowDisk), slowDisk];
+	const lag = warnings.find(({code}) => code === 'catchingUp');
+	if (lag && isStallPersistent) return ['waiting', `waiting: ${describeWarning(lag)}`, lag];
 	return ['online', `online via r${connectedTo}`];
+}
+
+function stateDuring(
+	outage: Outage,
+	connectedTo: ReplicaId,
+	hasTriedOthers: boolean,
+): readonly [ConnectionStatus['state'], description: string] {
+	const description = describeOutage(outage);
+	switch (outage.code) {
+		case 'founding':
+			return ['no quorum', description];
+		case 'electing':
+			return ['electing', description];
+		case 'slowDisk':
+		case 'hole':
+			return ['waiting', description];
+		case 'fullDisk':
+			return ['waiting', `${description}; messages are queued`];
+		default:
+			return hasTriedOthers
+				? ['no quorum', `${description}; messages are queued`]
+				: ['waiting', `waiting: r${connectedTo} reaches too few replicas; trying others`];
+	}
+}
+
+function factsOf(id: ReplicaId, attempt: ConnectionFailure | ServiceState | undefined): ReplicaFacts {
+	// The client would have moved to a replica with a quorum, so such an answer is out of date.
+	if (attempt === undefined || ('hasQuorum' in attempt && attempt.hasQuorum)) return {id, contact: 'unknown'};
+	if ('hasQuorum' in attempt) return {id, contact: 'reporting', report: attempt};
+	return {id, contact: attempt.kind === 'notRunning' ? 'stopped' : 'unreachable'};
 }
 
 function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: ConnectionFacts): string {
 	const failures = cluster.replicas.flatMap(({id}) => {
-		const reason = attempts.get(id);
-		return typeof reason === 'string' ? [{id, reason}] : [];
+		const attempt = attempts.get(id);
+		return attempt && 'reason' in attempt ? [{id, ...attempt}] : [];
 	});
 	// Keep the text stable across rounds, because line mode prints every change.
 	if (hasTriedAll && denial !== null) return denial;
 	if (hasTriedAll) {
-		const [first = ''] = failures.map(({reason}) => reason);
+		const [first] = failures;
 		// If all replicas fail with the same advice, give it only once.
-		const isCommon = first.includes(': ') && failures.every(({reason}) => reason === first);
-		const list = isCommon ? `each ${first}` : failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
+		const hasAdvice = first?.kind === 'otherCertificate' || first?.kind === 'notEncrypted';
+		const isCommon = hasAdvice && failures.every(({kind}) => kind === first.kind);
+		const list = isCommon
+			? `each ${first.reason}`
+			: failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
 		return `offline: no replica can be reached (${list})`;
 	}
 
@@ -87,13 +146,4 @@ function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: Conne
 function nameOf(cluster: ClusterConfig, id: ReplicaId): string {
 	const address = addressOf(cluster, id);
 	return address ? formatAddress(address) : 'no longer in the cluster';
-}
-
-function describeQuorum({cluster, connectedTo, attempts}: ConnectionFacts): string {
-	const {length} = cluster.replicas;
-	const others = cluster.replicas.filter(({id}) => id !== connectedTo);
-	const up = 1 + others.filter(({id}) => attempts.get(id) === null).length;
-	const reason =
-		up > cluster.f ? ', but too few voters can reach each other' : `; ${cluster.f + 1} must reach each other`;
-	return `no quorum: ${up} of ${length} replicas up${reason}; messages are queued`;
 }

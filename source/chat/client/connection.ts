@@ -1,6 +1,6 @@
 import type {Socket} from 'socket.io-client';
-import {noAnswer} from '../../common/sockets/address.ts';
-import {describeDialError, dial} from '../../common/sockets/dial.ts';
+import {noAnswer, notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
+import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
 import {isValidProof} from '../../replication/index.ts';
 import {explainDialProblem} from '../advice.ts';
@@ -23,13 +23,14 @@ import {
 	decodeStatus,
 	decodeWelcome,
 } from '../protocol/client-codec.ts';
-import {describeDenial, isDenial} from '../protocol/event-text.ts';
+import {describeDenial, describeDifferentSecret, isDenial} from '../protocol/event-text.ts';
 import {
 	type Challenge,
 	type ClientToServer,
 	type Hello,
 	paths,
 	protocolVersion,
+	secretDiffers,
 	type Welcome,
 } from '../protocol/events.ts';
 import {newNonce} from '../protocol/nonce.ts';
@@ -38,6 +39,7 @@ import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
+import {type ConnectionFailure, notRunning} from './connection-failure.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 
 /** Decoders for the events that a replica sends after its welcome. */
@@ -65,6 +67,18 @@ export type ServerEvent = {
 	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
 }[keyof Decoders];
 
+const dialFailureKinds: Readonly<Record<string, ConnectionFailure['kind']>> = {
+	[noAnswer]: 'noAnswer',
+	[otherCertificate]: 'otherCertificate',
+	[notEncrypted]: 'notEncrypted',
+};
+
+function dialFailureOf(error: unknown): ConnectionFailure {
+	if (causeOf(error)?.code === 'ECONNREFUSED') return notRunning;
+	const problem = describeDialError(error);
+	return {kind: dialFailureKinds[problem] ?? 'other', reason: explainDialProblem(problem)};
+}
+
 export type ReplicaConnectionOptions = {
 	readonly address: ReplicaAddress;
 	/**
@@ -85,11 +99,8 @@ export type ReplicaConnectionOptions = {
 	readonly validateReplica?: (challenge: Challenge, welcome: Welcome | null) => string | undefined;
 	readonly onWelcome: (welcome: Welcome) => void;
 	readonly onServerEvent: (event: ServerEvent) => void;
-	/**
-	 * Called once when the connection fails or ends, but not after `close`. `isDenied` is true if the user has
-	 * no read access or the protocol versions are incompatible.
-	 */
-	readonly onClosed: (reason: string, isDenied: boolean) => void;
+	/** Called once when the connection fails or ends, but not after `close`. */
+	readonly onClosed: (failure: ConnectionFailure) => void;
 };
 
 /** The approximate size limit of one `submit` event, and the estimated JSON overhead per request. */
@@ -145,12 +156,17 @@ export class ReplicaConnection {
 		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
 		this.#restartTimer();
 		this.#socket.io.on('open', () => this.#restartTimer());
-		this.#socket.on('connect_error', error => this.fail(explainDialProblem(describeDialError(error))));
+		this.#socket.on('connect_error', error => {
+			const {reason, kind} = dialFailureOf(error);
+			this.fail(reason, kind);
+		});
 		this.#socket.on('disconnect', () => this.fail('connection lost'));
 		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
 		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
 		this.#listen('refused', decodeRefused, reason => {
-			if (isDenial(reason)) this.fail(describeDenial(reason), true);
+			if (isDenial(reason)) this.fail(describeDenial(reason), 'denied');
+			else if (reason === secretDiffers)
+				this.fail(`rejected: ${describeDifferentSecret(this.id)}`, 'otherSecret');
 			else this.fail(`rejected: ${reason}`);
 		});
 		for (const [name, decode] of Object.entries(decoders))
@@ -212,7 +228,7 @@ export class ReplicaConnection {
 	#restartTimer(): void {
 		if (this.#state !== 'dialing') return;
 		clearTimeout(this.#timer);
-		this.#timer = setTimeout(() => this.fail(noAnswer), this.#options.connectTimeoutMs);
+		this.#timer = setTimeout(() => this.fail(noAnswer, 'noAnswer'), this.#options.connectTimeoutMs);
 	}
 
 	#onChallenge(challenge: Challenge): void {
@@ -221,7 +237,7 @@ export class ReplicaConnection {
 		this.challenge = challenge;
 		this.#restartTimer();
 		const {id, version} = challenge;
-		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, true);
+		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, 'denied');
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
 		else if (this.#secret) this.#authenticate(challenge, this.#secret);
 		else this.#sendHello(challenge);
@@ -233,7 +249,7 @@ export class ReplicaConnection {
 			this.fail('it belongs to a different cluster than the secret in --data');
 		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
 			this.#sendHello(challenge);
-		else this.fail(unprovenSecret);
+		else this.fail(unprovenSecret, 'otherSecret');
 	}
 
 	#sendHello(challenge: Challenge): void {
@@ -272,9 +288,9 @@ export class ReplicaConnection {
 	}
 
 	/** Closes the connection and reports it through `onClosed`. */
-	fail(reason: string, isDenied = false): void {
+	fail(reason: string, kind: ConnectionFailure['kind'] = 'other'): void {
 		if (this.#state === 'closed') return;
 		this.close();
-		this.#options.onClosed(reason, isDenied);
+		this.#options.onClosed({kind, reason});
 	}
 }

@@ -1,7 +1,8 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
-import type {Welcome} from '../protocol/events.ts';
+import type {ServiceState, Welcome} from '../protocol/events.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
+import type {ConnectionFailure} from './connection-failure.ts';
 import {type Credentials, helloOf} from './credentials.ts';
 
 export type ReplicaSelectorOptions = {
@@ -39,8 +40,8 @@ const clusterReplaced =
  */
 export class ReplicaSelector {
 	connection: ReplicaConnection | null = null;
-	/** The failure reason for each replica tried in this search, or null if it answered. */
-	readonly attempts = new Map<ReplicaId, string | null>();
+	/** For each replica tried in this search, the failure or the state that it answered with. */
+	readonly attempts = new Map<ReplicaId, ConnectionFailure | ServiceState>();
 	/** When the next round starts, on the clock passed to `tick`. Null during a round. */
 	nextRoundAt: number | null = null;
 	readonly #options: ReplicaSelectorOptions;
@@ -177,11 +178,11 @@ export class ReplicaSelector {
 			// Events need no filtering by connection: all others are closed on their welcome or when they are
 			// replaced.
 			onServerEvent: this.#options.onServerEvent,
-			onClosed: (reason, isDenied) => {
-				if (isDenied) this.#denials.set(connection.id, reason);
+			onClosed: failure => {
+				if (failure.kind === 'denied') this.#denials.set(connection.id, failure.reason);
 				else if (this.#isOtherCluster(connection)) this.#denials.set(connection.id, clusterReplaced);
 				else this.#denials.delete(connection.id);
-				this.#onClosed(connection, reason);
+				this.#onClosed(connection, failure);
 			},
 		});
 		this.#candidate = connection;
@@ -193,7 +194,7 @@ export class ReplicaSelector {
 	}
 
 	#onWelcome(connection: ReplicaConnection, welcome: Welcome): void {
-		this.attempts.set(connection.id, null);
+		this.attempts.set(connection.id, welcome.serviceState);
 		this.#denials.clear();
 		this.#candidate = null;
 		// Queue the other replicas in case the requested one fails right away.
@@ -214,15 +215,15 @@ export class ReplicaSelector {
 		this.#options.onConnected(connection, welcome);
 	}
 
-	#onClosed(connection: ReplicaConnection, reason: string): void {
+	#onClosed(connection: ReplicaConnection, failure: ConnectionFailure): void {
 		if (connection === this.#candidate) {
-			this.attempts.set(connection.id, reason);
+			this.attempts.set(connection.id, failure);
 			this.#candidate = null;
 			this.#dialNext();
 		} else if (connection === this.connection) {
 			const isShortLived = this.#now - this.#connectedAt < shortLivedMs;
 			if (!isShortLived && !this.#isSearching) this.attempts.clear();
-			this.attempts.set(connection.id, reason);
+			this.attempts.set(connection.id, failure);
 			this.connection = null;
 			this.#acceptsAnyReplica = true;
 			this.#isSearching = true;

@@ -4,7 +4,7 @@ import type {ClusterIdentity, Handshake} from '../../replication/index.ts';
 import {isValidProof, proofOf} from '../../replication/index.ts';
 import type {EndpointHello, OtherHello} from '../protocol/client-codec.ts';
 import type {SignedPerson} from '../protocol/events.ts';
-import {paths} from '../protocol/events.ts';
+import {paths, secretDiffers} from '../protocol/events.ts';
 import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
 import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
@@ -96,8 +96,7 @@ export class Admission {
 			dialer: null,
 			dialerNonce: isAdministrator ? hello.nonce : hello.publicKey,
 		};
-		if (hello.proof !== null && !isValidProof(hello.proof, secret, 'dialer', handshake))
-			return `invalid proof: the secret differs from that of replica ${id}`;
+		if (hello.proof !== null && !isValidProof(hello.proof, secret, 'dialer', handshake)) return secretDiffers;
 		if (isAdministrator) {
 			const proof = proofOf(secret, 'server', handshake);
 			return {role: hello.role, person: '', isTrusted: true, invitation: null, proof};

@@ -23,6 +23,7 @@ import {
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
+import {describeDifferentSecret} from '../protocol/event-text.ts';
 import type {
 	AdminRequest,
 	Challenge,
@@ -33,7 +34,7 @@ import type {
 	ServiceState,
 	Status,
 } from '../protocol/events.ts';
-import {isOperatorCommand, paths} from '../protocol/events.ts';
+import {isOperatorCommand, paths, secretDiffers} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
@@ -314,7 +315,11 @@ export class ClientEndpoint {
 		// connection.
 		socket.handshake.auth = {};
 		const {address} = socket.handshake;
-		const onRefused = (reason: string) => this.#options.accessLog?.refuse(address, reason);
+		const onRefused = (reason: string) =>
+			this.#options.accessLog?.refuse(
+				address,
+				reason === secretDiffers ? describeDifferentSecret(this.#options.id) : reason,
+			);
 		const resize = (weight: number) => this.#options.quota.resize(socket.conn.request.socket, weight);
 		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize);
 		this.#connections.set(socket.conn, connection);

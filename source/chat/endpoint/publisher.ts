@@ -125,13 +125,11 @@ export class Publisher {
 
 /** Whether the service state has changed in a way that clients must learn about immediately. */
 const hasServiceStateChanged = (lastSent: ServiceState | undefined, state: ServiceState): boolean =>
-	lastSent?.view !== state.view ||
-	lastSent.leader !== state.leader ||
-	lastSent.hasQuorum !== state.hasQuorum ||
-	lastSent.replicasToStart !== state.replicasToStart ||
-	lastSent.hole !== state.hole ||
-	lastSent.isHoleSkipped !== state.isHoleSkipped ||
-	lastSent.fullDisks.join() !== state.fullDisks.join();
+	lastSent === undefined || significantPartOf(lastSent) !== significantPartOf(state);
+
+/** Serializes a service state without the counts that change with every slot. */
+const significantPartOf = (state: ServiceState): string =>
+	JSON.stringify({...state, position: 0, appliedSlot: 0, slotsBehind: state.slotsBehind > 0});
 
 const hasLogGrown = (lastSent: ServiceState | undefined, state: ServiceState): boolean =>
 	lastSent?.position !== state.position || lastSent.appliedSlot !== state.appliedSlot;

@@ -71,11 +71,11 @@ export class AdminClient {
 				onServerEvent: event => {
 					if (event.name === 'commandResult') end(event.data);
 				},
-				onClosed: reason => {
+				onClosed: ({kind, reason}) => {
 					// A replica that kills itself cannot send a result.
 					if (isReached && command.kind === 'kill') end({ok: true});
-					else if (command.kind === 'kill' && reason === 'refused')
-						end({ok: false, reason: `r${id} is already down (${formatAddress(address)} ${reason})`});
+					else if (command.kind === 'kill' && kind === 'notRunning')
+						end({ok: false, reason: `r${id} is already down (${formatAddress(address)} refused)`});
 					else end({ok: false, reason: `replica ${id} (${formatAddress(address)}): ${reason}`});
 				},
 			});

@@ -1,7 +1,8 @@
 import {countOf} from '../../common/count-of.ts';
-import {formatAddress, noAnswer} from '../../common/sockets/address.ts';
+import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {viewName} from '../../consensus/index.ts';
+import type {ConnectionFailure} from '../client/connection-failure.ts';
 import {RoundTrip} from '../client/round-trip.ts';
 import {Store} from '../client/store.ts';
 import type {ReplicaEvent, Status} from '../protocol/events.ts';
@@ -40,6 +41,8 @@ export type MonitoredReplica = {
 	readonly isStarting: boolean;
 	/** Set if the replica is reported as `down` only because it denied this user access. */
 	readonly isDenied?: true;
+	/** Set if the replica is `down` and known not to be running, as opposed to merely unreachable. */
+	readonly isStopped?: true;
 };
 
 /** The result of comparing the replicas' log hashes at the same slot. */
@@ -87,12 +90,10 @@ type ReplicaRecord = {
 	sinceMs: number;
 	reachedBy: readonly ReplicaId[];
 	description: string;
-	/** Why the replica is disconnected, or '' while it is connected. */
-	disconnectReason: string;
+	/** Why the replica is disconnected, or null while it is connected. */
+	failure: ConnectionFailure | null;
 	killedBy: string | null;
 	isStarting: boolean;
-	/** Whether the last connection ended because the replica denied this user access. */
-	isDenied: boolean;
 };
 
 /**
@@ -146,10 +147,9 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 				roundTrip: new RoundTrip(),
 				reachedBy: [],
 				description: 'no status received yet',
-				disconnectReason: '',
+				failure: null,
 				killedBy: null,
 				isStarting: false,
-				isDenied: false,
 			};
 		});
 		this.notifySoon();
@@ -167,15 +167,17 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	replica(id: ReplicaId): MonitoredReplica | undefined {
 		const replica = this.#find(id);
 		if (replica === undefined) return undefined;
-		const {disconnectReason, roundTrip, isDenied, ...shown} = replica;
-		const isConnected = disconnectReason === '' && replica.killedBy === null && replica.lastSeenAt !== null;
-		const isStarting = replica.isStarting && replica.state === 'down';
+		const {failure, roundTrip, ...shown} = replica;
+		const isConnected = failure === null && replica.killedBy === null && replica.lastSeenAt !== null;
+		const isDown = replica.state === 'down';
+		const isStarting = replica.isStarting && isDown;
 		return {
 			isConnected,
 			...shown,
 			roundTripMs: roundTrip.ms,
 			isStarting,
-			...(isDenied && replica.state === 'down' && {isDenied}),
+			...(isDown && failure?.kind === 'denied' && {isDenied: true}),
+			...(isDown && (failure?.kind === 'notRunning' || replica.killedBy !== null) && {isStopped: true}),
 		};
 	}
 
@@ -183,17 +185,16 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		const replica = this.#find(status.id);
 		if (replica === undefined) return;
 		// Messages that a replica applied before it connected do not count toward the current throughput.
-		if (replica.status === null || replica.disconnectReason !== '')
+		if (replica.status === null || replica.failure !== null)
 			this.#countedMessages += Math.max(0, status.messages - (this.#messageCount ?? status.messages));
 		const isChanged = replica.status === null || !isSameStatus(replica.status, status);
 		replica.status = status;
 		replica.lastSeenAt = now;
 		// Clear the kill state only after a reconnect, because a dying process may still send a status.
-		if (replica.disconnectReason !== '') {
+		if (replica.failure !== null) {
 			replica.isStarting = false;
 			replica.killedBy = null;
-			replica.disconnectReason = '';
-			replica.isDenied = false;
+			replica.failure = null;
 		}
 
 		if (isChanged) this.notifySoon();
@@ -205,11 +206,10 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	}
 
 	/** Records that the connection to a replica was lost or could not be opened. */
-	onDisconnected(id: ReplicaId, reason: string, now: number, isDenied = false): void {
+	onDisconnected(id: ReplicaId, failure: ConnectionFailure, now: number): void {
 		const replica = this.#find(id);
 		if (replica === undefined) return;
-		replica.disconnectReason = reason;
-		replica.isDenied = isDenied;
+		replica.failure = failure;
 		replica.roundTrip = new RoundTrip();
 		replica.reachedBy = this.#peersConnectedTo(id);
 		this.notifySoon();
@@ -271,7 +271,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			Object.assign(replica, this.#assess(replica, now));
 			if (state !== replica.state) replica.sinceMs = now;
 			// `onDisconnected` is not called while a connection is open, so update `reachedBy` here.
-			if (replica.disconnectReason === '') replica.reachedBy = this.#peersConnectedTo(id);
+			if (replica.failure === null) replica.reachedBy = this.#peersConnectedTo(id);
 			const isSame =
 				state === replica.state &&
 				description === replica.description &&
@@ -294,17 +294,17 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	}
 
 	#assess(
-		{status, lastSeenAt, disconnectReason, killedBy, state, description}: ReplicaRecord,
+		{status, lastSeenAt, failure, killedBy, state, description}: ReplicaRecord,
 		now: number,
 	): {state: MonitoredReplica['state']; description: string} {
 		// Connections drop while this process is suspended, so keep the old state until the next attempt.
-		const isReconnecting = disconnectReason !== '' && killedBy === null && now - this.#resumedAt <= downMs;
+		const isReconnecting = failure !== null && killedBy === null && now - this.#resumedAt <= downMs;
 		if (isReconnecting && state !== 'unknown') return {state, description};
 		const isEarly = status === null && now - Math.max(this.#startedAt, this.#resumedAt) <= unknownMs;
-		if (isEarly && (disconnectReason === '' || disconnectReason === noAnswer))
+		if (isEarly && (failure === null || failure.kind === 'noAnswer'))
 			return {state: 'unknown', description: 'no status received yet'};
-		if (disconnectReason !== '' || killedBy !== null)
-			return {state: 'down', description: disconnectReason || 'connection lost'};
+		if (failure !== null || killedBy !== null)
+			return {state: 'down', description: failure?.reason ?? 'connection lost'};
 		if (status === null || lastSeenAt === null || now - Math.max(lastSeenAt, this.#resumedAt) > downMs)
 			return {state: 'down', description: 'connected, but sends no status'};
 		if (status.leader === null)

@@ -1,17 +1,12 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
-import {type Credentials, helloOf, newCredentials, unprovenSecret} from '../client/credentials.ts';
+import type {ConnectionFailure} from '../client/connection-failure.ts';
+import {type Credentials, helloOf, newCredentials} from '../client/credentials.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress, withReplicas} from '../cluster.ts';
-import type {
-	Challenge,
-	ConfirmResponse,
-	HashResponse,
-	KnownReplicas,
-	ServiceState,
-	Status,
-} from '../protocol/events.ts';
-import {assessHealth, findLeader, isVoting, type ObservedReplica} from './cluster-health.ts';
+import type {Challenge, ConfirmResponse, HashResponse, KnownReplicas, Status} from '../protocol/events.ts';
+import {isCutOff} from '../protocol/events.ts';
+import {diagnoseCluster, healthOf} from './cluster-health.ts';
 import {compareLogs} from './log-comparison.ts';
 import {createReport, type MonitorReport} from './monitor-report.ts';
 import {type Agreement, type MonitoredReplica, MonitorStore} from './monitor-store.ts';
@@ -24,9 +19,6 @@ export type MonitorOptions = {
 	/** How often the logs are compared, in milliseconds. Default: 1,000. */
 	readonly compareIntervalMs?: number;
 };
-
-/** Why access was denied. `isOtherSecret` is true if the user has another cluster's secret. */
-type Refusal = {readonly reason: string; readonly isOtherSecret: boolean};
 
 const scanMs = 200;
 /** The scan interval while all replicas report on time, since their status reports trigger scans anyway. */
@@ -97,17 +89,15 @@ export class Monitor {
 					this.#liveReplicas().every(
 						({status, state}) => status!.appliedSlot >= mark || state === 'behind',
 					) &&
-					!this.#isElecting() &&
+					!this.#isSettling() &&
 					(hole === null || hole !== this.#findHole()),
 			),
 		]);
 		this.store.setAgreement(await this.#compare());
 		this.store.refresh(now());
-		const health = assessHealth(
-			this.#observedReplicas,
-			this.#cluster,
-			this.#findHole() === hole ? hole : null,
-		);
+		const {outage, warnings} = diagnoseCluster(this.#replicas);
+		const isBriefHole = outage?.code === 'hole' && !outage.isSkipped && outage.slot !== hole;
+		const health = healthOf({outage: isBriefHole ? null : outage, warnings});
 		// Read the records directly, because the store's snapshot can be up to 100 ms old.
 		return {...health, freshThrough, ...createReport(this.#replicas, this.store.agreement)};
 	}
@@ -134,11 +124,15 @@ export class Monitor {
 
 	/** The status of the newest view's leader, or undefined if it is unreachable or cut off from its peers. */
 	get leader(): Status | undefined {
-		return findLeader(this.#observedReplicas)?.status ?? undefined;
+		const statuses = this.#replicas.flatMap(({state, status}) => (state === 'down' ? [] : (status ?? [])));
+		const newestView = Math.max(...statuses.map(({view}) => view));
+		return statuses.find(
+			({role, view, faults}) => role === 'leader' && view === newestView && !isCutOff(faults),
+		);
 	}
 
 	/** Why the replicas deny this user access. Undefined if any replica grants it, or if none has responded. */
-	get refusal(): Refusal | undefined {
+	get refusal(): ConnectionFailure | undefined {
 		if (this.#replicas.some(({state}) => state !== 'down')) return undefined;
 		return [...this.#replicaMonitors.values()].find(({refusal}) => refusal)?.refusal;
 	}
@@ -260,19 +254,18 @@ export class Monitor {
 
 	/** Returns the hole that is blocking the leader, or null. */
 	#findHole(): Slot | null {
-		return findLeader(this.#observedReplicas)?.serviceState?.hole ?? null;
+		return this.leader?.hole ?? null;
 	}
 
-	#isElecting(): boolean {
-		const replicas = this.#observedReplicas;
-		return findLeader(replicas) === undefined && replicas.filter(isVoting).length >= neededVoters(replicas);
-	}
-
-	get #observedReplicas(): readonly ObservedReplica[] {
-		return this.#replicas.map(replica => ({
-			...replica,
-			serviceState: this.#replicaMonitors.get(replica.id)!.serviceState,
-		}));
+	/** Whether the cluster is in a state that usually passes within moments. */
+	#isSettling(): boolean {
+		const {outage, warnings} = diagnoseCluster(this.#replicas);
+		if (outage?.code === 'electing' || (outage?.code === 'founding' && outage.replicasToStart === 0))
+			return true;
+		// After a pause, replicas need a heartbeat to count each other as alive again.
+		const isInjected = this.#liveReplicas().some(({status}) => isCutOff(status!.faults));
+		const isOpenEnded = outage === null || outage.code === 'cutOff';
+		return isOpenEnded && !isInjected && warnings.some(({code}) => code === 'cutOff');
 	}
 
 	get #replicas(): readonly MonitoredReplica[] {
@@ -303,11 +296,10 @@ type ReplicaMonitorCallbacks = {
 
 class ReplicaMonitor {
 	readonly id: ReplicaId;
-	serviceState: ServiceState | null = null;
 	/** The latest response to `requestConfirmation`. */
 	confirmed: ConfirmResponse | null = null;
 	/** Set if the last attempt reached the replica, but access was denied. */
-	refusal: Refusal | undefined;
+	refusal: ConnectionFailure | undefined;
 	readonly address: ReplicaAddress;
 	readonly #credentials: Credentials;
 	readonly #store: MonitorStore;
@@ -384,7 +376,7 @@ class ReplicaMonitor {
 	disconnect(reason: string): void {
 		if (this.#connection === null) return;
 		this.#connection.close();
-		this.#onClosed(reason);
+		this.#onClosed({kind: 'other', reason});
 	}
 
 	dial(): void {
@@ -396,16 +388,14 @@ class ReplicaMonitor {
 			secret: this.#credentials.secret,
 			hello: challenge => helloOf('monitor', this.#credentials, challenge, address.certificate),
 			validateReplica: (challenge, welcome) => (welcome ? undefined : this.#callbacks.onChallenge(challenge)),
-			onWelcome: ({serviceState}) => {
-				this.serviceState = serviceState;
+			onWelcome: () => {
 				this.#isOpen = true;
 				this.#failures = 0;
 			},
 			onServerEvent: event => this.#onServerEvent(event),
-			onClosed: (reason, isDenied) => {
-				const isOtherSecret = reason === unprovenSecret || reason.includes('the secret differs');
-				this.refusal = isDenied || isOtherSecret ? {reason, isOtherSecret} : undefined;
-				this.#onClosed(reason, isDenied);
+			onClosed: failure => {
+				this.refusal = failure.kind === 'denied' || failure.kind === 'otherSecret' ? failure : undefined;
+				this.#onClosed(failure);
 			},
 		});
 		this.#connection = connection;
@@ -430,9 +420,6 @@ class ReplicaMonitor {
 			case 'confirmed':
 				this.confirmed = event.data;
 				break;
-			case 'serviceState':
-				this.serviceState = event.data;
-				break;
 			case 'replicas':
 				this.#callbacks.onReplicas(event.data);
 				break;
@@ -445,13 +432,13 @@ class ReplicaMonitor {
 		if (index >= 0) this.#pendingHashes.splice(index, 1)[0]!.answer(hash);
 	}
 
-	#onClosed(reason: string, isDenied = false): void {
+	#onClosed(failure: ConnectionFailure): void {
 		this.#connection = null;
 		this.#isOpen = false;
 		const pauseMs = Math.min(maxReconnectMs, minReconnectMs * 2 ** this.#failures++);
 		const nowMs = this.#callbacks.onClosed();
 		this.#dialAt = nowMs + pauseMs * (1 - Math.random() / 2);
-		this.#store.onDisconnected(this.id, reason, nowMs, isDenied);
+		this.#store.onDisconnected(this.id, failure, nowMs);
 		this.#cancelPendingHashes();
 	}
 

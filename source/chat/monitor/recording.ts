@@ -142,6 +142,7 @@ const replica = v.object({
 	killedBy: v.nullable(text),
 	isStarting: v.boolean(),
 	isDenied: v.exactOptional(v.literal(true)),
+	isStopped: v.exactOptional(v.literal(true)),
 });
 const agreement = v.object({
 	state: v.picklist(['identical', 'diverged', 'unknown']),

@@ -263,23 +263,30 @@ const signedPerson = {
 
 const identity = {cluster: name, rules: name};
 
-const serviceState = v.object({
-	view,
-	leader: v.nullable(id),
-	position: count,
-	appliedSlot: count,
-	hasQuorum: v.boolean(),
-	replicasToStart: count,
-	hole: v.nullable(positiveInteger),
-	isHoleSkipped: v.boolean(),
-	fullDisks: replicaIdsSchema,
-});
+const slowSync = {ms: count, isRunning: v.boolean()};
 
-const status = v.object({
+/** The fields that a service state and a status have in common. */
+const selfReport = {
 	view,
 	leader: v.nullable(id),
 	role: v.picklist(keysOf(roles)),
 	voters: replicaIdsSchema,
+	appliedSlot: count,
+	hasQuorum: v.boolean(),
+	activeVoters: replicaIdsSchema,
+	isStarting: v.boolean(),
+	replicasToStart: v.nullable(count),
+	slotsBehind: count,
+	hole: v.nullable(positiveInteger),
+	isHoleSkipped: v.boolean(),
+	fullDisks: replicaIdsSchema,
+	slowDisks: v.pipe(v.array(v.object({replica: id, ...slowSync})), v.maxLength(maxListLength)),
+};
+
+const serviceState = v.object({...selfReport, position: count});
+
+const status = v.object({
+	...selfReport,
 	isSuspecting: v.boolean(),
 	accepted: count,
 	decided: count,
@@ -289,7 +296,6 @@ const status = v.object({
 	skips: slots,
 	id,
 	now: count,
-	appliedSlot: count,
 	messages: count,
 	hash: digest,
 	hashSlot: count,
@@ -359,7 +365,8 @@ const replicaEvent = v.variant('type', [
 	v.object({...reported, type: v.literal('snapshotNeeded'), slot: count, peer: id, compactedThrough: count}),
 	v.object({...reported, type: v.literal('votersProposed'), slot: count, voters: replicaIdsSchema}),
 	v.object({...reported, type: v.literal('queueFull'), pending: count}),
-	v.object({...reported, type: v.picklist(['backlogFull', 'messagesAccepted'])}),
+	v.object({...reported, type: v.picklist(['backlogFull', 'messagesAccepted', 'diskFast'])}),
+	v.object({...reported, type: v.literal('diskSlow'), ...slowSync}),
 	v.object({...reported, type: v.literal('clockDiffers'), differenceMs: v.pipe(v.number(), v.safeInteger())}),
 	v.object({...reported, type: v.literal('diskSpaceLow'), freeBytes: count, reserveBytes: count}),
 	v.object({...reported, type: v.literal('diskSpaceFreed'), freeBytes: count}),

@@ -3,6 +3,7 @@ import {joinWithAnd} from '../../common/join-with-and.ts';
 import type {LogLevel} from '../../common/logger.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
+import type {SlowSync} from '../../replication/index.ts';
 import {maxEditsPerMessage, maxReactionsPerMessage} from '../state/references.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
@@ -62,6 +63,10 @@ function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): 
 			return `${inflect('its disk has', 'their disks have')} ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
 		case 'diskSpaceFreed':
 			return `${inflect('its disk has', 'their disks have')} enough space again: ${event.freeBytes} bytes`;
+		case 'diskSlow':
+			return `${inflect('its disk', 'each of their disks')} ${describeSlowSync(event)}`;
+		case 'diskFast':
+			return `${inflect('its disk is', 'their disks are')} no longer slow`;
 		case 'messagesRefused':
 			return `${inflect('accepts', 'accept')} ${event.isForStrangers ? `new messages only from ${writersOfReserve}` : 'no new messages'}: ${describeFullDisks(event.fullDisks, event.f)}`;
 		case 'messagesAccepted':
@@ -158,6 +163,7 @@ const warnings: ReadonlySet<ReportedEvent['type']> = new Set([
 	'queueFull',
 	'backlogFull',
 	'diskSpaceLow',
+	'diskSlow',
 	'messagesRefused',
 	'clientLimited',
 	'connectionRefused',
@@ -191,6 +197,8 @@ const eventKinds = {
 	backlogFull: 'busy',
 	diskSpaceLow: 'busy',
 	diskSpaceFreed: 'busy',
+	diskSlow: 'busy',
+	diskFast: 'busy',
 	messagesRefused: 'busy',
 	messagesAccepted: 'busy',
 	clientLimited: 'busy',
@@ -218,6 +226,12 @@ export function describeFullDisks(replicas: readonly ReplicaId[], f: number): st
 	const ids = joinWithAnd(replicas.map(id => `r${id}`));
 	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
 	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
+}
+
+/** Describes a slow sync, phrased to follow the name of a disk. */
+export function describeSlowSync({ms, isRunning}: SlowSync): string {
+	const duration = `${(ms / 1000).toFixed(1)} s`;
+	return isRunning ? `has been syncing for more than ${duration}` : `took ${duration} to sync`;
 }
 
 /**
@@ -249,6 +263,10 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 	tooManyReactions: `this message has ${maxReactionsPerMessage} reactions, which is the limit`,
 	tooManyPeople: 'too many users on one connection: join with an invitation made with --gateway',
 };
+
+/** Explains the refusal `secretDiffers` by this replica. */
+export const describeDifferentSecret = (id: ReplicaId): string =>
+	`invalid proof: the secret differs from that of replica ${id}`;
 
 export const isDenial = (reason: string): reason is Denial => Object.hasOwn(denialTexts, reason);
 

@@ -1,5 +1,5 @@
 import type {ProtocolEvent, ReplicaId, ReplicaStatus, Slot, View} from '../../consensus/index.ts';
-import type {LogVersion, PeerChallenge, PeerHello, peersPath} from '../../replication/index.ts';
+import type {LogVersion, PeerChallenge, PeerHello, peersPath, SlowSync} from '../../replication/index.ts';
 import type {LineKind} from '../state/log-lines.ts';
 import {latestLogVersion} from '../state/log-version.ts';
 import type {MessageRow} from '../state/message-codec.ts';
@@ -18,7 +18,7 @@ import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
  * - `hello` (dialer): the dialer's role. Clients and monitors sign the challenge; replicas and administrators
  *   prove that they know the secret.
  * - `welcome` (server): accepts the connection. Replicas and administrators get the server's own proof.
- * - `refused` (server): a one-line reason, after which the connection is closed.
+ * - `refused` (server): a `Denial`, `secretDiffers` or a one-line reason, after which the connection is closed.
  *
  * See authentication.ts for the proofs, and versions.ts for version negotiation.
  */
@@ -29,6 +29,9 @@ export const protocolVersion = latestLogVersion;
  * client.
  */
 export const paths = {peers: '/peers/' satisfies typeof peersPath, clients: '/clients/'} as const;
+
+/** The code with which a replica refuses a dialer that has another secret. */
+export const secretDiffers = 'secretDiffers';
 
 export type Challenge = PeerChallenge & {
 	/**
@@ -62,22 +65,28 @@ export type Hello =
  * The state of the service as one replica sees it. Sent to clients and monitors in the welcome and on each
  * change.
  */
-export type ServiceState = {
-	readonly view: number;
-	readonly leader: ReplicaId | null;
+export type ServiceState = Pick<ReplicaStatus, 'view' | 'leader' | 'role' | 'voters'> & {
 	readonly position: number;
 	readonly appliedSlot: Slot;
 	/** Whether the replica is connected to a majority, counting itself. */
 	readonly hasQuorum: boolean;
-	/** How many more replicas must be started before a new cluster accepts messages; 0 once it has enough. */
-	readonly replicasToStart: number;
-	/** The lowest hole, which blocks delivery of all later slots; null if there is none. */
+	/** The voters from which the replica has a recent heartbeat, including itself. */
+	readonly activeVoters: readonly ReplicaId[];
+	/** Whether the replica started less than an election timeout ago, and may not have heard its peers yet. */
+	readonly isStarting: boolean;
+	/** How many more replicas must be started for a new cluster; null once it accepts messages. */
+	readonly replicasToStart: number | null;
+	/** How far the replica trails its peers, if it has to fetch slots from them; otherwise 0. */
+	readonly slotsBehind: number;
+	/** The lowest slot that no replica has delivered, if it blocks later, decided slots; otherwise null. */
 	readonly hole: Slot | null;
 	/** Whether a working leader announces that it has skipped `hole` by fault injection. */
 	readonly isHoleSkipped: boolean;
 	/** Replicas whose disks are nearly full, if new messages are refused for that reason; otherwise empty. */
 	readonly fullDisks: readonly ReplicaId[];
+	readonly slowDisks: readonly SlowDisk[];
 };
+export type SlowDisk = SlowSync & {readonly replica: ReplicaId};
 export type Welcome = {
 	readonly id: ReplicaId;
 	readonly proof: string | null;
@@ -185,34 +194,38 @@ export const maxConcurrentReads = 8;
 /**
  * A replica's status report, sent to monitors five times per second, or half as often while nothing changes.
  */
-export type Status = ReplicaStatus & {
-	readonly id: ReplicaId;
-	readonly now: number;
-	readonly appliedSlot: Slot;
-	/** The number of messages in the replica's chat log. */
-	readonly messages: number;
-	/** The log hash after `hashSlot`, in hex. */
-	readonly hash: string;
-	readonly hashSlot: Slot;
-	/** The slot up to which the journal has been compacted. */
-	readonly compactedThrough: Slot;
-	readonly clients: number;
-	readonly connectedPeers: readonly ReplicaId[];
-	readonly faults: {readonly loss: number; readonly isIsolated: boolean; readonly dropped: number} | null;
-	/** Totals since startup: retries answered from the session table, views entered and no-ops applied. */
-	readonly counts: {readonly retriesAnswered: number; readonly viewsEntered: number; readonly noOps: number};
-	/** States of the latest slots, for the log grid. */
-	readonly slotStates?: SlotStates;
-	/**
-	 * The slot skipped by fault injection, and how much longer the followers will tolerate the hole (null means
-	 * indefinitely).
-	 */
-	readonly skippedSlot: {readonly slot: Slot; readonly remainingMs: number | null} | null;
-	/** Whether the free disk space is below twice the reserve. */
-	readonly isDiskLow: boolean;
-	/** The log's current version. `latest` is the newest version that this replica supports. */
-	readonly logVersion: LogVersion & {readonly latest: number};
-};
+export type Status = ReplicaStatus &
+	Omit<ServiceState, 'position'> & {
+		readonly id: ReplicaId;
+		readonly now: number;
+		/** The number of messages in the replica's chat log. */
+		readonly messages: number;
+		/** The log hash after `hashSlot`, in hex. */
+		readonly hash: string;
+		readonly hashSlot: Slot;
+		/** The slot up to which the journal has been compacted. */
+		readonly compactedThrough: Slot;
+		readonly clients: number;
+		readonly connectedPeers: readonly ReplicaId[];
+		readonly faults: {readonly loss: number; readonly isIsolated: boolean; readonly dropped: number} | null;
+		/** Totals since startup: retries answered from the session table, views entered and no-ops applied. */
+		readonly counts: {
+			readonly retriesAnswered: number;
+			readonly viewsEntered: number;
+			readonly noOps: number;
+		};
+		/** States of the latest slots, for the log grid. */
+		readonly slotStates?: SlotStates;
+		/**
+		 * The slot skipped by fault injection, and how much longer the followers will tolerate the hole (null means
+		 * indefinitely).
+		 */
+		readonly skippedSlot: {readonly slot: Slot; readonly remainingMs: number | null} | null;
+		/** Whether the free disk space is below twice the reserve. */
+		readonly isDiskLow: boolean;
+		/** The log's current version. `latest` is the newest version that this replica supports. */
+		readonly logVersion: LogVersion & {readonly latest: number};
+	};
 /** Whether injected faults drop everything that a replica receives, so that it can neither lead nor vote. */
 export const isCutOff = (faults: Status['faults']): boolean =>
 	faults !== null && (faults.isIsolated || faults.loss >= 1);
@@ -232,6 +245,12 @@ export type DiskSpaceEvent = {readonly view: View} & (
 			readonly isForStrangers: boolean;
 	  }
 	| {readonly type: 'messagesAccepted'}
+);
+
+/** The replica's disk has become slow or much slower, or is no longer slow. */
+type DiskSpeedEvent = {readonly view: View} & (
+	| ({readonly type: 'diskSlow'} & SlowSync)
+	| {readonly type: 'diskFast'}
 );
 
 /**
@@ -277,6 +296,7 @@ type RecoveryEvent = {readonly view: View; readonly ownSlot: Slot} & (
 export type ReportedEvent = (
 	| ProtocolEvent
 	| DiskSpaceEvent
+	| DiskSpeedEvent
 	| ClockEvent
 	| ClientLimitedEvent
 	| ConnectionRefusedEvent

@@ -187,14 +187,12 @@ export class ChatClients {
 	#health(): HealthSnapshot {
 		const {cluster, id} = this.#options;
 		const {replica} = this.#parts.chat;
-		const {active, livePeers} = replica.voters;
 		return {
 			status: this.#status.status(),
-			serviceState: this.#status.serviceState(),
-			refusalReason: this.#refusalReason(false),
-			activeVoters: active,
-			deliveredSlots: Array.from(livePeers.values(), ({deliveredSlot}) => deliveredSlot),
-			windowSlots: cluster.windowSlots,
+			diagnosis: this.#status.diagnosis(),
+			shutdownReason: this.#shutdownReason,
+			lag: this.#status.lag,
+			latency: replica.latency,
 			clockDifferenceMs: replica.clusterClock.differenceMs,
 			certificate: addressOf(cluster, id)!.certificate,
 		};

@@ -129,11 +129,15 @@ export class ChatReplica {
 	readonly commands: OperatorCommands;
 	readonly diskSpace: DiskSpace;
 	readonly lookups: ReferenceLookups;
-	/** Receives protocol, clock and disk space events. */
+	/** Returns the time since the replica started, in milliseconds. */
+	readonly uptimeMs: () => number;
+	/** Receives protocol, clock and disk events. */
 	onEvents: (events: readonly ReportedEvent[]) => void = () => {};
 
 	constructor({environment, directory, cluster, replica, initialFreeBytes, log}: ChatReplicaParts) {
 		const {core} = replica;
+		const startedAtMs = environment.clock.now();
+		this.uptimeMs = () => environment.clock.now() - startedAtMs;
 		this.replica = replica;
 		this.state = replica.machine.state;
 		this.voters = new ChatVoters(replica, log);
@@ -164,6 +168,10 @@ export class ChatReplica {
 			onClockDifference: differenceMs =>
 				this.onEvents([{type: 'clockDiffers', differenceMs, view: core.view}]),
 			onReport: () => this.voters.check(),
+			onSlowSync: sync =>
+				this.onEvents([
+					sync ? {type: 'diskSlow', view: core.view, ...sync} : {type: 'diskFast', view: core.view},
+				]),
 			onWake() {
 				diskSpace.measureWhenDue(core.nextDueTick === 1).catch(error => replica.fail(error));
 				diskSpace.evaluate(replica.voters.active);

@@ -46,16 +46,16 @@ export class ChatVoters {
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;
 		const {replicasToStart} = this;
-		return replicasToStart > 0
+		return replicasToStart
 			? describeFounding(replicasToStart, this.#cluster.f)
 			: `too few replicas have a vote: waiting for ${namesOf(this.#replica.voters.missing)}`;
 	}
 
-	/** See `ServiceState.replicasToStart`. It is 0 on a replica that has not yet heard from the founder. */
-	get replicasToStart(): number {
+	/** See `ServiceState.replicasToStart`. It is null on a replica that has not yet heard from the founder. */
+	get replicasToStart(): number | null {
 		const {core, voters} = this.#replica;
 		const {ids} = core.voters;
-		if (this.#isFounded || ids.length === 0) return 0;
+		if (this.#isFounded || ids.length === 0) return null;
 		const started = new Set([core.options.id, ...ids, ...voters.livePeers.keys()]);
 		return Math.max(0, 2 * this.#cluster.f - started.size);
 	}
@@ -103,12 +103,15 @@ export class ChatVoters {
 		const {missing} = this.#replica.voters;
 		if (addressOf(this.#cluster, options.id)?.isLeaving)
 			return 'is leaving the cluster: keep it running until it reports that it may be switched off';
-		if (this.replicasToStart > 0) return this.refusalReason;
+		if (this.replicasToStart) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
 			return `waiting for ${namesOf(missing)}: a replica gets its vote once it is reachable and has caught up`;
-		const knowsOfLog = [...this.#replica.voters.livePeers.values()].some(peer => peer.deliveredSlot > 0);
-		if (voters.ids.length === 0 && !knowsOfLog)
-			return 'has no vote yet and has not reached a replica that has one: start the replicas that have the log or, if this is a new cluster and all its replicas are up, run: paxos-chat found';
+		// Founding is right only if no replica has a log, which takes an answer from every one of them.
+		const {livePeers} = this.#replica.voters;
+		const isEmpty = ({id}: {readonly id: ReplicaId}) =>
+			id === options.id || livePeers.get(id)?.deliveredSlot === 0;
+		if (voters.ids.length === 0 && this.#cluster.replicas.every(isEmpty))
+			return 'all replicas are up, but none has a log: if this is a new cluster, run: paxos-chat found';
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)

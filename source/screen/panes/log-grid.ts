@@ -5,7 +5,7 @@ import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {majorityOf, type Slot, viewName} from '../../consensus/index.ts';
+import {majorityOf, noView, type Slot, viewName} from '../../consensus/index.ts';
 import {
 	formatTime,
 	formatTimeMs,
@@ -262,12 +262,21 @@ const cellTones: Readonly<Record<CellState, Tone>> = {
 	compacted: 'dim',
 };
 
-/** Builds the row that labels each run of slots with the newest view in which they were accepted. */
+/**
+ * Builds the row that labels each run of slots with the view in which the log reached them. A later view may
+ * have proposed a slot again or filled it with a no-op, which the slot's details show.
+ */
 function viewRow({monitor}: ScreenInput, {slots, width}: SlotColumns): Row {
 	const runs: Array<{readonly name: string; width: number}> = [];
-	for (const slot of slots) {
-		const views = monitor.replicas.flatMap(({status}) => cellOf(status, slot, false).view ?? []);
-		const name = views.length === 0 ? '' : viewName(Math.max(...views));
+	const newestViews = slots.map(slot =>
+		Math.max(noView, ...monitor.replicas.flatMap(({status}) => cellOf(status, slot, false).view ?? [])),
+	);
+	const decidedSlot = Math.max(0, ...monitor.replicas.map(({status}) => status?.decided ?? 0));
+	for (const [index, view] of newestViews.entries()) {
+		const later = newestViews.filter(
+			(each, at) => at > index && each !== noView && slots[at]! <= decidedSlot,
+		);
+		const name = view === noView ? '' : viewName(Math.min(view, ...later));
 		const last = runs.at(-1);
 		if (last?.name === name) last.width += width;
 		else runs.push({name, width});

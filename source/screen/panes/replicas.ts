@@ -1,5 +1,13 @@
+import {diagnoseCluster} from '../../chat/monitor/cluster-health.ts';
 import type {MonitoredReplica} from '../../chat/monitor/monitor-store.ts';
 import {neededVoters} from '../../chat/monitor/needed-voters.ts';
+import type {Diagnosis, Outage} from '../../chat/protocol/diagnosis.ts';
+import {
+	describeOutage,
+	describeWarning,
+	explainOutage,
+	outageLabels,
+} from '../../chat/protocol/diagnosis-text.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
@@ -249,7 +257,7 @@ export function agreementRow({monitor}: ScreenInput, width: number): Row {
 	}
 }
 
-/** Lists the remaining fault tolerance, holes and replica problems in at most `height` rows. */
+/** Lists the outage or the remaining fault tolerance, then holes and replica problems in at most `height` rows. */
 export function warningRows(input: ScreenInput, width: number, height: number): readonly Row[] {
 	const {monitor} = input;
 	const spans = monitor.replicas.flatMap((replica): Row => {
@@ -268,24 +276,43 @@ export function warningRows(input: ScreenInput, width: number, height: number): 
 		if (isStarting(replica, input)) return [span(`${mark} r${id} is starting`, tone)];
 		return [span(`${mark} r${id} ${safeLine(describeProblem(replica)) || state}`, tone), ...faultSpans];
 	});
-	return flow([...capacitySpans(input), ...holeSpans(input), ...spans], width, height);
+	const diagnosis = diagnoseCluster(monitor.replicas);
+	const summary = [
+		...outageSpans(input, diagnosis.outage),
+		...holeSpans(input),
+		...warningSpans(input, diagnosis),
+	];
+	return flow([...summary, ...spans], width, height);
+}
+
+/** Shows the warnings that neither the outage nor a replica's own state already shows. */
+function warningSpans({monitor}: ScreenInput, {outage, warnings}: Diagnosis): Row {
+	return warnings.flatMap(warning => {
+		const isShown =
+			warning.code === 'cutOff'
+				? outage === null && !isIsolated(replicaOf(monitor, warning.replica)!)
+				: (warning.code === 'slowDisk' && outage?.code !== 'slowDisk') ||
+					(warning.code === 'lowDisk' && outage?.code !== 'fullDisk');
+		return isShown ? [span(`! ${describeWarning(warning)}`, 'warn')] : [];
+	});
 }
 
 function holeSpans({monitor}: ScreenInput): Row {
-	return groupReplicas(monitor, replica => holesOf(replica)[0]).map(([slot, ids]) =>
+	// A slot that another replica has applied is no hole in the log. The replica that lacks it is catching up.
+	const firstHole = (replica: MonitoredReplica) =>
+		holesOf(replica).find(slot => slot > lastAppliedSlot(monitor));
+	return groupReplicas(monitor, firstHole).map(([slot, ids]) =>
 		span(`${glyphs.hole} hole at ${slot}${requestedSkipText(monitor, slot)} on ${replicaNames(ids)}`, 'bad'),
 	);
 }
 
-function capacitySpans({client, monitor, info}: ScreenInput): Row {
-	const quorum = hasQuorum(monitor);
-	if (quorum === null) return isAccessDenied(monitor) ? [] : [span(waitingText(info), 'dim')];
-	const up = availableVoters(monitor).length;
-	const needed = neededVoters(monitor.replicas);
-	const spareReplicas = up - needed;
-	if (!quorum) return [span(`NO QUORUM: ${up} of ${info.replicaCount} up, ${needed} needed`, 'alarm')];
-	const replicasToStart = client.serviceState?.replicasToStart ?? 0;
-	if (replicasToStart > 0) return [span(`NEW CLUSTER: start ${replicasToStart} more`, 'alarm')];
+function outageSpans({monitor, info}: ScreenInput, outage: Outage | null): Row {
+	if (hasQuorum(monitor) === null) return isAccessDenied(monitor) ? [] : [span(waitingText(info), 'dim')];
+	if (outage?.code === 'electing') return [span(describeOutage(outage), 'warn')];
+	// `holeSpans` shows a hole in more detail.
+	if (outage !== null && outage.code !== 'hole')
+		return [span(`${outageLabels[outage.code].toUpperCase()}: ${explainOutage(outage)}`, 'alarm')];
+	const spareReplicas = availableVoters(monitor).length - neededVoters(monitor.replicas);
 	if (spareReplicas === 0) return [span('one more failure stops the chat', 'warn')];
 	return [span(`${spareReplicas} more may fail`, 'dim')];
 }
@@ -369,6 +396,7 @@ export function detailRows(state: UiState, input: ScreenInput): readonly Row[] {
 			'slots',
 			`accepted ${status.accepted}, decided ${status.decided}, applied ${status.appliedSlot}, snapshot ${status.compactedThrough}`,
 		),
+		...(status.decided > status.accepted ? [pair('', 'the latest slots were decided without its vote')] : []),
 		pair('holes', status.holes.join(' ') || 'none'),
 		pair(
 			'waiting',

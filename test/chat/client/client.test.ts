@@ -209,7 +209,7 @@ describe('Client, retries', () => {
 		expect(await session.submit('hello')).toMatchObject({status: 'ok', retries: 0});
 		expect(r1.messageRequests).toHaveLength(1);
 		const [p0, p1] = [r0, r1].map(({port}) => `127.0.0.1:${port}`);
-		expect(descriptions).toContain(`cannot reach r0 (${p0}): refused; trying r1 (${p1})`);
+		expect(descriptions).toContain(`cannot reach r0 (${p0}): is not running; trying r1 (${p1})`);
 		expect(descriptions.at(-1)).toBe('online via r1');
 	});
 
@@ -269,7 +269,7 @@ describe('Client, retries', () => {
 			() => rounds.add(client.store.getSnapshot().connection.retryAt).size > 3,
 		);
 		expect(descriptions.filter(text => text.startsWith('offline'))).toEqual([
-			'offline: no replica can be reached (r0 refused, r1 refused, r2 refused)',
+			'offline: no replica can be reached (r0 is not running, r1 is not running, r2 is not running)',
 		]);
 		await replicas[2]!.start();
 		expect(await result).toMatchObject({status: 'ok', retries: 0});
@@ -585,14 +585,15 @@ describe('Client', () => {
 		await until('r0 is disconnected', () => r0.sockets.size === 0);
 	});
 
-	test('stays connected without a quorum, reports how many replicas are up, and recovers later', async () => {
+	test('stays connected without a quorum, reports which replicas are not running, and recovers later', async () => {
 		const {replicas, r0, r1, client, session} = await startClient(3, {requestTimeoutMs: 10_000});
 		await session.submit('one');
 		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
-		r0.setServiceState({hasQuorum: false});
+		r0.setServiceState({hasQuorum: false, activeVoters: [0]});
 		r0.behavior.submit = () => {};
 		const result = session.submit('two');
-		const description = 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages are queued';
+		const description =
+			'no quorum: r1 and r2 are not running, which leaves 1 of 3 voters (2 needed); messages are queued';
 		await until('it is reported', () => connectionOf(client).description === description);
 		expect(connectionOf(client).state).toBe('no quorum');
 		expect(r0.hellos).toHaveLength(1);

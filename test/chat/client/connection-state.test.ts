@@ -1,15 +1,16 @@
 import {expect, test} from '@jest/globals';
+import {type ConnectionFailure, notRunning} from '../../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../../source/chat/client/connection-state.ts';
+import type {ServiceState} from '../../../source/chat/protocol/events.ts';
 import {healthyState} from './fake-replica.ts';
 import {clusterAt} from './fixtures.ts';
 
 type Facts = Parameters<typeof describeConnection>[0];
 
 /**
- * Describes a connection. `answers` maps each replica tried to its failure reason, or to null if it
- * responded.
+ * Describes a connection. `answers` maps each replica tried to its failure or to its answer.
  */
-const describeAfter = (answers: Record<number, string | null>, change: Partial<Facts>) =>
+const describeAfter = (answers: Record<number, ConnectionFailure | ServiceState>, change: Partial<Facts>) =>
 	describeConnection(
 		{
 			cluster: clusterAt(1, 2, 3),
@@ -17,8 +18,8 @@ const describeAfter = (answers: Record<number, string | null>, change: Partial<F
 			isSilent: false,
 			roundTripMs: null,
 			serviceState: null,
-			isHolePersistent: false,
-			isLeaderless: false,
+			isStallPersistent: false,
+			isDelayed: false,
 			dialing: null,
 			attempts: new Map(Object.entries(answers).map(([id, reason]) => [Number(id), reason])),
 			hasTriedAll: false,
@@ -30,29 +31,40 @@ const describeAfter = (answers: Record<number, string | null>, change: Partial<F
 	);
 
 test('gives advice only once if it is the same for all replicas', () => {
-	const describeAll = (reason: string) =>
-		describeAfter({0: reason, 1: reason, 2: reason}, {hasTriedAll: true}).description;
-	expect(describeAll('has a different certificate: use the same')).toBe(
+	const describeAll = (failure: ConnectionFailure) =>
+		describeAfter({0: failure, 1: failure, 2: failure}, {hasTriedAll: true}).description;
+	expect(describeAll({kind: 'otherCertificate', reason: 'has a different certificate: use the same'})).toBe(
 		'offline: no replica can be reached (each has a different certificate: use the same)',
 	);
-	expect(describeAll('refused')).toBe(
-		'offline: no replica can be reached (r0 refused, r1 refused, r2 refused)',
+	expect(describeAll(notRunning)).toBe(
+		'offline: no replica can be reached (r0 is not running, r1 is not running, r2 is not running)',
 	);
 });
 
 test('reports no quorum only after trying all replicas, because the others may have one', () => {
-	const connected = {connectedTo: 0, serviceState: {...healthyState, view: 1, hasQuorum: false}};
-	expect(describeAfter({1: 'refused'}, connected)).toMatchObject({
+	const connected = {connectedTo: 0, serviceState: {...healthyState, hasQuorum: false, activeVoters: [0]}};
+	expect(describeAfter({1: notRunning}, connected)).toMatchObject({
 		state: 'waiting',
 		description: 'waiting: r0 reaches too few replicas; trying others',
 	});
-	expect(describeAfter({1: 'refused', 2: 'refused'}, connected)).toMatchObject({
+	expect(describeAfter({1: notRunning, 2: notRunning}, connected)).toMatchObject({
 		state: 'no quorum',
-		description: 'no quorum: 1 of 3 replicas up; 2 must reach each other; messages are queued',
+		cause: {code: 'tooFewRunning', replicas: [1, 2]},
 	});
-	// All replicas respond but there is no quorum, for example because two have lost their storage.
-	expect(describeAfter({1: null, 2: null}, connected)).toMatchObject({
-		description:
-			'no quorum: 3 of 3 replicas up, but too few voters can reach each other; messages are queued',
-	});
+	// A replica that does not answer may be stopped or cut off, so no cause is named.
+	expect(describeAfter({1: notRunning, 2: {kind: 'noAnswer', reason: 'no answer'}}, connected)).toMatchObject(
+		{
+			cause: {code: 'noQuorum'},
+			description:
+				'no quorum: r1 and r2 do not answer, which leaves 1 of 3 voters (2 needed); messages are queued',
+		},
+	);
+});
+
+test('mentions a slow disk only if messages are delayed', () => {
+	const serviceState = {...healthyState, slowDisks: [{replica: 1, ms: 2004, isRunning: false}]};
+	expect(describeAfter({}, {connectedTo: 0, serviceState}).state).toBe('online');
+	expect(describeAfter({}, {connectedTo: 0, serviceState, isDelayed: true}).description).toBe(
+		'slow disk: the disk of r1 took 2.0 s to sync',
+	);
 });

@@ -40,8 +40,14 @@ export const healthyState: ServiceState = {
 	hasQuorum: true,
 	hole: null,
 	isHoleSkipped: false,
-	replicasToStart: 0,
+	role: 'follower',
+	voters: [0, 1, 2],
+	activeVoters: [0, 1, 2],
+	isStarting: false,
+	replicasToStart: null,
+	slotsBehind: 0,
 	fullDisks: [],
+	slowDisks: [],
 };
 
 export const okOf = ({client, session, sequence}: ClientMessage, position = 1) =>
@@ -342,11 +348,10 @@ export async function startFakeCluster(
 }
 
 export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
+	const {position, ...state} = healthyState;
 	return {
-		view: 0,
-		leader: 0,
+		...state,
 		role: id === 0 ? 'leader' : 'follower',
-		voters: [0, 1, 2],
 		isSuspecting: false,
 		accepted: 0,
 		decided: 0,
@@ -359,8 +364,7 @@ export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
 		logVersion: {version: protocolVersion, slot: 1, latest: protocolVersion},
 		id,
 		now: 1_790_000_000_000,
-		appliedSlot: 0,
-		messages: 0,
+		messages: position,
 		hash: '0'.repeat(64),
 		hashSlot: 0,
 		compactedThrough: 0,

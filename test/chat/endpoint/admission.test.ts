@@ -34,7 +34,7 @@ describe('the client handshake', () => {
 			...helloOf('client', newCredentials(), challenge),
 			proof: '0'.repeat(64),
 		});
-		expect(await refusalOf(port, forged)).toContain('the secret differs');
+		expect(await refusalOf(port, forged)).toBe('secretDiffers');
 		first.socket.emit('hello', hello);
 		await first.next('welcome');
 	});
@@ -46,7 +46,7 @@ describe('the client handshake', () => {
 		const refusalFor = (certificate: string, credentials: Credentials) =>
 			refusalOf(port, challenge => helloOf('client', credentials, challenge, certificate));
 		expect(await refusalFor(other, newCredentials())).toBe('invalid signature');
-		expect(await refusalFor(other, {...newCredentials(), secret})).toContain('invalid proof');
+		expect(await refusalFor(other, {...newCredentials(), secret})).toBe('secretDiffers');
 		await expect(refusalFor(own, {...newCredentials(), secret})).rejects.toThrow('the hello was accepted');
 	});
 

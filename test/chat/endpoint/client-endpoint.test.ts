@@ -156,13 +156,13 @@ describe('ClientEndpoint: administrators', () => {
 		const {answer, hello} = administratorHello(await client.next('challenge'));
 		client.socket.emit('hello', hello);
 		expect((await client.next('welcome')).proof).toBe(answer);
-		expect(await refusalOf(port, () => hello)).toContain('invalid proof');
+		expect(await refusalOf(port, () => hello)).toBe('secretDiffers');
 	});
 
 	test('refuses a wrong secret', async () => {
 		const {port} = await startEndpoint();
 		const reason = await refusalOf(port, challenge => administratorHello(challenge, Buffer.alloc(32)).hello);
-		expect(reason).toBe('invalid proof: the secret differs from that of replica 1');
+		expect(reason).toBe('secretDiffers');
 	});
 
 	test('executes fault commands', async () => {

@@ -1,9 +1,10 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {notRunning} from '../../../source/chat/client/connection-failure.ts';
 import {Monitor, type MonitorOptions} from '../../../source/chat/monitor/monitor.ts';
 import {MonitorStore} from '../../../source/chat/monitor/monitor-store.ts';
-import type {ServiceState, Status} from '../../../source/chat/protocol/events.ts';
+import type {Status} from '../../../source/chat/protocol/events.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {type FakeBehavior, startFakeCluster, statusOf, until} from '../client/fake-replica.ts';
 import {placesOf, viewEntered} from '../client/fixtures.ts';
@@ -122,7 +123,7 @@ describe('Monitor.once', () => {
 		expect(performance.now() - start).toBeLessThan(3500);
 		expect(report.replicas.map(({state}) => state)).toEqual(['up', 'up', 'down', 'down', 'up']);
 		expect(report.replicas[2]).toMatchObject({
-			why: 'refused',
+			why: 'is not running',
 			view: null,
 			role: null,
 			executed: null,
@@ -136,27 +137,23 @@ describe('Monitor.once', () => {
 	const newStorage = {role: 'nonVoting'} as const;
 	const noLeader = {role: 'follower', leader: null} as const;
 	const healthCases: ReadonlyArray<
-		[state: string, why: RegExp | null, service: Partial<ServiceState>, Record<number, Partial<Status>>]
+		[state: string, why: RegExp | null, all: Partial<Status>, Record<number, Partial<Status>>]
 	> = [
 		['ok', null, {}, {}],
-		['degraded', /^messages are accepted, but r2 is isolated$/, {}, {2: isolated}],
-		['degraded', /^messages are accepted, but r2 does not vote$/, {}, {2: newStorage}],
+		['degraded', /^messages are accepted, but r2 is cut off from the other replicas$/, {}, {2: isolated}],
+		['degraded', /^messages are accepted, but r2 has no vote$/, {}, {2: newStorage}],
 		['degraded', /^messages are accepted, but the disk of r1 is nearly full$/, {}, {1: {isDiskLow: true}}],
-		['unavailable', /^no quorum: 1 of 3 replicas can vote/, {}, {1: isolated, 2: newStorage}],
-		['unavailable', /^no leader: /, {}, {0: noLeader, 1: noLeader, 2: noLeader}],
-		['unavailable', /^no quorum: r0 is the leader, but reaches too few/, {hasQuorum: false}, {}],
+		['unavailable', /^no quorum: r1 is running, but cut off /, {}, {1: isolated, 2: newStorage}],
+		['unavailable', /^electing: /, {}, {0: noLeader, 1: noLeader, 2: noLeader}],
+		['unavailable', /^no quorum: r0, r1 and r2 are running, but cut off /, {hasQuorum: false}, {}],
 		['unavailable', /^no space: the disks of r0 and r2 are nearly full; /, {fullDisks: [0, 2]}, {}],
-		['unavailable', /^hole in the log: all messages are blocked until slot 8 is decided$/, {hole: 8}, {}],
+		['unavailable', /^waiting: slot 8 is a hole$/, {hole: 8}, {}],
 	];
 	test('reports whether messages are accepted', async () => {
 		// Run the cases concurrently, because some of them wait for two seconds.
-		const reports = healthCases.map(async ([, , service, changes]) => {
+		const reports = healthCases.map(async ([, , all, changes]) => {
 			const {cluster, replicas} = await startFakeCluster(3);
-			for (const [id, replica] of replicas.entries()) {
-				replica.setStatus(changes[id] ?? {});
-				replica.setServiceState(service);
-			}
-
+			for (const [id, replica] of replicas.entries()) replica.setStatus({...all, ...changes[id]});
 			return createMonitor({cluster}).once();
 		});
 		for (const [index, {state, why}] of (await Promise.all(reports)).entries()) {
@@ -170,11 +167,11 @@ describe('Monitor.once', () => {
 
 	test('does not report a short-lived hole as a problem', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
-		replicas[0]!.setServiceState({hole: 8});
+		replicas[0]!.setStatus({hole: 8});
 		const monitor = createMonitor({cluster});
 		await until('the first hole', () => replicas[0]!.hellos.length > 0);
 		const report = monitor.once();
-		setTimeout(() => replicas[0]!.setServiceState({hole: 9}), 500);
+		setTimeout(() => replicas[0]!.setStatus({hole: 9}), 500);
 		expect(await report).toMatchObject({state: 'ok', why: null});
 	});
 
@@ -414,13 +411,13 @@ describe('MonitorStore', () => {
 		store.onEvents([{type: 'faultInjected', fault: 'kill', by: 'ta', view: 0, replica: 0, at: start}], start);
 		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta'});
 		store.onStatus(statusOf(0), start + 5);
-		store.onDisconnected(0, 'refused', start + 10);
-		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta', description: 'refused'});
+		store.onDisconnected(0, notRunning, start + 10);
+		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: 'ta', description: 'is not running'});
 
 		store.setStarting(0, true);
 		expect(store.replica(0)).toMatchObject({state: 'down', isStarting: true});
 		store.onStatus(statusOf(0), start + 500);
-		store.onDisconnected(0, 'refused', start + 600);
+		store.onDisconnected(0, notRunning, start + 600);
 		expect(store.replica(0)).toMatchObject({state: 'down', killedBy: null, isStarting: false});
 	});
 
@@ -429,23 +426,23 @@ describe('MonitorStore', () => {
 		const onPeerStatus = (at: number) => store.onStatus(statusOf(1, {connectedPeers: [0]}), at);
 		store.onStatus(statusOf(0), start);
 		onPeerStatus(start);
-		store.onDisconnected(0, 'connection lost', start + 1);
+		store.onDisconnected(0, {kind: 'other', reason: 'connection lost'}, start + 1);
 		// The peer has not yet noticed that replica 0 is down.
 		onPeerStatus(start + 1000);
-		store.onDisconnected(0, 'refused', start + 1001);
+		store.onDisconnected(0, notRunning, start + 1001);
 		expect(reachedBy()).toEqual([]);
 		// The replica has restarted, and the monitor has not tried to reconnect yet.
 		onPeerStatus(start + 5000);
 		expect(reachedBy()).toEqual([]);
-		store.onDisconnected(0, 'refused', start + 5001);
+		store.onDisconnected(0, notRunning, start + 5001);
 		expect(reachedBy()).toEqual([1]);
 		store.onStatus(statusOf(0), start + 5500);
 		expect(reachedBy()).toEqual([]);
 	});
 
 	test('does not report a replica as down while its first answer may still arrive', () => {
-		store.onDisconnected(0, 'no answer', start + 1000);
-		store.onDisconnected(1, 'refused', start + 1000);
+		store.onDisconnected(0, {kind: 'noAnswer', reason: 'no answer'}, start + 1000);
+		store.onDisconnected(1, notRunning, start + 1000);
 		expect(store.getSnapshot().replicas.map(({state}) => state)).toEqual(['unknown', 'down']);
 		store.refresh(start + 3001);
 		expect(store.replica(0)).toMatchObject({state: 'down', description: 'no answer'});
@@ -461,7 +458,7 @@ describe('MonitorStore', () => {
 		// The connections may have been closed while the monitor was suspended.
 		store.onStatus(statusOf(0), start + 62_000);
 		store.onResumed(start + 90_000);
-		store.onDisconnected(0, 'connection lost', start + 90_000);
+		store.onDisconnected(0, {kind: 'other', reason: 'connection lost'}, start + 90_000);
 		expect(store.replica(0)!.state).toBe('up');
 		store.refresh(start + 91_001);
 		expect(store.replica(0)!.state).toBe('down');

@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {notRunning} from '../../../source/chat/client/connection-failure.ts';
 import {MonitorStore} from '../../../source/chat/monitor/monitor-store.ts';
 import {ClusterRecorder} from '../../../source/chat/monitor/recorder.ts';
 import {
@@ -54,7 +55,7 @@ describe('a recording', () => {
 		client.append(rangeOf([message(14, 'a topic', {room: '#ops', isTopic: true})], 12));
 		client.setPeople({people: [{nick: 'bob', rooms: ['#main'], away: null}], isComplete: true});
 		compare();
-		monitor.onDisconnected(0, 'refused', now + 30);
+		monitor.onDisconnected(0, notRunning, now + 30);
 		monitor.onEvents([{...event, replica: 1, view: 1}], now + 40);
 		client.onServerEvent({name: 'redacted', data: [[12, 'alice']]});
 		compare();

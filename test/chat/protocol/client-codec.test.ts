@@ -27,17 +27,23 @@ const identity = {cluster: fc.string({minLength: 1, maxLength: 64}), rules: dige
 const version = fc.constant(1);
 const nonce = client;
 
-const serviceState = fc.record({
+const selfReport = {
 	view,
 	leader: fc.option(id),
-	position: count,
+	role: fc.constantFrom('leader', 'candidate', 'follower', 'nonVoting'),
+	voters: fc.array(id, {maxLength: 3}),
 	appliedSlot: count,
 	hasQuorum: fc.boolean(),
-	replicasToStart: fc.nat(),
+	activeVoters: fc.array(id, {maxLength: 3}),
+	isStarting: fc.boolean(),
+	replicasToStart: fc.option(fc.nat()),
+	slotsBehind: count,
 	hole: fc.option(number),
 	isHoleSkipped: fc.boolean(),
 	fullDisks: fc.array(id, {maxLength: 5}),
-});
+	slowDisks: fc.array(fc.record({replica: id, ms: count, isRunning: fc.boolean()}), {maxLength: 3}),
+};
+const serviceState = fc.record({...selfReport, position: count});
 /** The ids of the clients that share a connection, by index. */
 const clients = ['a', 'b', 'c'].map(digit => digit.repeat(32));
 const attached = new Map(clients.entries());
@@ -239,10 +245,7 @@ const events: Record<
 	status: [
 		wire.decodeStatus,
 		fc.record({
-			view,
-			leader: fc.option(id),
-			role: fc.constantFrom('leader', 'candidate', 'follower', 'nonVoting'),
-			voters: fc.array(id, {maxLength: 3}),
+			...selfReport,
 			isSuspecting: fc.boolean(),
 			accepted: count,
 			decided: count,
@@ -255,7 +258,6 @@ const events: Record<
 			logVersion: fc.record({version: count, slot: count, latest: count}),
 			id,
 			now: count,
-			appliedSlot: count,
 			messages: count,
 			hash: digest,
 			hashSlot: count,

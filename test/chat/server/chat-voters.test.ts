@@ -226,10 +226,17 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect(policy.replace([1, 2])).toEqual({ok: false, reason: 'r2 does not answer', absent: [2]});
 	});
 
-	test('logs that it is waiting for a replica with a vote', () => {
+	test('advises founding only once every replica has reported an empty log', () => {
 		core = {...coreOf('', '1a'), leader: null, proposer: {phase: 'idle'}};
+		storages[0] = storageOf(0);
+		policy.onHeartbeat(2, 0);
 		changes.check();
-		expect(logged).toEqual([expect.stringContaining('has not reached a replica that has one')]);
+		policy.onHeartbeat(0, 1);
+		changes.check();
+		expect(logged).toEqual([]);
+		policy.onHeartbeat(0, 0);
+		changes.check();
+		expect(logged).toEqual([expect.stringContaining('run: paxos-chat found')]);
 	});
 
 	test('logs how to give a vote to a replica whose storage has changed', () => {

@@ -31,7 +31,7 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 		const {code, stderr} = await run('--timeout', '1');
 		expect(code).toBe(3);
 		expect(stderr).toMatch(
-			/^paxos-chat: no replica was reached .* \(r0 refused\)\); ask the person who invited you$/m,
+			/^paxos-chat: no replica was reached .* \(r0 is not running\)\); ask the person who invited you$/m,
 		);
 		expect(stderr).not.toMatch(/built-in|starting/);
 		expect((await run('cluster')).stderr).toContain('no replica belongs to this machine');

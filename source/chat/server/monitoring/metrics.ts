@@ -1,51 +1,51 @@
 import {X509Certificate} from 'node:crypto';
 import type {IncomingMessage} from 'node:http';
 import {isLoopback} from '../../../common/local-address.ts';
-import type {ReplicaId, Slot} from '../../../consensus/index.ts';
+import type {ReplicaId} from '../../../consensus/index.ts';
+import type {Durations, ReplicaLatency} from '../../../replication/index.ts';
 import type {PlainAnswer} from '../../endpoint/http-server.ts';
 import {isMetricsToken} from '../../protocol/authentication.ts';
-import type {ServiceState, Status} from '../../protocol/events.ts';
+import type {Diagnosis} from '../../protocol/diagnosis.ts';
+import {describeOutage, describeWarning} from '../../protocol/diagnosis-text.ts';
+import type {Status} from '../../protocol/events.ts';
 
 /** The input for metrics and health checks. It contains no user names or message texts. */
 export type HealthSnapshot = {
 	readonly status: Status;
-	readonly serviceState: ServiceState;
-	/** The reason new messages are being refused, if they are. */
-	readonly refusalReason: string | undefined;
-	/** The reachable voters, including this replica. */
-	readonly activeVoters: readonly ReplicaId[];
-	/** The last delivered slot of each reachable peer. */
-	readonly deliveredSlots: readonly Slot[];
-	readonly windowSlots: number;
+	/** The diagnosis from this replica's own facts. */
+	readonly diagnosis: Diagnosis;
+	/** The reason for refusing new messages if the replica is about to stop. */
+	readonly shutdownReason: string | undefined;
+	/** The number of slots by which the replica trails its most advanced peer. */
+	readonly lag: number;
+	readonly latency: ReplicaLatency;
 	readonly clockDifferenceMs: number;
 	/** The replica's TLS certificate in PEM format, if any. */
 	readonly certificate: string | undefined;
 };
 
-const slotsBehind = ({status, deliveredSlots}: HealthSnapshot): number =>
-	Math.max(0, ...deliveredSlots.map(slot => slot - status.appliedSlot));
-
-/** Returns why the replica is unhealthy (not voting, lagging, or unable to decide messages), or undefined. */
-function problemOf(health: HealthSnapshot): string | undefined {
-	const {status, serviceState, refusalReason, activeVoters, windowSlots} = health;
-	const {id, role, voters, leader, isSuspecting} = status;
-	const {hasQuorum, hole} = serviceState;
-	if (refusalReason !== undefined) return refusalReason;
-	if (role === 'nonVoting') return `r${id} has no vote: see its log or the leader's for the reason`;
-	if (!hasQuorum)
-		return `no quorum: r${id} reaches ${activeVoters.length} of ${voters.length} voters, including itself`;
-	if (leader === null || isSuspecting) return 'no leader: the replicas are about to elect one';
-	if (hole !== null) return `hole in the log: all messages are blocked until slot ${hole} is decided`;
-	const missing = slotsBehind(health);
-	return missing > windowSlots ? `r${id} is catching up: ${missing} slots behind` : undefined;
+/** Returns why the replica is not ready (stopping, not voting, lagging, or in an outage), or undefined. */
+function problemOf({diagnosis: {outage, warnings}, shutdownReason}: HealthSnapshot): string | undefined {
+	if (shutdownReason !== undefined) return shutdownReason;
+	if (outage) return describeOutage(outage);
+	const warning = warnings.find(({code}) => code === 'noVote' || code === 'catchingUp');
+	return warning && describeWarning(warning);
 }
 
+/** A metric's value: a number, a histogram, or a number for each peer. Undefined omits the metric. */
+type Reading =
+	| number
+	| boolean
+	| Durations
+	| ReadonlyArray<readonly [peer: ReplicaId, value: number]>
+	| undefined;
+
 /**
- * The Prometheus metrics by name, each with its help text and a reader that returns undefined to omit it.
- * Names ending in `_total` are counters; the rest are gauges.
+ * The Prometheus metrics by name, each with its help text and a reader. Names ending in `_total` are
+ * counters.
  */
 export const metrics: Readonly<
-	Record<string, readonly [help: string, read: (health: HealthSnapshot) => number | boolean | undefined]>
+	Record<string, readonly [help: string, read: (health: HealthSnapshot) => Reading]>
 > = {
 	paxos_chat_healthy: [
 		'Whether this replica votes and is up to date, and messages are decided; if not, /healthz says why.',
@@ -53,27 +53,43 @@ export const metrics: Readonly<
 	],
 	paxos_chat_has_quorum: [
 		'Whether this replica reaches a majority of the voters.',
-		({serviceState}) => serviceState.hasQuorum,
+		({status}) => status.hasQuorum,
 	],
 	paxos_chat_voters: ['Replicas that have a vote.', ({status}) => status.voters.length],
 	paxos_chat_voters_reached: [
 		'Voters that this replica reaches, including itself.',
-		({activeVoters}) => activeVoters.length,
+		({status}) => status.activeVoters.length,
 	],
 	paxos_chat_leading: [
 		'Whether this replica is the leader and reaches a majority.',
-		({status, serviceState}) => status.role === 'leader' && serviceState.hasQuorum,
+		({status}) => status.role === 'leader' && status.hasQuorum,
 	],
 	paxos_chat_views_total: [
 		'Views entered since this replica started; each new leader begins one.',
 		({status}) => status.counts.viewsEntered,
 	],
-	paxos_chat_slots_behind: ['Slots by which this replica trails its most advanced peer.', slotsBehind],
+	paxos_chat_slots_behind: ['Slots by which this replica trails its most advanced peer.', ({lag}) => lag],
 	paxos_chat_messages_total: ['Messages in the log of this replica.', ({status}) => status.messages],
 	paxos_chat_clients: ['Clients that are connected to this replica.', ({status}) => status.clients],
 	paxos_chat_disk_low: [
 		'Whether the disk has less free space than twice reserveBytes.',
 		({status}) => status.isDiskLow,
+	],
+	paxos_chat_disk_slow: [
+		'Whether the latest journal sync took 0.5 seconds or more, or the running one has.',
+		({status}) => status.slowDisks.some(({replica}) => replica === status.id),
+	],
+	paxos_chat_journal_sync_duration_seconds: [
+		'Time to write and sync a journal record.',
+		({latency}) => latency.syncs,
+	],
+	paxos_chat_decision_duration_seconds: [
+		'Time from proposing a request on this replica to its decision.',
+		({latency}) => latency.decisions,
+	],
+	paxos_chat_peer_round_trip_seconds: [
+		'The latest round-trip time to each connected peer.',
+		({latency}) => Array.from(latency.roundTripsMs, ([peer, ms]) => [peer, ms / 1000] as const),
 	],
 	paxos_chat_clock_difference_seconds: [
 		'Offset of this clock from the median of all replicas; 0 if within 10 seconds.',
@@ -90,13 +106,26 @@ export const metrics: Readonly<
 const formatMetrics = (health: HealthSnapshot): string =>
 	Object.entries(metrics)
 		.flatMap(([name, [help, read]]) => {
-			const value = read(health);
-			const type = name.endsWith('_total') ? 'counter' : 'gauge';
-			return value === undefined
-				? []
-				: `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${name} ${Number(value)}\n`;
+			const reading = read(health);
+			if (reading === undefined) return [];
+			const isHistogram = typeof reading === 'object' && 'buckets' in reading;
+			const type = isHistogram ? 'histogram' : name.endsWith('_total') ? 'counter' : 'gauge';
+			const samples = samplesOf(reading).map(sample => `${name}${sample}\n`);
+			return [`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`, ...samples];
 		})
 		.join('');
+
+/** Returns the lines of a metric, without its name at their start. */
+function samplesOf(reading: NonNullable<Reading>): readonly string[] {
+	if (typeof reading !== 'object') return [` ${Number(reading)}`];
+	if (!('buckets' in reading)) return reading.map(([peer, value]) => `{peer="${peer}"} ${value}`);
+	return [
+		...reading.buckets.map(({upToMs, count}) => `_bucket{le="${upToMs / 1000}"} ${count}`),
+		`_bucket{le="+Inf"} ${reading.count}`,
+		`_sum ${reading.sumMs / 1000}`,
+		`_count ${reading.count}`,
+	];
+}
 
 /**
  * Whether a request may read the metrics: it has the bearer token or comes from a local program. Web pages in

@@ -3,6 +3,8 @@ import type {Logger} from '../../../common/logger.ts';
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
 import type {ClusterConfig} from '../../cluster.ts';
+import {type Diagnosis, diagnose, type ReplicaFacts} from '../../protocol/diagnosis.ts';
+import {describeOutage} from '../../protocol/diagnosis-text.ts';
 import {describeEvent, levelOf} from '../../protocol/event-text.ts';
 import type {HashResponse, ReplicaEvent, ReportedEvent, ServiceState, Status} from '../../protocol/events.ts';
 import {latestLogVersion} from '../../state/log-version.ts';
@@ -48,6 +50,10 @@ export class StatusReporter {
 	#recovery: {readonly ownSlot: Slot; readonly leaderSlot: Slot | null} | null = null;
 	/** The skipped slot in the latest heartbeat from a leader; 0 if there is none. */
 	#announcedSkip: Slot = 0;
+	/** Whether the core's latest hole was only a slot that this replica had yet to fetch. */
+	#isHoleLag = false;
+	/** The uptime at which the replica last had a quorum; null until it has had one. */
+	#quorum: {readonly seenAtMs: number; readonly isLossLogged: boolean} | null = null;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;
 	/** When `#appliedSlot` last changed, in milliseconds on the monotonic clock. */
@@ -100,7 +106,7 @@ export class StatusReporter {
 		const {chat, log, sendEvents} = this.#sources;
 		const {id} = chat.replica.core.options;
 		const at = Date.now();
-		const reported = this.#eventThrottle.filter(events);
+		const reported = this.#eventThrottle.filter(events.filter(event => this.#isNews(event)));
 		if (reported.length === 0) return;
 		for (const event of reported)
 			log(
@@ -110,6 +116,41 @@ export class StatusReporter {
 		// Send the status first, so that monitors never show an event next to an older state.
 		this.#publish();
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
+	}
+
+	/** Returns false for an event of the core that would suggest a problem that does not exist. */
+	#isNews(event: ReportedEvent): boolean {
+		const {options, voters} = this.#sources.chat.replica.core;
+		switch (event.type) {
+			// The core applies one rule to all replicas, so a candidate that waits for its peers suspects itself.
+			case 'leaderSuspected':
+				return event.reason.type === 'noProgress' || voters.leaderOf(event.view) !== options.id;
+			// A slot that a peer has delivered is only missing here, and is being fetched.
+			case 'holeFound':
+				this.#isHoleLag = this.lag > 0;
+				return !this.#isHoleLag;
+			case 'holeFilled':
+				return !this.#isHoleLag;
+			default:
+				return true;
+		}
+	}
+
+	/** Logs when the replica has been without its quorum for an election timeout, and when it has one again. */
+	#logQuorum(): void {
+		const {chat, cluster, log} = this.#sources;
+		const nowMs = chat.uptimeMs();
+		if (chat.voters.hasQuorum) {
+			if (this.#quorum?.isLossLogged) log('hears a majority of the voters again');
+			this.#quorum = {seenAtMs: nowMs, isLossLogged: false};
+		} else if (
+			this.#quorum?.isLossLogged === false &&
+			nowMs - this.#quorum.seenAtMs >= cluster.electionTimeoutMs
+		) {
+			const {outage} = this.diagnosis();
+			if (outage) log(describeOutage(outage), 'warn');
+			this.#quorum = {...this.#quorum, isLossLogged: true};
+		}
 	}
 
 	/** Milliseconds until the monitors need the next status. */
@@ -129,6 +170,7 @@ export class StatusReporter {
 		if (hasProgress) this.#appliedAtMs = now;
 		this.#appliedSlot = appliedSlot;
 		this.#logProgress(now);
+		this.#logQuorum();
 	}
 
 	/** Logs the applied slot and log hash while the log grows. Replicas in sync log the same final line. */
@@ -165,20 +207,54 @@ export class StatusReporter {
 	}
 
 	serviceState(): ServiceState {
-		const {diskSpace, replica, state: chat, voters} = this.#sources.chat;
+		const {chat, cluster} = this.#sources;
+		const {diskSpace, replica, state, voters} = chat;
 		const {core} = replica;
 		const skippedSlot = core.proposer.phase === 'leading' ? core.proposer.skippedSlot : this.#announcedSkip;
+		const nextSlot = core.learner.deliveredSlot + 1;
+		const lag = this.lag;
+		// Any other hole counts only once it has lasted, because votes often arrive out of order.
+		const isHoleSkipped = core.learner.hasHole && nextSlot === skippedSlot && replica.voters.leader !== null;
 		return {
 			view: Math.max(0, core.view),
 			leader: core.leader,
-			position: chat.position,
-			appliedSlot: chat.appliedSlot,
+			role: core.role,
+			voters: core.voters.ids,
+			position: state.position,
+			appliedSlot: state.appliedSlot,
 			hasQuorum: voters.hasQuorum,
+			activeVoters: replica.voters.active,
+			isStarting: !voters.hasQuorum && chat.uptimeMs() < cluster.electionTimeoutMs,
 			replicasToStart: voters.replicasToStart,
-			hole: core.hole,
-			isHoleSkipped: core.hole === skippedSlot && replica.voters.leader !== null,
+			slotsBehind: core.hole !== null || lag > cluster.windowSlots ? lag : 0,
+			hole: isHoleSkipped ? nextSlot : lag > 0 ? null : core.hole,
+			isHoleSkipped,
 			fullDisks: diskSpace.fullDisks,
+			slowDisks: core.voters.ids.flatMap(id => {
+				const sync = replica.slowSyncOf(id);
+				return sync ? [{replica: id, ...sync}] : [];
+			}),
 		};
+	}
+
+	/** The number of slots by which this replica trails its most advanced peer. */
+	get lag(): number {
+		const {replica, state} = this.#sources.chat;
+		const slots = Array.from(replica.voters.livePeers.values(), ({deliveredSlot}) => deliveredSlot);
+		return Math.max(state.appliedSlot, ...slots) - state.appliedSlot;
+	}
+
+	/** Diagnoses the cluster from what this replica knows. */
+	diagnosis(): Diagnosis {
+		const {chat, cluster} = this.#sources;
+		const {core, machine, voters} = chat.replica;
+		const report = {...this.serviceState(), isSuspecting: core.failureDetector.isSuspecting};
+		const facts = machine.membership.peers.map(({id}): ReplicaFacts => {
+			if (id === core.options.id) return {id, contact: 'reporting', report};
+			const isVoteless = voters.livePeers.has(id) && !report.activeVoters.includes(id);
+			return {id, contact: isVoteless ? 'voteless' : 'unknown'};
+		});
+		return diagnose(facts, cluster.f);
 	}
 
 	status(): Status {
@@ -186,12 +262,13 @@ export class StatusReporter {
 		const {diskSpace, replica, state: chat} = this.#sources.chat;
 		const {core} = replica;
 		const {loss, isIsolated, dropped} = replica.faults;
+		const {position, ...serviceState} = this.serviceState();
 		return {
+			...serviceState,
 			...core.status(),
 			id: core.options.id,
 			now: Date.now(),
-			appliedSlot: chat.appliedSlot,
-			messages: chat.position,
+			messages: position,
 			hash: chat.hash,
 			hashSlot: chat.appliedSlot,
 			compactedThrough: core.acceptor.compactedThrough,

@@ -1,13 +1,19 @@
+import {spawnSync} from 'node:child_process';
 import {once} from 'node:events';
 import {get, type IncomingMessage} from 'node:http';
 import {text} from 'node:stream/consumers';
 import {setTimeout as pause} from 'node:timers/promises';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {metricsTokenOf} from '../../../../source/chat/protocol/authentication.ts';
+import {diagnose} from '../../../../source/chat/protocol/diagnosis.ts';
+import type {Status} from '../../../../source/chat/protocol/events.ts';
 import {
 	answerMonitoringRequest,
 	type HealthSnapshot,
 } from '../../../../source/chat/server/monitoring/metrics.ts';
+import {Histogram} from '../../../../source/replication/latency/histogram.ts';
+import {testWithTools} from '../../../support/tools.ts';
+import {statusOf as replicaStatusOf} from '../../client/fake-replica.ts';
 import {type InProcessCluster, startCluster} from '../test-cluster.ts';
 
 describe("a replica's monitoring endpoints", () => {
@@ -38,12 +44,16 @@ describe("a replica's monitoring endpoints", () => {
 		await cluster.runLoad(10, {clients: 1});
 		const [status, before] = await ask('/metrics');
 		expect(status).toBe(200);
-		expect(before).toMatch(/^(?:# HELP (\w+) .+\n# TYPE \1 (?:gauge|counter)\n\1 -?\d+(?:\.\d+)?\n)+$/);
+		expect(before).toMatch(
+			/^(?:# HELP (\w+) .+\n# TYPE \1 (?:gauge|counter|histogram)\n(?:\1\S* [-\d.e]+\n)*)+$/,
+		);
+		for (const name of ['journal_sync', 'decision'])
+			expect(before).toMatch(new RegExp(`\npaxos_chat_${name}_duration_seconds_count [1-9]`));
 		for (const line of ['healthy 1', 'has_quorum 1', 'voters 3', 'voters_reached 3', 'slots_behind 0'])
 			expect(before).toContain(`\npaxos_chat_${line}\n`);
 		expect(before).toMatch(/\npaxos_chat_messages_total [1-9]/);
 		await Promise.all([cluster.stop(1), cluster.stop(2)]);
-		await untilHealthIs([503, 'no quorum: r0 reaches 1 of 3 voters, including itself\n']);
+		await untilHealthIs([503, 'no quorum: r1 and r2 do not answer, which leaves 1 of 3 voters (2 needed)\n']);
 		const [, after] = await ask('/metrics');
 		for (const line of ['healthy 0', 'has_quorum 0', 'leading 0', 'voters 3', 'voters_reached 1'])
 			expect(after).toContain(`\npaxos_chat_${line}\n`);
@@ -58,22 +68,24 @@ describe("a replica's monitoring endpoints", () => {
 });
 
 const secret = Buffer.alloc(32, 7);
-const healthy: HealthSnapshot = {
-	status: {
-		id: 0,
-		role: 'follower',
-		voters: [0, 1, 2],
-		leader: 1,
-		appliedSlot: 100,
-	} as unknown as HealthSnapshot['status'],
-	serviceState: {hasQuorum: true, hole: null} as HealthSnapshot['serviceState'],
-	refusalReason: undefined,
-	activeVoters: [0, 1, 2],
-	deliveredSlots: [101, 99],
-	windowSlots: 64,
-	clockDifferenceMs: 0,
-	certificate: undefined,
-};
+
+/** Returns the health of r1 in a cluster that r0 leads. */
+function snapshotOf(change: Partial<Status> = {}): HealthSnapshot {
+	const status = replicaStatusOf(1, change);
+	const histogram = new Histogram();
+	for (const ms of [0.2, 3, 60_000]) histogram.record(ms);
+	return {
+		status,
+		diagnosis: diagnose([{id: 1, contact: 'reporting', report: status}], 1),
+		shutdownReason: undefined,
+		lag: 0,
+		latency: {syncs: histogram.durations, decisions: histogram.durations, roundTripsMs: new Map([[2, 1.5]])},
+		clockDifferenceMs: 0,
+		certificate: undefined,
+	};
+}
+
+const healthy = snapshotOf();
 
 function answer(remoteAddress: string, headers: object, watched = healthy, url = '/healthz') {
 	const request = {url, headers: {host: 'localhost:7100', ...headers}, socket: {remoteAddress}};
@@ -99,7 +111,7 @@ test.each([
 	['an image in such a page', '127.0.0.1', {'sec-fetch-site': 'cross-site'}, 401],
 	['a browser with the address typed in', '127.0.0.1', {'sec-fetch-site': 'none'}, 200],
 ])('%s gets the right answer', (_, address, headers, status) => {
-	expect(answer(address, headers, {...healthy, refusalReason: 'r0 is about to stop'})).toEqual({
+	expect(answer(address, headers, {...healthy, shutdownReason: 'r0 is about to stop'})).toEqual({
 		status: 503,
 		text: status === 200 ? 'r0 is about to stop\n' : 'not ready\n',
 	});
@@ -107,25 +119,42 @@ test.each([
 });
 
 test('probes need no token, may have a query, and only readiness depends on the quorum', () => {
-	const alone = {...healthy, serviceState: {...healthy.serviceState, hasQuorum: false}};
+	const alone = snapshotOf({hasQuorum: false, activeVoters: [1]});
 	const statusOf = (url: string, watched: HealthSnapshot) => answer('192.0.2.1', {}, watched, url)?.status;
 	const urls = ['/livez', '/readyz', '/healthz?x=1'];
 	expect(urls.map(url => statusOf(url, healthy))).toEqual([200, 200, 200]);
 	expect(urls.map(url => statusOf(url, alone))).toEqual([200, 503, 503]);
 });
 
-test.each<[string, Partial<HealthSnapshot>]>([
-	[
-		"r0 has no vote: see its log or the leader's for the reason",
-		{status: {...healthy.status, role: 'nonVoting'}},
-	],
-	['no leader: the replicas are about to elect one', {status: {...healthy.status, isSuspecting: true}}],
-	[
-		'hole in the log: all messages are blocked until slot 101 is decided',
-		{serviceState: {...healthy.serviceState, hole: 101}},
-	],
-	['r0 is catching up: 65 slots behind', {deliveredSlots: [99, 165]}],
-	['r0 is about to stop', {refusalReason: 'r0 is about to stop'}],
-])('an unhealthy replica reports: %s', (problem, change) => {
-	expect(answer('::1', {}, {...healthy, ...change})).toEqual({status: 503, text: `${problem}\n`});
+const slowDisks = [{replica: 0, ms: 2000, isRunning: false}];
+
+test.each<[number, string, Partial<Status>]>([
+	[503, 'r1 has no vote', {role: 'nonVoting'}],
+	[503, 'electing: view 0 has no working leader', {isSuspecting: true}],
+	[503, 'waiting: slot 101 is a hole', {hole: 101}],
+	[503, 'r1 is catching up', {slotsBehind: 65}],
+	[503, 'slow disk: the disk of r0 took 2.0 s to sync', {slowDisks, isSuspecting: true}],
+	[200, 'ok', {slowDisks}],
+])('the readiness probe answers %d %s', (status, text, change) => {
+	expect(answer('::1', {}, snapshotOf(change))).toEqual({status, text: `${text}\n`});
+});
+
+test('latencies are given in seconds, in cumulative buckets', () => {
+	expect(answer('::1', {}, healthy, '/metrics')!.text.split('\n')).toEqual(
+		expect.arrayContaining([
+			'paxos_chat_journal_sync_duration_seconds_bucket{le="0.002"} 1',
+			'paxos_chat_journal_sync_duration_seconds_bucket{le="0.004"} 2',
+			'paxos_chat_journal_sync_duration_seconds_bucket{le="16.384"} 2',
+			'paxos_chat_journal_sync_duration_seconds_bucket{le="+Inf"} 3',
+			'paxos_chat_peer_round_trip_seconds{peer="2"} 0.0015',
+		]),
+	);
+});
+
+testWithTools(['promtool'])('promtool accepts the metrics and the alerting rules', async () => {
+	const input = answer('::1', {}, healthy, '/metrics')!.text;
+	for (const subject of [['metrics'], ['rules', 'docs/prometheus-rules.yml']])
+		expect(spawnSync('promtool', ['check', ...subject], {input, encoding: 'utf8'})).toMatchObject({
+			status: 0,
+		});
 });

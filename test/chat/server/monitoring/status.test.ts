@@ -30,6 +30,7 @@ function createReporter(hasMonitors = true) {
 		proposer: {phase: 'following'},
 		acceptor: {accepted: new Map(), compactedThrough: 0, highestAcceptedSlot: 0},
 		learner: {decided: new Map(), highestDecidedSlot: 0, deliveredSlot: 0},
+		voters: {ids: []},
 		status: () => ({}),
 	};
 	const observer = {} as Required<ReplicaObserver<Request>>;
@@ -41,7 +42,13 @@ function createReporter(hasMonitors = true) {
 		observe: (hooks: ReplicaObserver<Request>) => Object.assign(observer, hooks),
 	};
 	const reporter = new StatusReporter({
-		chat: {replica: running, state: chat, diskSpace: {isLow: false}} as unknown as ChatReplica,
+		chat: {
+			replica: running,
+			state: chat,
+			diskSpace: {isLow: false},
+			voters: {hasQuorum: true},
+			uptimeMs: () => 0,
+		} as unknown as ChatReplica,
 		cluster: {...defaults, f: 1, open: true, replicas: []},
 		hasFaultInjection: true,
 		clients: () => 0,
