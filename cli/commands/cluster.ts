@@ -34,9 +34,9 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		secretFile: flags.secretFile,
 		extraArguments: flags.noFaults ? [] : ['--faults'],
 		output: 'inherit',
-		onExit: async (id, how) => {
+		onExit: async (id, how, exitCode) => {
 			if (shutdownSignal.aborted) return;
-			const code = Number(/^exit code (\d+)$/.exec(how)?.[1] ?? 1);
+			const code = exitCode ?? 1;
 			// A replica that lost its storage has logged its own advice, and a restart would not help.
 			const advice =
 				code === storageLostCode ? '' : `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;

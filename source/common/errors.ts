@@ -10,9 +10,12 @@ export const storageLostCode = 6;
 export class UserError extends Error {
 	override readonly name = 'UserError';
 	readonly exitCode: ExitCode;
+	/** The message without `options.advice`, for a caller in whose situation that advice would be wrong. */
+	readonly problem: string;
 
-	constructor(message: string, exitCode: ExitCode = 1, options?: ErrorOptions) {
-		super(message, options);
+	constructor(problem: string, exitCode: ExitCode = 1, options?: ErrorOptions & {readonly advice?: string}) {
+		super(options?.advice === undefined ? problem : `${problem}; ${options.advice}`, options);
+		this.problem = problem;
 		this.exitCode = exitCode;
 	}
 }

@@ -41,7 +41,10 @@ export function toUserError(path: string, error: unknown): UserError {
 	if (error instanceof UserError) return error;
 	const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
 	const reason = hasMessage ? String(error.message) : String(error);
-	return new UserError(`${path}: ${reason}; ${adviceFor(error)}, then start again`, 1, {cause: error});
+	return new UserError(`${path}: ${reason}`, 1, {
+		cause: error,
+		advice: `${adviceFor(error)}, then start again`,
+	});
 }
 
 const openTimeoutMs = 10_000;

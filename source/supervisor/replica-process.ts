@@ -88,6 +88,11 @@ export class ReplicaProcess {
 			for (const stream of [child.stdout, child.stderr]) createInterface(stream!).on('line', output);
 	}
 
+	/** The exit code; null while the process runs, or if a signal has ended it. */
+	get exitCode(): number | null {
+		return this.#process.exitCode;
+	}
+
 	get pid(): number | null {
 		return this.#process.pid ?? null;
 	}

@@ -16,7 +16,7 @@ export type SupervisorOptions = {
 	 * Called whenever a replica started by this supervisor exits. `how` is, for example, `exit code 1` or
 	 * `SIGKILL`.
 	 */
-	readonly onExit?: (id: ReplicaId, how: string) => void;
+	readonly onExit?: (id: ReplicaId, how: string, code: number | null) => void;
 	/** The script to run as `SCRIPT replica ID …`. Default: this program's CLI. */
 	readonly script?: string;
 };
@@ -92,12 +92,12 @@ export class Supervisor {
 		void replica.exited.then(how => {
 			this.#replicas.delete(id);
 			this.#owned.delete(replica);
-			onExit?.(id, how);
+			onExit?.(id, how, replica.exitCode);
 		});
 		if (await replica.ready) return replica.pid!;
 		const how = await replica.exited;
 		// Pass on the exit codes that tell a service manager not to try again.
-		const code = ([2, storageLostCode] as const).find(each => how === `exit code ${each}`) ?? 1;
+		const code = ([2, storageLostCode] as const).find(each => each === replica.exitCode) ?? 1;
 		throw new UserError(`r${id} did not start: ${replica.failure ?? how}`, code);
 	}
 

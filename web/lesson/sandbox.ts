@@ -2,6 +2,7 @@ import {messageOf} from '../../source/common/errors.ts';
 import {
 	defaultOptions,
 	type Input,
+	InvariantError,
 	type JournalEntry,
 	type Message,
 	type Output,
@@ -431,7 +432,7 @@ export class Sandbox {
 		try {
 			run();
 		} catch (error) {
-			if (!messageOf(error).startsWith('invariant violated')) throw error;
+			if (!(error instanceof InvariantError)) throw error;
 			this.#machines[id]!.isDown = true;
 			this.failures.set(id, messageOf(error));
 			this.trace.addNote(id, ['stops: assertion failed'], 'down');

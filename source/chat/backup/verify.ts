@@ -273,8 +273,8 @@ async function readChatLog(
 				`${path}: damaged after byte ${wrongAt}; it will be rebuilt from the journal at the next start`,
 			);
 	} catch (error) {
-		// Keep only the diagnosis; the text after the semicolon is advice for a starting replica.
-		problems.push(toUserError(path, error).message.split(';')[0]!);
+		// The advice is meant for a starting replica.
+		problems.push(toUserError(path, error).problem);
 	} finally {
 		await file.close();
 	}

@@ -1,5 +1,6 @@
 import {dirname} from 'node:path';
 import {UserError} from '../../common/errors.ts';
+import {adviceFor} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
 import type {LogFile, LogFileSystem, LogPoint} from '../../replication/index.ts';
 import {nextHash} from '../../replication/index.ts';
@@ -378,9 +379,8 @@ export class ChatLog {
 	#fail(operation: 'write' | 'sync', cause: unknown): Error {
 		if (this.#finalError) return this.#finalError;
 		const {message} = cause as Error;
-		const advice = /^(?:ENOSPC|EDQUOT)/.test(message) ? 'free some space on the disk' : 'check the disk';
-		const text = `cannot ${operation} ${this.#path}: ${message}; ${advice}, then start again`;
-		const error = new UserError(text, 1, {cause});
+		const advice = `${adviceFor(cause)}, then start again`;
+		const error = new UserError(`cannot ${operation} ${this.#path}: ${message}`, 1, {cause, advice});
 		this.#finalError = error;
 		const writes = this.#queue;
 		this.#queue = [];

@@ -139,14 +139,16 @@ export function linesOf(path: string, {lines, end}: LogSlot) {
 	const version = findLogVersion(text);
 	if (version > latestLogVersion)
 		throw new UserError(
-			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
+			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}`,
+			1,
+			{advice: 'nothing is damaged: update paxos-chat and start it again'},
 		);
 	throw chatLogDamaged(path, `before byte ${end.bytes}: this version cannot read one of the lines`);
 }
 
 /** Builds the fatal error for a damaged chat log. */
 export const chatLogDamaged = (path: string, where: string): UserError =>
-	new UserError(
-		`${path} is damaged ${where}; this replica is stopping; copy the file from another replica, along with its redactions file if there is one, and start again`,
-		storageLostCode,
-	);
+	new UserError(`${path} is damaged ${where}`, storageLostCode, {
+		advice:
+			'this replica is stopping; copy the file from another replica, along with its redactions file if there is one, and start again',
+	});

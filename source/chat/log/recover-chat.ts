@@ -1,3 +1,4 @@
+import {UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {Disk, LogPoint, ReadableFile} from '../../replication/index.ts';
 import {logStart} from '../../replication/index.ts';
@@ -58,7 +59,8 @@ async function recoverState(
 		await overwriteTexts(file, redacted, start.bytes);
 		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
-			log(`${paths.snapshot} cannot be used (${error.message.split(';')[0]}): reading the whole log`, 'warn');
+			const problem = error instanceof UserError ? error.problem : error.message;
+			log(`${paths.snapshot} cannot be used (${problem}): reading the whole log`, 'warn');
 			cache = undefined;
 			return replayLog(options, file, start, redacted);
 		});

@@ -52,6 +52,7 @@ export type PhaseFacts = {
 export type Exit = {
 	/** How the process ended, for example `exit code 1` or `SIGKILL`. */
 	readonly exitStatus: string;
+	readonly exitCode: number | null;
 	/** The lines that the process has printed. */
 	readonly lines: readonly string[];
 };
@@ -236,7 +237,7 @@ export class TestCluster extends ScenarioCluster {
 
 		await this.changeMachines(...change);
 		await this.waitUntil('the released replicas exit', () => exits.length === ids.length);
-		const isClean = exits.every(status => status === 'exit code 0');
+		const isClean = ids.map(id => this.#replicas.get(id)!.process).every(({exitCode}) => exitCode === 0);
 		expect('the released replicas exit with code 0', isClean, exits.join(', '));
 		for (const id of ids) await this.#waitUntilDisconnected(id);
 	}
@@ -291,12 +292,13 @@ export class TestCluster extends ScenarioCluster {
 	async startExpectingExit(id: ReplicaId): Promise<Exit> {
 		this.log(`starting replica ${id}, which must refuse to run`);
 		let exitStatus: string | undefined;
-		void this.#launch(id).exited.then(status => {
+		const replica = this.#launch(id);
+		void replica.exited.then(status => {
 			exitStatus = status;
 		});
 		const status = await this.waitUntil(`replica ${id} exits`, () => exitStatus);
 		await this.#waitUntilDisconnected(id);
-		return {exitStatus: status, lines: this.linesOf(id)};
+		return {exitStatus: status, exitCode: replica.exitCode, lines: this.linesOf(id)};
 	}
 
 	async explain(caption: Caption, {pausesClients = false} = {}): Promise<void> {

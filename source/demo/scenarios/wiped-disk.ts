@@ -37,8 +37,8 @@ async function wipeDirectory(cluster: TestCluster, starts: number): Promise<stri
 	await cluster.kill(1);
 	await cluster.wipeStorage(1);
 	for (let start = 1; start <= starts; start++) {
-		const {exitStatus, lines} = await cluster.startExpectingExit(1);
-		expect('a wiped replica exits', exitStatus === `exit code ${storageLostCode}`, exitStatus);
+		const {exitCode, exitStatus, lines} = await cluster.startExpectingExit(1);
+		expect('a wiped replica exits', exitCode === storageLostCode, exitStatus);
 		expect('it explains why in one line', lines.length === 1, lines.join(' | '));
 		await cluster.waitForMessages(100);
 	}

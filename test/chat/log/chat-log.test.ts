@@ -312,7 +312,10 @@ describe('ChatLog on a failing disk', () => {
 	});
 
 	test.each([
-		{outcome: new Error('ENOSPC: no space left on device'), advice: 'free some space on the disk'},
+		{
+			outcome: Object.assign(new Error('ENOSPC: no space left on device'), {code: 'ENOSPC'}),
+			advice: 'free some space on the disk',
+		},
 		{outcome: 0, advice: 'check the disk'},
 	])(
 		'reports the first error once, and neither writes nor calls back after it',
