@@ -1,11 +1,14 @@
+import {existsSync} from 'node:fs';
 import {anyReplicaId, parseValue} from '../../source/chat/argument-types.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
+import {replicaIds, replicaPath} from '../../source/chat/directory/paths.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {releasedError, releaseMarkerPath, systemDisk} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
 
@@ -28,11 +31,17 @@ export async function findOwnReplicas(
 	const texts = idTexts.length === 0 && flags.id !== undefined ? [String(flags.id)] : idTexts;
 	if (texts.length === 0) {
 		const ids = localReplicaIds(cluster, flags);
+		if (ids.length === 0) refuseReleased(await replicaIds(systemDisk, flags.data), cluster, flags);
 		if (ids.length === 0 || (command === 'replica' && ids.length > 1))
 			throw unknownId(command, cluster, flags);
 		return {cluster, ids};
 	}
 
+	refuseReleased(
+		texts.flatMap(text => anyReplicaId.parse(text) ?? []),
+		cluster,
+		flags,
+	);
 	if (!cluster.replicas.every(({host}) => isLoopback(host))) {
 		const isNew = (id: ReplicaId) => !addressOf(cluster, id) && !hasStorage(flags.data, id);
 		const newIds = texts.map(text => parseValue('ID', anyReplicaId, text)).filter(isNew);
@@ -47,6 +56,13 @@ export async function findOwnReplicas(
 	}
 
 	return {cluster, ids: texts.map(text => parseReplicaId(cluster, 'ID', text))};
+}
+
+/** Throws if one of these replicas is no longer listed because it has left the cluster. */
+function refuseReleased(ids: readonly ReplicaId[], cluster: ClusterConfig, {data}: Flags): void {
+	for (const id of ids)
+		if (!addressOf(cluster, id) && existsSync(releaseMarkerPath(replicaPath(data, id))))
+			throw releasedError(id);
 }
 
 function unknownId(command: string, {replicas}: ClusterConfig, flags: Flags): UserError {

@@ -18,7 +18,7 @@ export {
 	writeAtomically,
 } from './disk/disk.ts';
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
-export {isReleasedError, releaseMarkerPath} from './disk/release-marker.ts';
+export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
 export {createPrivateFile, readMountedFile, systemDisk} from './disk/system-disk.ts';
 export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';

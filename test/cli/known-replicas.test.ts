@@ -1,8 +1,9 @@
-import {writeFileSync} from 'node:fs';
+import {mkdirSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {afterAll, beforeAll, expect, test} from '@jest/globals';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadCluster, rememberReplicas} from '../../cli/cluster/cluster-flags.ts';
+import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
@@ -64,4 +65,12 @@ test('--replicas N creates a chat with N replicas, even with a local cluster.jso
 	expect(idsOf(five)).toEqual([0, 1, 2, 3, 4]);
 	const joined = flagsFor('joined', {invitation: {cluster: '1'.repeat(32), word: newWord()}});
 	expect(() => idsOf({...joined, replicas: '5'} as Flags)).toThrow('lists other machines');
+});
+
+test('a replica that has left the cluster is told so when it is started again', async () => {
+	const flags = flagsFor('released');
+	mkdirSync(join(flags.data, 'replica-1'), {recursive: true});
+	await expect(findOwnReplicas('replica', ['1'], flags)).rejects.toThrow('must be the id of a replica');
+	writeFileSync(join(flags.data, 'replica-1', 'released'), '');
+	await expect(findOwnReplicas('replica', ['1'], flags)).rejects.toThrow('replica 1 has left the cluster');
 });
