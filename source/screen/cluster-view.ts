@@ -1,6 +1,8 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import {diagnoseCluster} from '../chat/monitor/cluster-health.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
 import {neededVoters} from '../chat/monitor/needed-voters.ts';
+import type {Outage} from '../chat/protocol/diagnosis.ts';
 import {isCutOff, type ReplicaEvent} from '../chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 
@@ -98,6 +100,16 @@ export function hasQuorum(monitor: MonitorSnapshot): boolean | null {
 	if (up >= needed) return true;
 	const unknown = monitor.replicas.filter(each => ['unknown', 'denied'].includes(stateOf(each))).length;
 	return up + unknown < needed ? false : null;
+}
+
+/** How long the client must have been without a quorum before running replicas are shown as cut off. */
+const cutOffMs = 2000;
+
+/** Returns the cluster's outage. Replicas need a moment to hear each other after a start or a pause. */
+export function outageOf({client: {connection}, monitor, now}: ScreenInput): Outage | null {
+	const {outage} = diagnoseCluster(monitor.replicas);
+	if (outage?.code !== 'cutOff' || hasQuorum(monitor) === false) return outage;
+	return connection.state === 'no quorum' && now - connection.sinceMs >= cutOffMs ? outage : null;
 }
 
 /** Whether any replica denies this user access, which hides that replica's state. */

@@ -188,6 +188,18 @@ test('the monitor names a slow disk instead of the election that it causes', () 
 	expect(textWith(1)).toContain('1 more may fail  ! the disk of r1 took 2.0 s to sync');
 });
 
+test('running replicas are shown as cut off only once that has lasted', () => {
+	const replicas = [0, 1, 2].map(id => reporting(id, {hasQuorum: false, activeVoters: [id]}));
+	const textAfter = (ms: number) => {
+		const connection = {state: 'no quorum', sinceMs: noon - ms} as const;
+		return pictureOf(uiStateOf({view: 'monitor'}), screenInputOf({connection, monitor: {replicas}}));
+	};
+	expect(textAfter(100)).not.toContain('NO QUORUM');
+	expect(textAfter(5000)).toMatch(
+		/up 3\/3 {2}NO QUORUM[\s\S]*NO QUORUM: r0, r1 and r2 are running, but cut off/,
+	);
+});
+
 test('the view ruler does not go back after a slot that a later view has filled', () => {
 	const slotStates = {from: 1, states: 'EENEEE', views: [2, 2, 3, 2, 3, 3]};
 	const replicas = [0, 1, 2].map(id => reporting(id, {slotStates, accepted: 6, decided: 6, appliedSlot: 6}));

@@ -8,6 +8,7 @@ import {
 	formatTime,
 	hasQuorum,
 	isAccessDenied,
+	outageOf,
 	replicaOf,
 	requestedSkipText,
 	type ScreenInput,
@@ -125,9 +126,10 @@ function tabSpans(state: UiState, {info}: ScreenInput, hasOthers: boolean): Row 
 	});
 }
 
-function clusterParts({client, monitor, info}: ScreenInput): ReadonlyArray<readonly [name: string, Row]> {
+function clusterParts(input: ScreenInput): ReadonlyArray<readonly [name: string, Row]> {
+	const {client, monitor, info} = input;
 	const {id, view} = currentLeader(monitor);
-	const quorum = hasQuorum(monitor);
+	const quorum = outageOf(input)?.code === 'cutOff' ? false : hasQuorum(monitor);
 	if (client.connection.isDenied) return [];
 	const up = availableVoters(monitor).length;
 	const leader = id === null ? span('  leader ?', 'warn') : span(`  leader r${id}`);

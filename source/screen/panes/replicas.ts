@@ -1,7 +1,7 @@
 import {diagnoseCluster} from '../../chat/monitor/cluster-health.ts';
 import type {MonitoredReplica} from '../../chat/monitor/monitor-store.ts';
 import {neededVoters} from '../../chat/monitor/needed-voters.ts';
-import type {Diagnosis, Outage} from '../../chat/protocol/diagnosis.ts';
+import type {Outage} from '../../chat/protocol/diagnosis.ts';
 import {
 	describeOutage,
 	describeWarning,
@@ -25,6 +25,7 @@ import {
 	isOutdated,
 	isUp,
 	lastAppliedSlot,
+	outageOf,
 	type ReplicaState,
 	replicaNames,
 	replicaOf,
@@ -276,17 +277,13 @@ export function warningRows(input: ScreenInput, width: number, height: number): 
 		if (isStarting(replica, input)) return [span(`${mark} r${id} is starting`, tone)];
 		return [span(`${mark} r${id} ${safeLine(describeProblem(replica)) || state}`, tone), ...faultSpans];
 	});
-	const diagnosis = diagnoseCluster(monitor.replicas);
-	const summary = [
-		...outageSpans(input, diagnosis.outage),
-		...holeSpans(input),
-		...warningSpans(input, diagnosis),
-	];
+	const summary = [...outageSpans(input, outageOf(input)), ...holeSpans(input), ...warningSpans(input)];
 	return flow([...summary, ...spans], width, height);
 }
 
 /** Shows the warnings that neither the outage nor a replica's own state already shows. */
-function warningSpans({monitor}: ScreenInput, {outage, warnings}: Diagnosis): Row {
+function warningSpans({monitor}: ScreenInput): Row {
+	const {outage, warnings} = diagnoseCluster(monitor.replicas);
 	return warnings.flatMap(warning => {
 		const isShown =
 			warning.code === 'cutOff'
