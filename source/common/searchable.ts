@@ -1,10 +1,11 @@
+/** Printable ASCII, and the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Japanese, Chinese and Korean. */
+export const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
+export const simplePunctuation = '«»–—‘’“”、。';
 /**
  * The characters that `searchable` only lowercases, and that never combine with each other, as the content of
- * a character class: printable ASCII, the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Chinese,
- * Japanese and Korean, and common punctuation.
+ * a character class.
  */
-export const simpleCharacters =
-	'!-~«»À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064a–—‘’“”、。ぁ-ゖァ-ー一-鿿가-힣';
+export const simpleCharacters = simpleLetters + simplePunctuation;
 
 const simpleText = new RegExp(`^[${simpleCharacters}]*(?: [${simpleCharacters}]+)* ?$`);
 

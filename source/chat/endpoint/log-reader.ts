@@ -8,7 +8,7 @@ import {
 	type SlotReport,
 } from '../protocol/events.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
-import {createEditTest, createPattern, createTest, findMatches} from '../state/message-filter.ts';
+import {createEditTest, createPattern, createTest, decodeCandidates} from '../state/message-filter.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNewcomerShare} from './fair-share.ts';
@@ -109,29 +109,33 @@ export class LogReader {
 		const [scanned, edits] = [new SectionBuffer(readSection), new SectionBuffer(readSection)];
 
 		/** Whether an edit may make its message match. Also true if its line is damaged or not written yet. */
-		const mayEditMatch = (section: Section, position: number): boolean => {
-			const edit = messageIn(section, position);
-			return !edit || (connection.mayRead(edit) && editPasses(edit));
-		};
+		const mayEditMatch = (edit: ChatMessage | undefined) =>
+			!edit || (connection.mayRead(edit) && editPasses(edit));
 
 		/** Returns the positions in (`from`, `to`] that may match, or the first and last if any may. */
 		const findCandidates = async (section: Section, from: number, to: number): Promise<readonly number[]> => {
+			/** The edited messages whose latest edit is in a later section. */
 			const distant: Array<{position: number; edit: number}> = [];
 			const candidates = await this.#inTurn(connection, () => {
-				const matches = pattern && findMatches(section.bytes.toString(), pattern, test);
-				if (!matches) return [from + 1, to];
+				const lines = pattern && decodeCandidates(section.bytes.toString(), pattern);
+				if (!lines) return [from + 1, to];
 				for (let position = from + 1; filter.text && position <= to; position++) {
 					const edit = lastEditOf(position);
-					if (edit === undefined) continue;
-					if (edit > section.end) distant.push({position, edit});
-					else if (mayEditMatch(section, edit)) matches.push(position);
+					if (edit !== undefined && edit > section.end) distant.push({position, edit});
 				}
 
-				return matches.filter(position => position > from && position <= to);
+				return lines
+					.flatMap(line => {
+						const reference = line.target?.reference;
+						if (reference?.kind === 'edit') return mayEditMatch(line) ? [reference.position] : [];
+						return test(line) ? [line.position] : [];
+					})
+					.filter(position => position > from && position <= to);
 			});
 			for (const {position, edit} of distant.sort((one, other) => one.edit - other.edit)) {
 				const later = await edits.read(edit);
-				if (await this.#inTurn(connection, () => mayEditMatch(later, edit))) candidates.push(position);
+				if (await this.#inTurn(connection, () => mayEditMatch(messageIn(later, edit))))
+					candidates.push(position);
 			}
 
 			return candidates;

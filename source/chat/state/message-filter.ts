@@ -1,4 +1,4 @@
-import {searchable, searchWords, simpleCharacters} from '../../common/searchable.ts';
+import {searchable, searchWords, simpleLetters, simplePunctuation} from '../../common/searchable.ts';
 import {isAmendment} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
@@ -69,26 +69,31 @@ function placePattern(room: string | undefined): string {
 	return room === mainRoom ? '"nick":"[^"]*",' : `"room":"${escapePattern(room)}",`;
 }
 
-/** Matches escapes and unusual characters, which `searchable` may turn into anything. */
-const anything = `\\\\|[^ ${simpleCharacters}]`;
+/** Matches the first code unit of a pictograph, U+1F300 to U+1FAFF, which `searchable` leaves as it is. */
+const pictograph = '\\ud83c(?=[\\udf00-\\udfff])|\\ud83d|\\ud83e(?![\\udf00-\\udfff])';
+/**
+ * Matches escapes and unusual characters, which `searchable` may turn into anything. The rarer characters are
+ * ruled out separately, because V8 is three times slower on a class of more than 16 ranges.
+ */
+const anything = `\\\\|[^ ${simpleLetters}](?<![${simplePunctuation}\\udc00-\\udfff]|${pictograph})`;
 
 const escapePattern = (text: string): string => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
 /**
- * Returns the positions of the messages in `lines` that match `pattern` and pass `test`, in log order.
- * Returns undefined if a candidate line is damaged.
+ * Decodes the messages in `lines` that match `pattern`, in log order. Returns undefined if one of their lines
+ * is damaged.
  */
-export function findMatches(lines: string, pattern: RegExp, test: MessageTest): number[] | undefined {
-	const positions: number[] = [];
+export function decodeCandidates(lines: string, pattern: RegExp): readonly ChatMessage[] | undefined {
+	const messages: ChatMessage[] = [];
 	pattern.lastIndex = 0;
 	while (pattern.test(lines)) {
 		const start = lines.lastIndexOf('\n', pattern.lastIndex - 1) + 1;
 		const end = lines.indexOf('\n', pattern.lastIndex) + 1;
 		const [line] = decodeLogLines(lines.slice(start, end)) ?? [];
 		if (!line) return undefined;
-		if ('text' in line && test(line)) positions.push(line.position);
+		if ('text' in line) messages.push(line);
 		pattern.lastIndex = end;
 	}
 
-	return positions;
+	return messages;
 }

@@ -5,7 +5,7 @@ import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {
 	createPattern,
 	createTest,
-	findMatches,
+	decodeCandidates,
 	type ResolvedFilter,
 } from '../../../source/chat/state/message-filter.ts';
 import type {ChatMessage, Target} from '../../../source/chat/state/types.ts';
@@ -33,7 +33,7 @@ function find(filter: ResolvedFilter, ...messages: readonly ChatMessage[]) {
 		encodeLogLine({position: 7, slot: 10, endSession: client}),
 	];
 	const passes = createTest(filter);
-	return [findMatches(lines.join(''), createPattern(filter)!, passes)!.length > 0, messages.some(passes)];
+	return [decodeCandidates(lines.join(''), createPattern(filter)!)!.some(passes), messages.some(passes)];
 }
 
 test('searching the raw bytes agrees with searching decoded messages', () => {
@@ -115,11 +115,12 @@ test.each([
 
 test('the prefilter finds every character by its searchable form', () => {
 	const missed = [];
-	for (let code = 0x21; code < 0x3400; code++) {
-		const character = String.fromCharCode(code);
+	const isCandidate = createPattern({text: 'no such words'})!;
+	for (let code = 0x21; code < 0x1fc00; code = code === 0x33ff ? 0x1f000 : code + 1) {
+		const character = String.fromCodePoint(code);
 		const line = encodeChatMessage(messageOf(character));
 		// Only simple characters are compared with the query; the others always make a candidate.
-		if (createPattern({text: 'no such words'})!.test(line)) continue;
+		if (line.search(isCandidate) !== -1) continue;
 		if (!createPattern({text: character})!.test(line)) missed.push(character);
 	}
 
@@ -134,10 +135,17 @@ test('simple characters are normalized as all others are', () => {
 });
 
 test('a line in a common script is decoded only if it contains the words', () => {
-	const texts = ['Иду обедать — скоро', 'déjà vu', '昼ご飯に行きます。', '점심 먹으러 가요', 'שלום', 'مرحبا'];
+	const texts = [
+		'Иду обедать — скоро',
+		'déjà vu 🎉👍🤔',
+		'昼ご飯に行きます。',
+		'점심 먹으러 가요',
+		'שלום',
+		'مرحبا',
+	];
 	const lines = texts.map(text => encodeChatMessage(messageOf(text))).join('');
-	expect(findMatches(lines, createPattern({text: 'зебра'})!, () => true)).toEqual([]);
-	expect(findMatches(lines, createPattern({text: 'СКОРО иду'})!, () => true)).toEqual([7]);
+	expect(decodeCandidates(lines, createPattern({text: 'зебра'})!)).toEqual([]);
+	expect(decodeCandidates(lines, createPattern({text: 'СКОРО иду'})!)).toHaveLength(1);
 });
 
 test.each([
@@ -160,6 +168,6 @@ test('load-test messages are found only in their own room', () => {
 test('a damaged or truncated line is reported, so that a verified read reveals the damage', () => {
 	const line = encodeChatMessage(messageOf('hello'));
 	for (const lines of [line.slice(0, -1), line.replace('"at":', '"at"-')])
-		expect(findMatches(lines, createPattern({text: 'hello'})!, () => false)).toBeUndefined();
-	expect(findMatches(line, createPattern({text: 'hello'})!, () => false)).toEqual([]);
+		expect(decodeCandidates(lines, createPattern({text: 'hello'})!)).toBeUndefined();
+	expect(decodeCandidates(line, createPattern({text: 'hello'})!)).toHaveLength(1);
 });
