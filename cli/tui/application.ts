@@ -353,6 +353,9 @@ export class Application {
 			}
 			case 'loadHistory':
 				return store.loadHistory(effect.position, effect.by, partOf(screen.state));
+			case 'loadOriginal':
+				await store.loadOriginal(effect.position);
+				return effect.command && screen.dispatch({type: 'originalLoaded', command: effect.command});
 			case 'readMissed':
 				return this.#readMissed(effect);
 			case 'lookUp': {

@@ -288,6 +288,8 @@ export type UiEvent =
 	/** A notice to show in the chat pane. */
 	| {readonly type: 'notice'; readonly text: SafeText}
 	| {readonly type: 'batch'; readonly load: Partial<LoadState>}
+	/** The message that a command refers to has been loaded. */
+	| {readonly type: 'originalLoaded'; readonly command: WaitingCommand}
 	| {readonly type: 'slotFound'; readonly found: MessageRange}
 	/** The answer to a `readMatches` effect. `range` is null if the log could not be read. */
 	| {
@@ -311,6 +313,14 @@ export const outcome = (isOk: boolean, text: string): UiEvent => ({
 	text: safeLine(text),
 });
 
+/** A slash command that runs once the message that it refers to has been loaded. */
+export type WaitingCommand = {
+	readonly name: 'reply' | 'edit' | 'delete' | 'react';
+	readonly numbers: Readonly<Record<string, number>>;
+	readonly texts: Readonly<Record<string, string>>;
+	readonly skipConfirmation?: true;
+};
+
 export type ConfirmedAction =
 	| {readonly type: 'fault'; readonly fault: Fault}
 	| {readonly type: 'machines'; readonly change: MachineChange}
@@ -331,6 +341,8 @@ export type Effect =
 	| {readonly type: 'replay'; readonly events: readonly KeyboardEvent[]}
 	/** Load the messages before (-1) or after (1) a position. */
 	| {readonly type: 'loadHistory'; readonly position: number; readonly by: -1 | 1}
+	/** Load a single message. With `command`, results in an `originalLoaded` event. */
+	| {readonly type: 'loadOriginal'; readonly position: number; readonly command?: WaitingCommand}
 	/** Read the messages in the range (`after`, `through`]; results in `missed` events. */
 	| {
 			readonly type: 'readMissed';

@@ -152,6 +152,7 @@ export function screenInputOf(
 			messages: [],
 			entries: change.client?.messages ?? [],
 			lastPosition: change.client?.messages?.at(-1)?.position ?? 0,
+			originals: new Map(),
 			isLoading: false,
 			pending: [],
 			...change.client,

@@ -37,6 +37,16 @@ describe('a selected message', () => {
 		expect(hintsAfter('shift+up')).toMatch(/^r reply {2}d redact {2}1 👍 .* Esc back/);
 	});
 
+	test('with the maximum number of reactions offers only those that the user can take back', () => {
+		const reactions = Array.from({length: 100}, (_, index) =>
+			index === 0
+				? ({position: 2, nick: 'alice', emoji: 'joy'} as const)
+				: ({position: 2 + index, nick: `p${index}`, emoji: '+1'} as const),
+		);
+		const screen = inputWith([chatMessageOf(1, {reactions})], {isMember: true, isAscii: true});
+		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}4 joy {2}Esc back/);
+	});
+
 	test('gets a reply that starts with the draft', () => {
 		const result = press(start, "'sure' shift+up r '!' enter", input);
 		expect(sent(result)).toEqual(sayOf('sure!', {kind: 'reply', position: 3}));
@@ -129,6 +139,66 @@ describe('the chat pane', () => {
 		expect(paneText('chat', start, screen)).toMatch(
 			/lunch at one\? +edited\n +\[👍 ann, cyd\]\n.*bob deleted a message\n +↱ bob: lunch at one\?\n.* ok\n.*\(deleted #3\) +queued/,
 		);
+	});
+});
+
+describe('a message that is not loaded', () => {
+	const reply = chatMessageOf(9000, {target: {reference: {kind: 'reply', position: 7, nick: 'alice'}}});
+	const entries = [
+		{omitted: 'unloaded', first: 1, position: 8998},
+		{omitted: 'unsent', first: 8999, position: 8999},
+		reply,
+	] as const;
+	const screenWith = (...originals: Array<[number, ChatMessage | null]>) =>
+		screenInputOf({
+			client: {messages: [reply], entries, originals: new Map(originals)},
+			columns: 80,
+			rows: 24,
+		});
+	const original = chatMessageOf(7, {nick: 'alice', text: 'hunter2'});
+	const loads = ({effects}: UpdateResult) => effects.filter(effect => effect.type === 'loadOriginal');
+
+	/** Types a command that refers to #7, and returns the result once `found` has been loaded from there. */
+	function runOn(command: string, found: ChatMessage | null): UpdateResult {
+		const typed = press(start, `'${command}' enter`, screenWith());
+		expect([sent(typed), typed.state.overlay]).toEqual([[], null]);
+		const waiting = loads(typed).find(each => each.command)!.command!;
+		return applyEvents(typed.state, [{type: 'originalLoaded', command: waiting}], screenWith([7, found]));
+	}
+
+	test('is loaded to be quoted above a reply', () => {
+		const update = (screen = screenWith()) => loads(applyEvents(start, [{type: 'storeUpdate'}], screen));
+		expect(update()).toEqual([{type: 'loadOriginal', position: 7}]);
+		expect(update(screenWith([7, original]))).toEqual([]);
+		expect(update(screenWith([7, null]))).toEqual([]);
+		expect(paneText('chat', start, screenWith([7, original]))).toContain('↱ alice: hunter2');
+	});
+
+	test('is loaded before a command acts on it', () => {
+		expect(runOn('/edit 7', original).state.line.text).toBe('hunter2');
+		expect(runOn('/delete 7', original).state.overlay).toMatchObject({
+			lines: ['alice: hunter2', expect.any(String)],
+		});
+		expect(sent(runOn('/reply 7 oops', original))).toEqual(sayOf('oops', {kind: 'reply', position: 7}));
+	});
+
+	test.each([
+		['there is no message', null],
+		['already been removed', {...original, text: ''}],
+		['another conversation', {...original, target: {room: '#ops'}}],
+		['load test', {...original, target: {room: '#load'}}],
+	])('is not offered for deletion if the answer is "%s"', (text, found) => {
+		expect(runOn('/delete 7', found).state).toMatchObject({
+			overlay: null,
+			toast: {text: expect.stringContaining(text)},
+		});
+	});
+
+	test.each([8999, 9001])('is known not to exist at position %i', position => {
+		expect(press(start, `'/delete ${position}' enter`, screenWith()).state).toMatchObject({
+			overlay: null,
+			toast: {text: 'there is no message with this number'},
+		});
 	});
 });
 

@@ -19,6 +19,7 @@ import {
 	indexOfPosition,
 	isMessage,
 	MessageHistory,
+	type Originals,
 } from './message-history.ts';
 import {Store} from './store.ts';
 
@@ -101,6 +102,8 @@ export type ClientSnapshot = {
 	readonly messages: readonly ChatMessage[];
 	/** The whole chat: loaded messages, with placeholders for the ranges that are not loaded. */
 	readonly entries: readonly HistoryEntry[];
+	/** The messages that `loadOriginal` has read. Amendments apply to them as to `entries`. */
+	readonly originals: Originals;
 	/** The highest position reported by a replica. Messages up to it may not have arrived yet. */
 	readonly lastPosition: number;
 	/** True while a request for history is outstanding. */
@@ -127,8 +130,8 @@ const keptCompleted = 200;
 const keptReplicas = 4;
 
 /**
- * The observable state of a client, for user interfaces. Consumers call only `loadHistory`, `reveal`, `read`,
- * `releaseHistory` and `forget`; the other mutators are for `Client`.
+ * The observable state of a client, for user interfaces. Consumers call only `loadHistory`, `loadOriginal`,
+ * `reveal`, `read`, `releaseHistory` and `forget`; the other mutators are for `Client`.
  */
 export class ClientStore extends Store<ClientSnapshot> {
 	#connection: ConnectionStatus = {
@@ -154,6 +157,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	/** The position where history was last loaded, or null while the user is at the end of the chat. */
 	#readPosition: number | null = null;
 	#isLoading = false;
+	readonly #loadingOriginals = new Map<number, Promise<void>>();
 	#lastPosition = 0;
 	#lastKey = 0;
 	readonly #pending = new Map<number, PendingMessage>();
@@ -220,6 +224,23 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.#insert(range);
 		this.notifyNow();
 		return isKept();
+	}
+
+	/**
+	 * Loads one message into `originals`, to quote it or to refer to it. The position must not exceed
+	 * `lastPosition`.
+	 */
+	loadOriginal(position: number): Promise<void> {
+		const loading =
+			this.#loadingOriginals.get(position) ??
+			this.read({after: position - 1, before: position + 1, by: 1, limit: 1})
+				.then(({messages}) => {
+					this.#history.addOriginal(position, messages.find(each => each.position === position) ?? null);
+					this.notifyNow();
+				})
+				.finally(() => this.#loadingOriginals.delete(position));
+		this.#loadingOriginals.set(position, loading);
+		return loading;
 	}
 
 	/** Drops the extra history. Call it when the user has scrolled back to the end. */
@@ -406,6 +427,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 			readMarks: this.#readMarks,
 			messages: this.#messages,
 			entries: this.#entries,
+			originals: this.#history.originals,
 			lastPosition: this.#lastPosition,
 			isLoading: this.#isLoading,
 			pending: [...this.#pending.values()],

@@ -57,6 +57,27 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 }
 
 /**
+ * Single messages from unloaded parts of the chat, by position. Null means that the user can read no message
+ * there.
+ */
+export type Originals = ReadonlyMap<number, ChatMessage | null>;
+
+/**
+ * Returns the current version of the message at a position, null if the user can read no message there, or
+ * undefined if it has to be loaded first; see `ClientStore.loadOriginal`.
+ */
+export function findOriginal(
+	{entries, originals}: {readonly entries: readonly HistoryEntry[]; readonly originals: Originals},
+	position: number,
+): ChatMessage | null | undefined {
+	const entry = entries[indexOfPosition(entries, position)];
+	if (position < 1 || (isOmission(entry) && entry.omitted === 'unsent')) return null;
+	return messageAt(entries, position) ?? originals.get(position);
+}
+
+/** The maximum size of `Originals`, which is far more than one screen can quote. */
+const keptOriginals = 1000;
+/**
  * The number of recent amendments kept, to be applied to history pages that arrive late or come from a
  * lagging replica.
  */
@@ -71,6 +92,12 @@ const keptAtEnd = 500;
 export class MessageHistory {
 	#entries: HistoryEntry[] = [];
 	readonly #amendments: ChatMessage[] = [];
+	#originals: Originals = new Map();
+
+	/** The map is replaced whenever it changes. */
+	get originals(): Originals {
+		return this.#originals;
+	}
 
 	get entries(): readonly HistoryEntry[] {
 		return this.#entries;
@@ -103,8 +130,21 @@ export class MessageHistory {
 	}
 
 	#amend(amendment: ChatMessage): void {
-		const original = messageAt(this.#entries, amendment.target!.reference!.position);
+		const {position} = amendment.target!.reference!;
+		const original = messageAt(this.#entries, position);
 		if (original) this.replace(amend(original, amendment));
+		this.#changeOriginal(position, message => amend(message, amendment));
+	}
+
+	/** Keeps the result of reading one position, without adding it to the entries. */
+	addOriginal(position: number, message: ChatMessage | null): void {
+		this.#originals = new Map([...this.#originals, [position, message] as const].slice(-keptOriginals));
+		this.#repeatAmendments(position - 1, position);
+	}
+
+	#changeOriginal(position: number, change: (message: ChatMessage) => ChatMessage): void {
+		const message = this.#originals.get(position);
+		if (message) this.#originals = new Map(this.#originals).set(position, change(message));
 	}
 
 	/**
@@ -141,9 +181,14 @@ export class MessageHistory {
 		}
 
 		this.#entries = entries;
+		this.#repeatAmendments(range.after, range.end);
+	}
+
+	/** Applies the recent amendments to the messages in (`after`, `end`], which have just been read. */
+	#repeatAmendments(after: number, end: number): void {
 		for (const amendment of this.#amendments) {
 			const {position} = amendment.target!.reference!;
-			if (position > range.after && position <= range.end) this.#amend(amendment);
+			if (position > after && position <= end) this.#amend(amendment);
 		}
 	}
 
@@ -152,6 +197,7 @@ export class MessageHistory {
 		this.#entries = this.#entries.map(entry =>
 			isMessage(entry) && positions.has(entry.position) ? withoutContent(entry) : entry,
 		);
+		for (const position of positions.keys()) this.#changeOriginal(position, withoutContent);
 	}
 
 	/**

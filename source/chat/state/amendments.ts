@@ -9,6 +9,8 @@ export const emojiByName: Readonly<Record<EmojiName, string>> = {
 	eyes: '👀',
 };
 
+export const maxReactionsPerMessage = 100;
+
 type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
 
 /** Whether a message edits, deletes or reacts to another one. Readers see only its effect. */

@@ -1,9 +1,8 @@
-import {isAmendment} from './amendments.ts';
+import {isAmendment, maxReactionsPerMessage} from './amendments.ts';
 import {isLoad, mainRoom, roomOf} from './rooms.ts';
 import type {ChatMessage, Denial, Original, Reaction, Reference, Target} from './types.ts';
 
 export const maxEditsPerMessage = 50;
-export const maxReactionsPerMessage = 100;
 /** Maximum total number of reactions. Beyond it, the messages least recently reacted to lose theirs. */
 const maxReactions = 100_000;
 

@@ -1,4 +1,4 @@
-import {messageAt} from '../../chat/client/message-history.ts';
+import {findOriginal} from '../../chat/client/message-history.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
@@ -74,7 +74,7 @@ export function inputBox(
 export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, width: number): Row {
 	if (reference === null) return [];
 	const {kind, position} = reference;
-	const original = messageAt(client.entries, position);
+	const original = findOriginal(client, position);
 	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${position}`;
 	return [span(truncate(`${kind === 'edit' ? 'editing' : 'replying to'} ${subject}`, width), 'warn')];
 }

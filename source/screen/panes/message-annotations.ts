@@ -1,4 +1,5 @@
-import {type HistoryEntry, messageAt} from '../../chat/client/message-history.ts';
+import type {ClientSnapshot} from '../../chat/client/client-store.ts';
+import {findOriginal} from '../../chat/client/message-history.ts';
 import {emojiByName, groupReactions} from '../../chat/state/amendments.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
@@ -12,10 +13,10 @@ const maxNamed = 3;
  * Returns the line shown above a reply, which quotes the current text of the message being replied to.
  * Returns undefined for other messages.
  */
-export function replyLine({target, text}: ChatMessage, entries: readonly HistoryEntry[]): string | undefined {
+export function replyLine({target, text}: ChatMessage, client: ClientSnapshot): string | undefined {
 	if (target?.reference === undefined || text === '') return undefined;
 	const {nick = '', position} = target.reference;
-	const original = messageAt(entries, position);
+	const original = findOriginal(client, position);
 	const quoted = original ? safeLine(original.text.replace(/\s+/g, ' ')) || '(deleted)' : `#${position}`;
 	return `${glyphs.reply} ${safeNick(nick)}: ${quoted}`;
 }

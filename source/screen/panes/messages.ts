@@ -259,7 +259,7 @@ export class MessageList {
 		const isExpanded = this.#state.expanded.has(message.position);
 		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
 		const isSelected = this.#state.selectedPosition === message.position;
-		const quoted = replyLine(message, this.#input.client.entries);
+		const quoted = replyLine(message, this.#input.client);
 		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;

@@ -1,14 +1,15 @@
-import {messageAt} from '../../chat/client/message-history.ts';
+import {findOriginal} from '../../chat/client/message-history.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import {emojiRule} from '../../chat/protocol/target-validation.ts';
 import {emojiByName} from '../../chat/state/amendments.ts';
+import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {loadEmoji} from '../message-text/packages.cjs';
-import type {UiState, UpdateResult} from '../state.ts';
+import type {UiState, UpdateResult, WaitingCommand} from '../state.ts';
 import {ask} from '../update/confirmations.ts';
 import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';
 import {choice, wholeNumber} from './arguments.ts';
@@ -30,12 +31,12 @@ export const messageCommands = {
 		example: '/reply 12 good idea',
 		isWrite: true,
 		refusal: refusalToRefer,
-		run(context) {
+		run: withOriginal('reply', context => {
 			const {state, numbers, texts} = context;
 			const position = numbers.number!;
 			if (texts.text === undefined) return startReply(state, position);
 			return withEffects(state, send(context, {kind: 'reply', position}, texts.text));
-		},
+		}),
 		runInLineMode: ({numbers, texts}) => sendLine({kind: 'reply', position: numbers.number!}, texts.text),
 	},
 	edit: {
@@ -44,17 +45,14 @@ export const messageCommands = {
 		example: '/edit 12 see you on Friday',
 		isWrite: true,
 		refusal: refusalToRefer,
-		run(context) {
+		run: withOriginal('edit', context => {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);
 			if (position === undefined) return showError(state, 'you have no message here to edit', input);
 			if (texts.text !== undefined)
 				return withEffects(state, send(context, {kind: 'edit', position}, texts.text));
-			const message = messageAt(input.client.entries, position);
-			if (message === undefined)
-				return showError(state, `#${position} is not loaded: /goto ${position} shows it`, input);
-			return startEdit(state, message);
-		},
+			return startEdit(state, findOriginal(input.client, position)!);
+		}),
 		runInLineMode: ({numbers: {number: position}, texts}) =>
 			position === undefined
 				? {lines: ['/edit needs the number of a message and its new text']}
@@ -67,11 +65,14 @@ export const messageCommands = {
 		needsConfirmation: true,
 		isWrite: true,
 		refusal: refusalToRefer,
-		run(context) {
+		run: withOriginal('delete', context => {
 			const {state, input, numbers, skipConfirmation} = context;
 			const position = numbers.number!;
 			const lines = [
 				quotationOf(context),
+				...(isByUser(originalOf(context)!, state, input)
+					? []
+					: ['This works only if you wrote it under that name.']),
 				'It will be removed from this chat with its edits. Backups and IRC clients keep what they already have.',
 			];
 			const onConfirm = send(context, {kind: 'delete', position});
@@ -81,7 +82,7 @@ export const messageCommands = {
 				input,
 				skipConfirmation,
 			);
-		},
+		}),
 		runInLineMode: ({numbers}) => sendLine({kind: 'delete', position: numbers.number!}),
 	},
 	react: {
@@ -93,12 +94,12 @@ export const messageCommands = {
 		example: '/react 12 +1',
 		isWrite: true,
 		refusal: refusalToRefer,
-		run(context) {
+		run: withOriginal('react', context => {
 			const {state, input, numbers, texts} = context;
 			const emoji = parseEmoji(texts.emoji!);
 			if (emoji === undefined) return showError(state, emojiRule, input);
 			return withEffects(state, send(context, {kind: 'react', position: numbers.number!, emoji}));
-		},
+		}),
 		runInLineMode({numbers, texts}) {
 			const emoji = parseEmoji(texts.emoji!);
 			return emoji ? sendLine({kind: 'react', position: numbers.number!, emoji}) : {lines: [emojiRule]};
@@ -126,8 +127,19 @@ export const messageCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-const originalOf = ({input, numbers}: CommandContext): ChatMessage | undefined =>
-	numbers.number === undefined ? undefined : messageAt(input.client.entries, numbers.number);
+const originalOf = ({input, numbers}: CommandContext): ChatMessage | null | undefined =>
+	numbers.number === undefined ? undefined : findOriginal(input.client, numbers.number);
+
+/** Loads the message that a command names before it runs, so that `refusalToRefer` can judge it. */
+function withOriginal(name: WaitingCommand['name'], run: SlashCommand['run']): SlashCommand['run'] {
+	return context => {
+		const {state, input: _, ...values} = context;
+		const position = values.numbers.number;
+		return position === undefined || originalOf(context)
+			? run(context)
+			: withEffects(state, {type: 'loadOriginal', position, command: {...values, name}});
+	};
+}
 
 const lastOwnPosition = ({state, input}: CommandContext): number | undefined =>
 	messagesIn(state, input).findLast(
@@ -143,9 +155,15 @@ function quotationOf(context: CommandContext): string {
 
 /** Refuses early what the log would certainly decline. Only the log knows the author, who may have had another nick. */
 function refusalToRefer(context: CommandContext): string | null {
-	const {state} = context;
+	const {state, input, numbers} = context;
+	const {lastPosition} = input.client;
+	if ((numbers.number ?? 0) > lastPosition)
+		return lastPosition === 0 ? 'no messages have arrived yet' : describeDenial('messageUnknown');
 	const message = originalOf(context);
 	if (message === undefined) return null;
+	if (message === null) return describeDenial('messageUnknown');
+	if (isLoad(message))
+		return 'the messages of a load test cannot be replied to, edited, deleted or reacted to';
 	if (message.text === '') return describeDenial('messageRedacted');
 	if (message.target?.isTopic) return 'this is a topic change: use /topic to set a new one';
 	const conversation = conversationOf(message, state.ownNicks);

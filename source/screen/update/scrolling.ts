@@ -1,4 +1,5 @@
-import {indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
+import {findOriginal, indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
+import {repliedPosition} from '../../chat/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
@@ -27,6 +28,17 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	if (gap === undefined) return withEffects({...state, anchor});
 	const position = by < 0 ? gap.position + 1 : gap.first - 1;
 	return withEffects({...state, anchor}, {type: 'loadHistory', position, by: direction});
+}
+
+/** Loads the originals of the replies that may be on the screen, so that they can be quoted. */
+export function loadQuotations(state: UiState, input: ScreenInput): UpdateResult {
+	const entries = entriesIn(state, input);
+	const end = state.anchor === null ? entries.length : indexOfPosition(entries, state.anchor.position) + 1;
+	const positions = entries
+		.slice(Math.max(0, end - input.rows), end)
+		.flatMap(entry => (isOmission(entry) ? [] : (repliedPosition(entry) ?? [])))
+		.filter(position => findOriginal(input.client, position) === undefined);
+	return withEffects(state, ...positions.map(position => ({type: 'loadOriginal', position}) as const));
 }
 
 /** Scrolls to the newest message and marks the conversation as read. */

@@ -1,7 +1,7 @@
 import {indexOfPosition, isUnloaded, messageAt} from '../../chat/client/message-history.ts';
-import {emojiByName, repliedPosition} from '../../chat/state/amendments.ts';
+import {emojiByName, maxReactionsPerMessage, repliedPosition} from '../../chat/state/amendments.ts';
 import {isLoad} from '../../chat/state/rooms.ts';
-import {type ChatMessage, emojiNames} from '../../chat/state/types.ts';
+import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn, isByUser} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
@@ -105,6 +105,13 @@ const canRefer = ({message, input}: Selection): boolean =>
 	message.text !== '' && !message.target?.isTopic && !isLoad(message) && !input.info.isReadOnly;
 const canAmend = (selection: Selection): boolean =>
 	canRefer(selection) && isByUser(selection.message, selection.state, selection.input);
+/** A message with the maximum number of reactions only lets the user take back their own. */
+function canReact(selection: Selection, emoji: EmojiName): boolean {
+	const {reactions = []} = selection.message;
+	const isOwn = reactions.some(each => each.emoji === emoji && selection.state.ownNicks.includes(each.nick));
+	return canRefer(selection) && (isOwn || reactions.length < maxReactionsPerMessage);
+}
+
 const canRedact = ({message, input: {info}}: Selection): boolean =>
 	message.text !== '' && isOffered('redact', info) && info.faultsDisabledReason === null;
 
@@ -144,7 +151,7 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 				[`${index + 1}`],
 				`add or remove ${emojiByName[emoji]}`,
 				onSelected(each => run(each, 'react', {emoji})),
-				hintIf(each => canRefer(each) && (each.input.info.isAscii ? emoji : emojiByName[emoji])),
+				hintIf(each => canReact(each, emoji) && (each.input.info.isAscii ? emoji : emojiByName[emoji])),
 			] as const,
 	),
 	[['escape', 'ctrl+c'], 'back to the input line', endSelection, 'back'],

@@ -13,9 +13,10 @@ import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
-import {endSearch} from './scrolling.ts';
+import {endSearch, loadQuotations} from './scrolling.ts';
 import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
+import {runCommand} from './submit.ts';
 import {onPaste, onText} from './text.ts';
 
 /** The TUI's pure reducer: returns the next state and the effects to run. */
@@ -23,7 +24,8 @@ export function update(state: UiState, event: UiEvent, input: ScreenInput): Upda
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
 	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
 	const result = andThen(react(used, event, input), next => lookUpSlot(next, input));
-	return andThen(result, next => readMoreResults(next, input));
+	const searched = andThen(result, next => readMoreResults(next, input));
+	return andThen(searched, next => loadQuotations(next, input));
 }
 
 function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
@@ -73,6 +75,10 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			return withEffects(
 				state.search === null ? state : {...state, search: {...state.search, reached: event.reached}},
 			);
+		case 'originalLoaded': {
+			const {name, ...values} = event.command;
+			return runCommand(state, name, values, input);
+		}
 		case 'slotFound':
 			return withEffects({...state, lookup: state.lookup && {...state.lookup, found: event.found}});
 		case 'found':

@@ -113,6 +113,36 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().entries).toHaveLength(5000);
 	});
 
+	test('loads a single old message once, and keeps it current', async () => {
+		const all = messagesFrom(1, 1005);
+		// Position 8 holds a message that this user may not read.
+		const read = jest.fn<ClientStore['read']>(async request =>
+			request.after === 7 ? {after: 7, end: 8, messages: []} : readFrom(all, request),
+		);
+		const store = new ClientStore(read);
+		store.append(rangeOf(messagesFrom(1001, 5)));
+		const amend = (position: number, kind: 'edit' | 'delete', text: string) =>
+			store.append(
+				rangeOf([{...messagesFrom(position, 1)[0]!, text, target: {reference: {kind, position: 7}}}]),
+			);
+		const textAfterLoading = async (position: number) => {
+			await store.loadOriginal(position);
+			return store.getSnapshot().originals.get(7)?.text;
+		};
+		// The edit overtakes the answer to the read.
+		const loading = store.loadOriginal(7);
+		amend(1006, 'edit', 'corrected');
+		expect(await textAfterLoading(7)).toBe('corrected');
+		await loading;
+		expect(read).toHaveBeenCalledTimes(1);
+		amend(1007, 'delete', '');
+		await store.loadOriginal(9);
+		store.onServerEvent({name: 'redacted', data: [[9, 'root']]});
+		expect(await textAfterLoading(8)).toBe('');
+		const {messages, originals} = store.getSnapshot();
+		expect([originals.get(8), originals.get(9)?.text, messages.length]).toEqual([null, '', 5]);
+	});
+
 	test('stops loading when a read fails', async () => {
 		const store = new ClientStore(() => Promise.reject(new Error('no answer')));
 		store.append(rangeOf(messagesFrom(1001, 5)));

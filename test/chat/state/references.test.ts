@@ -1,12 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {amend, isAmendment} from '../../../source/chat/state/amendments.ts';
+import {amend, isAmendment, maxReactionsPerMessage} from '../../../source/chat/state/amendments.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
-import {
-	maxEditsPerMessage,
-	maxReactionsPerMessage,
-	toOriginal,
-} from '../../../source/chat/state/references.ts';
+import {maxEditsPerMessage, toOriginal} from '../../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {
