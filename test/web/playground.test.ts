@@ -196,10 +196,11 @@ describe('the playground in a browser', () => {
 			await pauseInMidRound(page);
 			await page.getByLabel(/^Hold accept slow.*to r2$/).click();
 			await page.getByLabel(/^Drop accept slow.*to r2$/).click();
-			const chosen = page.locator('.chosen').filter({hasText: 'slow'});
-			while ((await chosen.count()) === 0) await step(page);
-			expect(await chosen.textContent()).toMatch(/r0 and r1 accepted it in.view.0/);
-			expect(await page.locator('.learned').filter({hasText: 'slow'}).count()).toBe(0);
+			const events = page.locator('.chosen, .learned').filter({hasText: 'slow'});
+			while ((await events.count()) < 2) await step(page);
+			const [first, second] = await events.allTextContents();
+			expect(first).toMatch(/^slow is chosen.*r0 and r1 accepted it in.view.0$/);
+			expect(second).toContain('learned slow');
 		},
 		slowMs,
 	);
