@@ -65,7 +65,7 @@ function writeLog(path: string): void {
 	for (const {client, nick} of sessions) {
 		const opener = {
 			claimsName: true,
-			person: client,
+			device: client,
 			nameKey: nameKeyOf(nick),
 			isTrusted: true,
 			invitation: null,

@@ -380,7 +380,7 @@ export const commands = {
 		group: 'Members',
 		description: 'print an invitation to the chat',
 		arguments: 'NAME',
-		flags: ['expires', 'gateway', 'readOnly'],
+		flags: ['expires', 'gateway', 'readOnly', 'recover'],
 		examples: [
 			['paxos-chat invite bob', 'send the printed line to bob, who runs `paxos-chat join`'],
 			[
@@ -388,6 +388,7 @@ export const commands = {
 				'anyone with the invitation can read the chat for 30 days',
 			],
 			['paxos-chat invite team-irc --gateway', "for the machine that runs a team's `paxos-chat irc`"],
+			['paxos-chat invite bob --recover', 'bob has lost his only laptop, and returns on a new one'],
 		],
 		notes: [
 			'Requires DATA/secret. NAME is the suggested nick, and the name to pass to `revoke`. An invitation',
@@ -406,6 +407,38 @@ export const commands = {
 		],
 		notes: ['A directory with its own cluster.json keeps using that cluster.'],
 		run: async (args, flags) => (await import('../commands/join.ts')).join(args, flags),
+	},
+	link: {
+		group: 'Members',
+		description: 'print an invitation for your own next device',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat link', 'then run `paxos-chat join` on the other device, and paste the line']],
+		notes: [
+			'The invitation works once, and for an hour. Your nick, rooms, private messages and read positions',
+			'follow you to the new device. You can have 8 devices.',
+		],
+		run: async (args, flags) => (await import('../commands/devices.ts')).link(args, flags),
+	},
+	devices: {
+		group: 'Members',
+		description: 'list your devices',
+		arguments: '',
+		flags: [],
+		examples: [['paxos-chat devices', 'show the id and the name of each device']],
+		run: async (args, flags) => (await import('../commands/devices.ts')).devices(args, flags),
+	},
+	unlink: {
+		group: 'Members',
+		description: 'remove one of your devices',
+		arguments: 'DEVICE',
+		flags: [],
+		examples: [['paxos-chat unlink 3fa2c1d0', 'that device can no longer act as you']],
+		notes: [
+			'DEVICE is an id or a name from `paxos-chat devices`. The device keeps what it has already saved. Your',
+			'last device cannot be removed.',
+		],
+		run: async (args, flags) => (await import('../commands/devices.ts')).unlink(args, flags),
 	},
 	revoke: {
 		group: 'Members',

@@ -45,7 +45,7 @@ export const flagTable = {
 	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (default: data)'),
 	secretFile: valueFlag('FILE', path, 'path of the cluster secret (default: DATA/secret)'),
 	id: valueFlag('ID', anyReplicaId, "this machine's replica (default: the one with storage in DATA)"),
-	nick: valueFlag('NAME', nick, 'your nick in the chat (default: $USER)'),
+	nick: valueFlag('NAME', nick, 'the name to chat under (default: your nick, at first $USER)'),
 	via: valueFlag('ID', anyReplicaId, 'the replica to connect to first'),
 	timeout: valueFlag(
 		'SECONDS',
@@ -104,6 +104,7 @@ export const flagTable = {
 		'address to listen on (default: 127.0.0.1, port 6667 for irc, 8080 for web)',
 	),
 	gateway: booleanFlag('invite a gateway that is shared by many users'),
+	recover: booleanFlag('let a person who has lost all devices back in, and remove those devices'),
 	expires: valueFlag('DAYS', integer(1, 3650), 'how long the invitation stays valid (default: 7)'),
 	metrics: booleanFlag('only print the token that Prometheus needs to read the metrics'),
 

@@ -43,8 +43,9 @@ export function requireAnswer(monitor: Monitor, flags: Flags): void {
 
 /**
  * Applies --timeout to a request. On timeout, rejects with a UserError whose message starts with `problem`.
+ * It also rejects if the replicas deny this user access.
  */
-type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
+export type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
 
 /** Runs `use` with a chat client, and closes the client afterwards. */
 export async function withClient<Result>(
@@ -53,11 +54,17 @@ export async function withClient<Result>(
 	flags: Flags,
 	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
+	const advise = adviseWhenOffline(cluster, flags);
+	const denial = Promise.withResolvers<string>();
 	const client = new Client({
 		cluster,
 		credentials,
+		nick: flags.nick,
 		...(flags.via !== undefined && {via: flags.via}),
-		onConnectionStatus: adviseWhenOffline(cluster, flags),
+		onConnectionStatus(status) {
+			if (status.isDenied) denial.resolve(status.description);
+			else advise(status);
+		},
 	});
 	const timeoutMs = timeoutMsOf(flags);
 	const withTimeout: WithTimeout = (request, problem = 'the outcome is unknown: no answer arrived') =>
@@ -67,7 +74,10 @@ export async function withClient<Result>(
 				const text = `${problem} within ${timeoutMs / 1000} s (${description})`;
 				reject(clusterError(text, client.wasReached, cluster, flags));
 			}, timeoutMs);
-			void request.then(resolve, reject).finally(() => clearTimeout(timer));
+			const denied = denial.promise.then(reason => Promise.reject(new UserError(reason)));
+			void Promise.race([request, denied])
+				.then(resolve, reject)
+				.finally(() => clearTimeout(timer));
 		});
 	return use(client, withTimeout).finally(() => client.close());
 }

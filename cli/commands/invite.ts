@@ -4,7 +4,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {shortPasswordOf} from '../../source/chat/irc/login.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import type {Access} from '../../source/chat/state/types.ts';
+import type {Invite} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
@@ -24,8 +24,19 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);
 	const secret = await requireSecret(flags, 'invite');
-	const {expires: days = defaultDays, gateway, readOnly} = flags;
-	if (gateway && readOnly) throw new UserError('--gateway and --read-only are mutually exclusive', 2);
+	const {expires: days = defaultDays, gateway, readOnly, recover} = flags;
+	if ([gateway, readOnly, recover].filter(Boolean).length > 1)
+		throw new UserError('--gateway, --read-only and --recover are mutually exclusive', 2);
+	if (recover) {
+		const word = await newInvitation(cluster, flags, nick, 'recovery');
+		printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick, isLink: true}));
+		log(
+			`all devices of ${nick} are removed; send this line to ${nick}, who runs on a new device: paxos-chat join; whoever uses it first becomes ${nick}, and can read their private messages; it expires in ${countOf(days, 'day')}`,
+		);
+		warnIfLocal(cluster);
+		return 0;
+	}
+
 	const word = await newInvitation(cluster, flags, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
 	printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick}));
 	log(
@@ -33,9 +44,14 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	);
 	if (!readOnly && !gateway)
 		log(`in an IRC client that uses a gateway of this chat, the password is ${shortPasswordOf(word)}`);
-	if (cluster.replicas.every(({host}) => isLoopback(host)))
-		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');
+	warnIfLocal(cluster);
 	return 0;
+}
+
+/** Warns if an invitation to this cluster cannot work on other machines. */
+export function warnIfLocal({replicas}: ClusterConfig): void {
+	if (replicas.every(({host}) => isLoopback(host)))
+		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');
 }
 
 /** Registers an invitation for `nick`, valid for --expires days, and returns the invitation's secret. */
@@ -43,7 +59,7 @@ export async function newInvitation(
 	cluster: ClusterConfig,
 	flags: Flags,
 	nick: string,
-	access: Access,
+	access: Invite['access'],
 ): Promise<string> {
 	const word = newWord();
 	const validForMs = (flags.expires ?? defaultDays) * dayMs;

@@ -1,3 +1,4 @@
+import {hostname} from 'node:os';
 import {dirname} from 'node:path';
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
 import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
@@ -5,6 +6,7 @@ import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/i
 import type {SessionOptions} from '../../source/chat/client/session.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
+import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
 import {joinedConfig} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -26,6 +28,36 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 	const credentials = {identity: await readStoredIdentity(), invitation: invitation.word};
 	const path = joinedConfig();
 	await createPrivateDirectory(dirname(path));
+	const {isReader, isUsedInIrc, nick} = await (invitation.isLink ? addDevice : addPerson)(
+		cluster,
+		invitation,
+		credentials,
+		flags,
+	);
+	const {cluster: id, word} = invitation;
+	const config = {
+		...JSON.parse(text),
+		invitation: {cluster: id, word, nick, ...(isUsedInIrc && {isUsedInIrc})},
+	};
+	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`, systemDisk);
+	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
+	printLine(
+		isReader
+			? `you can read the chat; to open it, run: ${command} --read-only`
+			: `${invitation.isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`}; to open it, run: ${command}`,
+	);
+	return 0;
+}
+
+type Entry = {readonly isReader: boolean; readonly nick: string; readonly isUsedInIrc?: true};
+
+/** Redeems an invitation for a new member or reader. Rejects with a UserError if it is refused. */
+async function addPerson(
+	cluster: ClusterConfig,
+	invitation: Invitation,
+	credentials: Credentials,
+	flags: Flags,
+): Promise<Entry> {
 	const enter = (credentials: Credentials, options?: SessionOptions) =>
 		enterChat(cluster, invitation, credentials, flags, options);
 	// If the name is taken, the session picks a similar one.
@@ -37,24 +69,30 @@ export async function join(_: readonly string[], flags: Flags): Promise<number> 
 		isRefused || entry.nick !== nickOf(flags, cluster)
 			? await enter({identity: identityOfInvitation(invitation.word)}).catch(() => undefined)
 			: undefined;
-	if (isRefused && !earlier) throw entry;
-	const {isReader, nick} = earlier ?? (entry as Entry);
-	const {cluster: id, word} = invitation;
-	const config = {
-		...JSON.parse(text),
-		invitation: {cluster: id, word, nick, ...(earlier && {isUsedInIrc: true})},
-	};
-	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`, systemDisk);
-	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
-	printLine(
-		isReader
-			? `you can read the chat; to open it, run: ${command} --read-only`
-			: `you are a member of the chat, as ${nick}; to open it, run: ${command}`,
-	);
-	return 0;
+	if (earlier) return {...earlier, isUsedInIrc: true};
+	if (isRefused) throw entry;
+	return entry;
 }
 
-type Entry = {readonly isReader: boolean; readonly nick: string};
+/** Redeems a link with this device's own key. Rejects with a UserError if it is refused. */
+async function addDevice(
+	cluster: ClusterConfig,
+	invitation: Invitation,
+	credentials: Credentials,
+	flags: Flags,
+): Promise<Entry> {
+	await checkInvitation(cluster, invitation, credentials, flags);
+	const others = {...flags, nick: undefined};
+	const nick = nickOf(others, cluster);
+	const name = hostname()
+		.replaceAll(/[^\w.-]/g, '')
+		.slice(0, maxDeviceNameLength);
+	const failure = await withClient(cluster, credentials, others, (client, withTimeout) =>
+		withTimeout(client.administer({type: 'addDevice', name}, nick)),
+	);
+	if (failure) throw new UserError(failure.reason);
+	return {isReader: false, nick};
+}
 
 /**
  * Opens a session with the invitation. Rejects with a UserError if the user is not even allowed to read the
@@ -68,7 +106,9 @@ async function enterChat(
 	options?: SessionOptions,
 ): Promise<Entry> {
 	await checkInvitation(cluster, invitation, credentials, flags);
-	return withClient(cluster, credentials, flags, async (client, withTimeout) => {
+	// The invitation is for the stored key, so --nick must not select another.
+	const others = {...flags, nick: undefined};
+	return withClient(cluster, credentials, others, async (client, withTimeout) => {
 		const session = client.session(nickOf(flags, cluster), options);
 		const failure = await withTimeout(session.open());
 		const isReader = failure?.denial === 'readOnly';

@@ -38,7 +38,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	}
 
 	printLine(
-		`anything revoked or redacted after ${source} was written is back: repeat \`revoke\` and \`redact\``,
+		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
 	);
 	if (members.length > 0) printLine(`members: ${members.join(', ')}`);
 	for (const step of await nextSteps(restored, cluster, flags)) printLine(step);

@@ -3,11 +3,18 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
-import type {SubmitResult} from '../../source/chat/client/session.ts';
+import {nicksOf} from '../../source/chat/client/names.ts';
+import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {maxTextBytes, type Presence, type ReadRequest} from '../../source/chat/protocol/events.ts';
+import {
+	maxTextBytes,
+	type Presence,
+	type Profile,
+	type ReadRequest,
+} from '../../source/chat/protocol/events.ts';
 import {isMentionOf} from '../../source/chat/state/addressing.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
 import {
@@ -23,6 +30,7 @@ import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {conversationOf, noteOf} from '../../source/screen/conversations.ts';
+import {describeRenames} from '../../source/screen/panes/participants.ts';
 import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {
@@ -80,6 +88,7 @@ class LineMode {
 	/** How long line mode waits for a connection or an acknowledgement before giving up. */
 	readonly #timeoutMs: number;
 	readonly #client: Client;
+	readonly #session: Session;
 	readonly #adviseWhenOffline: (status: ConnectionStatus) => void;
 	readonly #connected = Promise.withResolvers<void>();
 	#printedPosition = 0;
@@ -87,8 +96,9 @@ class LineMode {
 	#nextPrint = Promise.withResolvers<void>();
 	/** The user's nick, rooms and away status. Only interactive mode filters messages by room. */
 	#state: LineState;
-	/** The current nick and all earlier nicks of this session. */
+	/** The user's current and former nicks. */
 	#ownNicks: readonly string[];
+	#devices: Profile['devices'] | undefined;
 	#printedPeople: readonly Presence[] | null = null;
 	#connectionDescription = '';
 	#hasReportedProblem = false;
@@ -116,6 +126,8 @@ class LineMode {
 		this.#client = new Client({
 			cluster,
 			credentials,
+			nick: flags.nick,
+			onProfile: profile => this.#onProfile(profile),
 			...(via === undefined ? {} : {via}),
 			subscribeFrom: 'now',
 			timeoutMs: this.#timeoutMs,
@@ -131,20 +143,18 @@ class LineMode {
 			onMismatch: reason => this.earlyExit.reject(new UserError(reason, 5)),
 			onTimeout: reason => this.#giveUp(reason === 'unreachable' ? 3 : 4),
 		});
+		this.#session = this.#client.userSession(nick, {
+			onRenamed: (nick, takenNick) => this.#onRenamed(nick, takenNick),
+		});
 		if (json) this.#client.store.subscribe(() => this.#printPeople());
+		else if (this.#isInteractive) this.#client.store.subscribe(() => this.#printRenames());
 	}
 
 	async run(): Promise<boolean> {
 		// Apply a timeout here, because the client's own timeout runs only while a request is pending.
 		await this.#withTimeout(this.#connected.promise, 3);
 		if (this.#flags.readOnly) return this.#followOnly();
-		const session = this.#client.session(this.#state.nick, {
-			onRenamed: (nick, takenNick) => {
-				log(takenNick === null ? `you are now ${nick}` : `${takenNick} is taken, so you are ${nick}`);
-				this.#ownNicks = [...this.#ownNicks.filter(each => each !== takenNick), nick];
-				this.#change({nick});
-			},
-		});
+		const session = this.#session;
 		this.#publishPresence();
 		// Do not let slow history loading delay the prompt.
 		if (this.#isInteractive) await Promise.race([this.#printLatest(), sleep(startupGraceMs)]);
@@ -175,7 +185,7 @@ class LineMode {
 					error => fail(number, messageOf(error)),
 				);
 			} else if (state?.nick !== undefined) {
-				const failure = await session.open(state.nick);
+				const failure = await this.#client.rename(session, state.nick);
 				if (failure) log(`you are still ${session.nick}: ${failure.reason}`);
 			} else if (state) this.#change(state);
 			else if (message === undefined && this.#isJson)
@@ -222,6 +232,33 @@ class LineMode {
 		this.#client.close('exited before the message was acknowledged: it may or may not be in the chat');
 	}
 
+	#onRenamed(nick: string, takenNick: string | null): void {
+		if (takenNick !== null) log(`${takenNick} is taken, so you are ${nick}`);
+		// The nick that the user already had when they connected is no news.
+		else if (this.#wasOnline) log(`you are now ${nick}`);
+		this.#ownNicks = [...this.#ownNicks.filter(each => each !== takenNick), nick];
+		this.#change({nick});
+	}
+
+	#onProfile(profile: Profile): void {
+		if (this.#client.isAlias || profile.person === '') return;
+		this.#ownNicks = [...new Set([...nicksOf(profile), this.#state.nick])];
+		for (const line of describeDeviceChanges(this.#devices ?? profile.devices, profile.devices)) log(line);
+		this.#devices = profile.devices;
+	}
+
+	/** Reports the people who are online and have changed their nick. */
+	#printRenames(): void {
+		const {people, renames} = this.#client.store.getSnapshot();
+		const text = describeRenames(this.#printedPeople ?? [], {ownNicks: this.#ownNicks, renames});
+		if (text !== '') log(text);
+		this.#printedPeople = people;
+	}
+
+	#conversationOf(message: ChatMessage): string | null {
+		return conversationOf(message, {ownNicks: this.#ownNicks, renames: this.#client.store.renames});
+	}
+
 	#change(state: Partial<LineState>): void {
 		this.#state = {...this.#state, ...state};
 		if (this.#state.rooms.includes(loadRoom)) this.#client.subscribeToLoads();
@@ -231,6 +268,7 @@ class LineMode {
 	/** Publishes presence, except for piped scripts, which should not appear to join and leave. */
 	#publishPresence(): void {
 		const {nick, rooms, away} = this.#state;
+		if (this.#flags.readOnly) return;
 		if (this.#isInteractive || this.#isJson) this.#client.setPresence([{nick, rooms, away}]);
 	}
 
@@ -271,7 +309,7 @@ class LineMode {
 		const {lastPosition, read} = this.#client.store;
 		const latest = await Promise.all([
 			...[mainRoom, privately].map(room => this.#client.read({room, limit: latestMessages, text: ''})),
-			readMentions(read, this.#state.nick, 0, lastPosition).then(all =>
+			readMentions(read, this.#ownNicks, 0, lastPosition).then(all =>
 				all.filter(each => roomOf(each) !== mainRoom),
 			),
 		]);
@@ -280,9 +318,9 @@ class LineMode {
 
 	/** Serves a JSON `read` request. The room `@bob` selects the private conversation with bob. */
 	async #read({room, ...wanted}: ReadRequest): Promise<readonly ShownMessage[]> {
-		const {lastPosition, read} = this.#client.store;
+		const {lastPosition, read, renames} = this.#client.store;
 		const isIn = (message: ChatMessage) =>
-			room === undefined || conversationOf(message, this.#ownNicks) === room;
+			room === undefined || this.#conversationOf(message) === renames.conversationOf(room);
 		const request: ReadRequest = {
 			...wanted,
 			before: Math.min(wanted.before ?? Number.POSITIVE_INFINITY, lastPosition + 1),
@@ -293,16 +331,14 @@ class LineMode {
 
 	#withRooms(messages: readonly ChatMessage[]): readonly ShownMessage[] {
 		return messages.flatMap(message => {
-			const room = conversationOf(message, this.#ownNicks);
+			const room = this.#conversationOf(message);
 			return room === null ? [] : [{...message, room}];
 		});
 	}
 
 	#printMessages(all: readonly ShownMessage[]): void {
 		const isShown = (message: ShownMessage) =>
-			isPrivate(message) ||
-			this.#state.rooms.includes(message.room) ||
-			isMentionOf(message, this.#state.nick);
+			isPrivate(message) || this.#state.rooms.includes(message.room) || isMentionOf(message, this.#ownNicks);
 		const messages = this.#isInteractive ? all.filter(isShown) : all;
 		const {redacted} = this.#client.store;
 		printLines(

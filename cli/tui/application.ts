@@ -114,7 +114,9 @@ export class Application {
 		this.#client = new Client({
 			cluster,
 			credentials,
+			nick: replicas.flags.nick,
 			...(via !== undefined && {via}),
+			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
 				if (state === 'online') void replicas.checkOwner().catch(this.#reportError);
 				if (isDenied && !this.#client.wasReached) this.#exit.reject(new UserError(description));
@@ -123,7 +125,7 @@ export class Application {
 			onMismatch: this.#notify,
 			onReplicas: known => rememberReplicas(cluster, known),
 		});
-		this.#session = this.#client.session(nick, {
+		this.#session = this.#client.userSession(nick, {
 			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
 		});
 		this.#monitor = new Monitor({cluster, credentials});
@@ -144,7 +146,7 @@ export class Application {
 				startLoad({
 					...load,
 					cluster,
-					credentials,
+					credentials: this.#client.credentials,
 					messageBytes: 100,
 					timeoutMs: loadTimeoutMs,
 					waitsForSkips: true,
@@ -163,6 +165,7 @@ export class Application {
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && this.#isOneMachine;
 		const saved = this.#settingsFile.read();
 		const chatView = saved.chatView ?? (isMember ? 'chat' : 'split');
+		const inputHistory = await this.#inputHistory.read();
 		const screen = new ScreenController({
 			client: this.#client.store,
 			monitor: this.#monitor.store,
@@ -181,11 +184,11 @@ export class Application {
 			},
 			initialState: {
 				...initialUiState({
+					inputHistory,
 					...this.#conversationFile.read(),
 					nick: this.#session.nick,
 					view: initialView === 'chat' ? chatView : initialView,
 					theme: hasColor ? (saved.theme ?? 'dark') : 'mono',
-					inputHistory: await this.#inputHistory.read(),
 				}),
 				chatView,
 				hasNotices: saved.hasNotices ?? true,
@@ -198,6 +201,7 @@ export class Application {
 			onError: error => this.#exit.reject(error),
 		});
 		this.#screen = screen;
+		this.#showProfile();
 		this.#settingsFile.saveChangesOf(screen);
 		if (isBuiltIn) this.#notify(builtInNotice);
 		const quit = () => this.#exit.resolve();
@@ -313,12 +317,17 @@ export class Application {
 		await this.#inputHistory.close();
 	}
 
-	/**
-	 * Publishes read marks for the user's other devices. Skipped for loopback clusters, which other devices
-	 * cannot reach.
-	 */
+	/** Passes the user's names and devices to the screen, unless they post under an alias. */
+	#showProfile(): void {
+		const {isAlias, store} = this.#client;
+		if (isAlias) this.#screen?.updateInfo({isAlias});
+		else if (store.profile) this.#screen?.dispatch({type: 'profile', profile: store.profile});
+	}
+
+	/** Publishes read marks and joined rooms for the user's other devices. */
 	#publishReadMarks({state, input}: ScreenController): void {
-		if (!this.#isOneMachine) this.#client.setReadMarks(readMarksOf(state, input));
+		if (this.#client.isAlias || this.#options.initialView === 'batch') return;
+		this.#client.setReadMarks(readMarksOf(state, input));
 	}
 
 	get #isOneMachine(): boolean {
@@ -338,6 +347,7 @@ export class Application {
 		switch (effect.type) {
 			case 'presence':
 				this.#publishPresence(screen);
+				this.#publishReadMarks(screen);
 				return this.#saveConversations();
 			case 'machines': {
 				const {changeMachines} = await import('../cluster/change-machines.ts');
@@ -407,7 +417,7 @@ export class Application {
 	/** Reads the messages that arrived while the TUI was closed, and dispatches them page by page. */
 	async #readMissed({after, through, withOlderMentions}: Effect & {type: 'readMissed'}): Promise<void> {
 		if (withOlderMentions) {
-			const messages = await readMentions(this.#client.store.read, this.#session.nick, 0, after);
+			const messages = await readMentions(this.#client.store.read, this.#screen!.state.ownNicks, 0, after);
 			this.#screen!.dispatch({type: 'missed', messages, position: after, isLast: false});
 		}
 

@@ -1,6 +1,7 @@
 import {readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/protocol/events.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
@@ -9,9 +10,13 @@ import {emptyLine, type Line, sanitizeInput} from '../../source/screen/line-edit
 import {type Conversation, newConversation, type UiState} from '../../source/screen/state.ts';
 import {statePathOf} from '../cluster/state-file.ts';
 
-type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'>;
+type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'> &
+	Partial<Pick<UiState, 'devices'>>;
 
-/** Persists open conversations, drafts and unread counts across restarts. I/O errors are ignored. */
+/**
+ * Persists open conversations, drafts and unread counts across restarts, and the user's devices, so that changes
+ * to them are reported at the next start. I/O errors are ignored.
+ */
 export class ConversationFile {
 	readonly path: string;
 	/** Resolves once the state directory exists, which `write` requires. */
@@ -27,13 +32,16 @@ export class ConversationFile {
 	/** Returns the saved state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
 		try {
-			const {position, conversations} = JSON.parse(readFileSync(this.path, 'utf8')) as {
+			const {position, conversations, devices} = JSON.parse(readFileSync(this.path, 'utf8')) as {
 				readonly position?: unknown;
 				readonly conversations?: unknown;
+				readonly devices?: unknown;
 			};
 			if (!isCount(position) || !Array.isArray(conversations)) return undefined;
 			const decoded = conversations.flatMap(decode);
-			return decoded[0]?.name === mainRoom ? {conversations: decoded, countedPosition: position} : undefined;
+			if (decoded[0]?.name !== mainRoom) return undefined;
+			const known = decodeDevices(devices);
+			return {conversations: decoded, countedPosition: position, ...(known && {devices: known})};
 		} catch {
 			return undefined;
 		}
@@ -46,10 +54,12 @@ export class ConversationFile {
 	write({
 		conversations,
 		countedPosition,
+		devices,
 		lastPosition,
 	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
 		const text = JSON.stringify({
 			position: countedPosition ?? lastPosition,
+			devices,
 			conversations: conversations.map(
 				({name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, line}) => ({
 					name,

@@ -40,7 +40,8 @@ async function findPosition(
 		by,
 		limit: candidates,
 		...(room !== undefined && {room}),
-		text: goal.type === 'mention' ? goal.nick : '',
+		// A replica requires all words of a text, so mentions of several nicks must be picked out here.
+		text: goal.type === 'mention' && goal.nicks.length === 1 ? goal.nicks[0]! : '',
 	})) {
 		if (signal.aborted) return null;
 		const messages = by < 0 ? part.messages.toReversed() : part.messages;

@@ -83,6 +83,8 @@ export type Invitation = {
 	readonly nick?: string;
 	/** Set if the invitation was redeemed over IRC, so the user's identity is derived from its word. */
 	readonly isUsedInIrc?: true;
+	/** Set if the invitation adds a device to an existing person; see `paxos-chat link`. */
+	readonly isLink?: true;
 };
 
 export type Tunable = keyof typeof tunables;

@@ -156,12 +156,14 @@ const textSchema = (pattern: RegExp, expected: string) =>
 		({input}) => `must be ${expected}, ${describeInput(input)}`,
 	);
 
+const markSchema = v.exactOptional(v.literal(true, ({input}) => `must be true, ${describeInput(input)}`));
 const invitationSchema = strictObjectSchema({
 	cluster: textSchema(/^[0-9a-f]{32}$/, 'the id of a cluster'),
 	// The error does not quote the word, because it is secret.
 	word: v.custom<string>(value => typeof value === 'string' && isWord(value), 'is damaged: join again'),
 	nick: v.exactOptional(textSchema(nickPattern, nickRule)),
-	isUsedInIrc: v.exactOptional(v.literal(true, ({input}) => `must be true, ${describeInput(input)}`)),
+	isUsedInIrc: markSchema,
+	isLink: markSchema,
 });
 
 const configSchema = (allowsConstants: boolean) =>

@@ -8,6 +8,7 @@ export type {ClientSnapshot, ClientStore, ConnectionStatus, PendingMessage} from
 export {connect, readCredentials} from './client/connect.ts';
 export type {Credentials} from './client/credentials.ts';
 export type {HistoryEntry} from './client/message-history.ts';
+export type {Renames} from './client/names.ts';
 export type {OpenFailure, Session, SessionClient, SessionOptions, SubmitResult} from './client/session.ts';
 export type {SubscriptionStart} from './client/subscription.ts';
 export type {ClusterConfig, Constants, Invitation, ReplicaAddress} from './cluster.ts';
@@ -26,6 +27,7 @@ export type {
 	MessageRange,
 	OperatorCommand,
 	Presence,
+	Profile,
 	ReadMarks,
 	ReadRequest,
 	Redactions,
@@ -35,6 +37,8 @@ export type {
 } from './protocol/events.ts';
 export {createIdentity, type Identity} from './protocol/identity.ts';
 export {amend, isAmendment} from './state/amendments.ts';
+export type {LinkedDevice} from './state/device-table.ts';
+export type {PersonNames} from './state/members.ts';
 export type {MessageFilter} from './state/message-filter.ts';
 export type {ReplicaListState} from './state/replica-list.ts';
 export type {MessageKind, Room} from './state/rooms.ts';
@@ -46,6 +50,7 @@ export type {
 	ClientRequest,
 	Denial,
 	Destination,
+	DeviceChange,
 	EmojiName,
 	Reaction,
 	Reference,

@@ -6,47 +6,51 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
+import {type Addressed, includesName} from '../chat/client/names.ts';
 import {isLoad, loadRoom, mainRoom, privately, toRoomName} from '../chat/state/rooms.ts';
-import type {ChatMessage, Target} from '../chat/state/types.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
 import {peopleIn} from './panes/participants.ts';
-import type {UiState} from './state.ts';
+import type {Reader, UiState} from './state.ts';
 
 /**
- * Returns the conversation that a message belongs to, for the user with the nicks `ownNicks`: `#ops`, or
- * `@bob` for private messages to and from bob. Returns null for a private message between other nicks, which
- * can arrive because all clients of one OS user share an identity.
+ * Returns the conversation that a message belongs to: `#ops`, or `@bob` for private messages to and from the
+ * person who is now called bob. Returns null for a private message between other names, which can arrive
+ * because a person also receives the messages of their aliases.
  */
-export function conversationOf(
-	message: {readonly nick: string; readonly target?: Target | undefined},
-	ownNicks: readonly string[],
-): string | null {
+export function conversationOf(message: Addressed, {ownNicks, renames}: Reader): string | null {
 	const room = message.target?.room ?? mainRoom;
 	if (!room.startsWith('@')) return room;
-	if (isNickOf(message.nick, ownNicks)) return toRoomName(room);
-	return isNickOf(room.slice(1), ownNicks) ? `@${toRoomName(message.nick)}` : null;
+	const [author, recipient] = [renames.authorOf(message), renames.recipientOf(message)];
+	if (includesName(ownNicks, author)) return toRoomName(`@${recipient}`);
+	return includesName(ownNicks, recipient) ? toRoomName(`@${author}`) : null;
 }
 
-const isNickOf = (nick: string, ownNicks: readonly string[]): boolean =>
-	ownNicks.some(own => toRoomName(own) === toRoomName(nick));
+/** Whether the user wrote a message, on any device and under any nick. */
+export function isByUser(
+	message: ChatMessage,
+	{ownNicks, renames}: Reader,
+	{client, info}: ScreenInput,
+): boolean {
+	// The name tells the user from their aliases, and the id from an earlier owner of the name.
+	const isSamePerson = client.profile === null || client.profile.person === message.author;
+	return message.client === info.client || (isSamePerson && ownNicks.includes(renames.authorOf(message)));
+}
 
-/** Whether the user wrote a message, in this TUI or another client. */
-export const isByUser = (
-	{client, nick}: ChatMessage,
-	{ownNicks}: Pick<UiState, 'ownNicks'>,
-	{info}: ScreenInput,
-): boolean => client === info.client || ownNicks.includes(nick);
-
-type Shown = Pick<UiState, 'conversation' | 'ownNicks'>;
+type Shown = Reader & Pick<UiState, 'conversation'>;
 
 /** Describes the current conversation as a filter for loading history. */
-export const partOf = ({conversation, ownNicks}: Shown): ChatPart => ({
-	name: conversation.startsWith('@') ? [conversation, ...ownNicks].join(' ') : conversation,
-	room: conversation.startsWith('@') ? privately : conversation,
-	includes: message => conversationOf(message, ownNicks) === conversation,
-});
+export function partOf(state: Shown): ChatPart {
+	const {conversation, ownNicks, renames} = state;
+	const isPrivate = conversation.startsWith('@');
+	return {
+		name: isPrivate ? [conversation, renames.slot, ...ownNicks].join(' ') : conversation,
+		room: isPrivate ? privately : conversation,
+		includes: message => conversationOf(message, state) === conversation,
+	};
+}
 
 /** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
 export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
@@ -57,7 +61,7 @@ export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string}
  */
 export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
 	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
-	return {includes: message => !isLoad(message) && conversationOf(message, state.ownNicks) !== null};
+	return {includes: message => !isLoad(message) && conversationOf(message, state) !== null};
 }
 
 const cache = new WeakMap<

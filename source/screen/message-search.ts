@@ -3,21 +3,28 @@ import {searchable} from '../common/searchable.ts';
 
 /** A message to jump to. `position` is a message number. */
 export type SearchGoal =
-	| {readonly type: 'mention'; readonly nick: string; readonly ownClient: string}
+	| {readonly type: 'mention'; readonly nicks: readonly string[]; readonly ownClient: string}
 	/** The first message of the conversation. */
 	| {readonly type: 'first'}
 	| {readonly type: 'position'; readonly position: number}
 	| {readonly type: 'slot'; readonly slot: number};
 
-/** Whether a message replies to `nick`, or contains it as a whole word in any case. */
-export const mentions = ({target, text}: ChatMessage, nick: string): boolean =>
-	(target?.reference?.nick === nick && text !== '') ||
-	new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u').test(searchable(text));
+/** Whether a message replies to one of a person's nicks, or contains one as a whole word in any case. */
+export const mentions = ({target, text}: ChatMessage, nicks: readonly string[]): boolean =>
+	nicks.some(
+		nick =>
+			(target?.reference?.nick === nick && text !== '') ||
+			new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u').test(searchable(text)),
+	);
 
 export function matches(goal: SearchGoal, message: ChatMessage): boolean {
 	switch (goal.type) {
 		case 'mention':
-			return message.client !== goal.ownClient && message.nick !== goal.nick && mentions(message, goal.nick);
+			return (
+				message.client !== goal.ownClient &&
+				!goal.nicks.includes(message.nick) &&
+				mentions(message, goal.nicks)
+			);
 		case 'first':
 			return true;
 		case 'position':

@@ -66,7 +66,7 @@ export function resultsOf(
 	for (const message of client.messages)
 		if (candidates.has(message.position) || isByAuthor(message)) candidates.set(message.position, message);
 	const matches = (message: ChatMessage) => {
-		const conversation = conversationOf(message, state.ownNicks);
+		const conversation = conversationOf(message, state);
 		const isInPlace = query.conversation ? conversation === query.conversation : !isLoad(message);
 		if (conversation === null || !isInPlace) return false;
 		if (message.text === '' || client.redacted.has(message.position)) return false;

@@ -1,7 +1,8 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import {Renames} from '../chat/client/names.ts';
 import type {MachineChange} from '../chat/cluster.ts';
 import type {MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
-import type {MessageRange, Presence, ReadRequest, ReplicaEvent} from '../chat/protocol/events.ts';
+import type {MessageRange, Presence, Profile, ReadRequest, ReplicaEvent} from '../chat/protocol/events.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
 import type {ChatMessage, Destination, Target} from '../chat/state/types.ts';
 import {type SafeText, safeLine} from '../common/safe-text.ts';
@@ -166,8 +167,14 @@ type PerConversationState = Pick<
 /** The UI state. Cluster state lives in the client and monitor stores. */
 export type UiState = {
 	readonly nick: string;
-	/** The user's current and previous nicks. */
+	/** The user's current and former nicks. */
 	readonly ownNicks: readonly string[];
+	/** The changes of nick that have been applied to the conversations. */
+	readonly renames: Renames;
+	/** The user's devices, against which changes are detected; null until they are first known. */
+	readonly devices: Profile['devices'] | null;
+	/** How often the user has joined or left each room, on any device; see `ReadMarks`. */
+	readonly roomChanges: ReadonlyMap<string, number>;
 	/** The away message, which may be empty; null if the user is not away. */
 	readonly away: string | null;
 	/** The most recent presence list, against which joins and leaves are detected. */
@@ -261,6 +268,9 @@ export type UiState = {
 	readonly lastConnectionDescription: string;
 };
 
+/** What it takes to tell the user's messages and conversations from those of others. */
+export type Reader = Pick<UiState, 'ownNicks' | 'renames'>;
+
 export type KeyboardEvent =
 	| {readonly type: 'key'; readonly key: Key}
 	| {readonly type: 'paste'; readonly text: string};
@@ -278,6 +288,8 @@ export type UiEvent =
 	| {readonly type: 'toast'; readonly text: string}
 	/** The user's nick changed. `takenNick` is the requested nick if another user already owns it. */
 	| {readonly type: 'renamed'; readonly nick: string; readonly takenNick: string | null}
+	/** The user's names or devices may have changed. Not sent if the user posts under an alias. */
+	| {readonly type: 'profile'; readonly profile: Profile}
 	/** A page of messages missed while the TUI was closed, up to `position`. `isLast` marks the final page. */
 	| {
 			readonly type: 'missed';
@@ -415,8 +427,9 @@ export const initialUiState = ({
 	conversations: [shown = newConversation(mainRoom), ...others] = [],
 	...given
 }: Pick<UiState, 'nick' | 'view' | 'theme' | 'inputHistory'> &
-	Partial<Pick<UiState, 'conversations' | 'countedPosition'>>): UiState => ({
+	Partial<Pick<UiState, 'conversations' | 'countedPosition' | 'devices'>>): UiState => ({
 	countedPosition: null,
+	devices: null,
 	...given,
 	...perConversationStateOf(shown),
 	conversation: shown.name,
@@ -426,6 +439,8 @@ export const initialUiState = ({
 	lastActivity: null,
 	readMarks: null,
 	ownNicks: [given.nick],
+	renames: new Renames(),
+	roomChanges: new Map(),
 	nickTones: new Map(),
 	away: null,
 	people: null,

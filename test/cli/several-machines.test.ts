@@ -232,7 +232,9 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 	for (const machine of names) rmSync(pathOn(machine, 'data'), {recursive: true, force: true});
 
 	const advice = await succeed('ant', 'restore monday');
-	expect(advice).toMatch(/revoked or redacted after monday was written is back.*\nmembers: bob, eve\n/);
+	expect(advice).toMatch(
+		/revoked, unlinked or redacted after monday was written is back.*\nmembers: bob, eve\n/,
+	);
 	expect(advice).toContain('r0 at ant:7100, r1 at bee:7100, r3 at dog:7100');
 	const steps = [...advice.matchAll(/^on (\w+): .* copy (.+) there, and run: .*paxos-chat (.+)$/gm)];
 	expect(steps.map(([, machine]) => machine)).toEqual(['bee', 'dog']);

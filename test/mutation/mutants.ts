@@ -1177,6 +1177,12 @@ const networkMutants: readonly Mutant[] = [
 			'Math.abs(time - invitation.madeAt)',
 			'time - invitation.madeAt',
 		],
+		[
+			'the open sessions of a removed device keep writing',
+			'test chat/state/devices never act again once removed',
+			'if (this.personOf(device) !== person) return false;',
+			'',
+		],
 	),
 ];
 

@@ -131,7 +131,10 @@ describe('conversations', () => {
 	test('are marked read when the user reads them on another device', () => {
 		const messages = [main(1), ops(2), ops(3, 'alice: look'), ops(4), main(5)];
 		const {state} = receive(alice, messages);
-		expect(readMarksOf(state, inputOf(messages))).toEqual([['#main', 5]]);
+		expect(readMarksOf(state, inputOf(messages))).toEqual([
+			['#main', 5],
+			['#ops', 0, 1],
+		]);
 		const readMarks = [
 			['#main', 1],
 			['#ops', 3],
@@ -140,7 +143,7 @@ describe('conversations', () => {
 		expect(listOf(half)).toBe('[#main]  #ops 1!');
 		expect(readMarksOf(half, inputOf(messages))).toEqual([
 			['#main', 5],
-			['#ops', 3],
+			['#ops', 3, 1],
 		]);
 		const all = applyEvents(half, [news], inputOf(messages, {readMarks: [['#ops', 4]]})).state;
 		expect(listOf(all)).toBe('[#main]  #ops');
@@ -153,8 +156,17 @@ describe('conversations', () => {
 		const used = press(receive(alice, messages).state, 'left', inputOf(messages)).state;
 		const more = [...messages, main(3), main(4)];
 		const {state} = receive(used, more);
-		expect([readMarksOf(state, inputOf(more)), state.firstUnread]).toEqual([[['#main', 2]], null]);
-		expect(readMarksOf(press(state, 'left', inputOf(more)).state, inputOf(more))).toEqual([['#main', 4]]);
+		expect([readMarksOf(state, inputOf(more)), state.firstUnread]).toEqual([
+			[
+				['#main', 2],
+				['#ops', 0, 1],
+			],
+			null,
+		]);
+		expect(readMarksOf(press(state, 'left', inputOf(more)).state, inputOf(more))).toEqual([
+			['#main', 4],
+			['#ops', 0, 1],
+		]);
 		// Once the user has gone idle, the unread marker appears where they stopped reading.
 		const later = {...inputOf([...more, main(5, 'alice?')]), now: noon + 6 * 60_000};
 		const unattended = applyEvents({...state, hasTerminalFocus: true}, [news], later);

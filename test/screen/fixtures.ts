@@ -4,6 +4,7 @@ import {renderToString} from 'ink';
 import {createElement} from 'react';
 import {App} from '../../cli/tui/components/app.tsx';
 import type {ClientSnapshot, PendingMessage} from '../../source/chat/client/client-store.ts';
+import {Renames} from '../../source/chat/client/names.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../../source/chat/monitor/monitor-store.ts';
 import type {Status} from '../../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
@@ -148,6 +149,8 @@ export function screenInputOf(
 			hasAllPeople: true,
 			rooms: [],
 			redacted: new Map(),
+			profile: null,
+			renames: new Renames(),
 			readMarks: [],
 			messages: [],
 			entries: change.client?.messages ?? [],

@@ -1,6 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import {Renames} from '../../source/chat/client/names.ts';
 import type {Presence} from '../../source/chat/protocol/events.ts';
-import type {UiState} from '../../source/screen/state.ts';
+import {messagesIn} from '../../source/screen/conversations.ts';
+import {joinedRooms, type UiState} from '../../source/screen/state.ts';
+import {readMarksOf} from '../../source/screen/update/read-marks.ts';
+import {personOf} from '../support/person-of.ts';
 import {
 	applyEvents,
 	chatMessageOf,
@@ -120,5 +125,65 @@ describe('presence', () => {
 			expect(press(away.state, `'${text}' enter`, input).state.away).toBeNull();
 		const long = press(alice, `'/away ${'x'.repeat(201)}' enter`, input).state;
 		expect([long.away, long.toast?.text]).toEqual([null, 'the reason is limited to 200 characters']);
+	});
+});
+
+describe('a change of nick', () => {
+	const [own, bob] = [personOf('alice'), personOf('bob')];
+	const renames = new Renames({
+		slot: 9,
+		people: [{person: bob, nick: 'robert', formerNicks: ['bob'], aliases: ['bot']}],
+	});
+	const fromBob = (position: number, nick: string) =>
+		chatMessageOf(position, {nick, author: bob, target: {room: '@alice', readers: [bob, own]}});
+	const receive = (state: UiState, client: Partial<ClientSnapshot>) =>
+		applyEvents(state, [news], screenInputOf({client})).state;
+
+	test('is announced once, and not as a join and a leave', () => {
+		let state = follow(alice, [here('alice'), here('bob')]);
+		// One of bob's devices still announces the former nick at first.
+		for (const list of [[here('bob')], [here('bob'), here('robert')], [here('robert')]])
+			state = receive(state, {renames, people: renames.presenceOf([here('alice'), ...list])});
+		expect(state.notices.map(({text}) => text)).toEqual(['bob is now robert']);
+	});
+
+	test('keeps one conversation with its draft, but leaves that with an alias apart', () => {
+		const messages = [chatMessageOf(1), fromBob(2, 'bob'), fromBob(3, 'robert'), fromBob(4, 'bot')];
+		const typed = press(receive(alice, {messages: messages.slice(0, 1)}), "'/msg bob' enter 'a draft'").state;
+		const state = receive(receive(typed, {messages}), {messages, renames});
+		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '@robert', '@bot']);
+		expect([state.conversation, state.line.text]).toEqual(['@robert', 'a draft']);
+		const input = screenInputOf({client: {messages, renames}});
+		expect(messagesIn(state, input).map(({position}) => position)).toEqual([2, 3]);
+		expect(press(state, "ctrl+u '/join ops' enter '/msg bob' enter", input).state.conversation).toBe(
+			'@robert',
+		);
+	});
+
+	test('leaves the former nick a mention of the user', () => {
+		const device = {id: bob, name: '', addedAt: 0};
+		const names = {person: bob, nick: 'robert', formerNicks: ['bob'], aliases: []};
+		const profile = {...names, slot: 9, device: bob, devices: [device], isChatOpen: false};
+		const robert = uiStateOf({nick: 'robert', ownNicks: ['robert'], lastPosition: 1});
+		const {state} = applyEvents(robert, [{type: 'profile', profile}], screenInputOf());
+		const messages = [chatMessageOf(2, {nick: 'ann', text: '@bob look', target: {room: '#ops'}})];
+		expect(receive(state, {messages, renames}).conversations.at(-1)).toMatchObject({
+			name: '#ops',
+			isMentioned: true,
+		});
+	});
+});
+
+describe('the devices of one person', () => {
+	test('join and leave rooms together, even if a device returns with an outdated list', () => {
+		const input = screenInputOf();
+		const sync = (state: UiState, from: UiState) =>
+			applyEvents(state, [news], screenInputOf({client: {readMarks: readMarksOf(from, input)}})).state;
+		const laptop = press(alice, "'/join ops' enter '/join dev' enter", input).state;
+		const phone = sync(alice, laptop);
+		expect(joinedRooms(phone)).toEqual(['#main', '#ops', '#dev']);
+		const parted = press(laptop, "'/part' enter", input).state;
+		expect(joinedRooms(sync(parted, phone))).toEqual(['#main', '#ops']);
+		expect(joinedRooms(sync({...phone, roomChanges: new Map()}, parted))).toEqual(['#main', '#ops']);
 	});
 });

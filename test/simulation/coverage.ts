@@ -40,6 +40,7 @@ export const coveragePoints = [
 	'a client received the status declined',
 	'a client received the status refused',
 	'a message was resent after its session expired',
+	'a client removed a device',
 	'the outcome of a message was unknown',
 	'a deleted text was overwritten',
 	'a client restarted with its secret',

@@ -32,6 +32,21 @@ function withVotes(...values: readonly ChatValue[]): InvariantChecker {
 	return checker;
 }
 
+const laptop = 'a'.repeat(32);
+
+/** Returns a checker that has seen ada's laptop open a session in slot 1, and submit a message. */
+function withSession(): InvariantChecker {
+	const opener = {device: laptop, nameKey: 'ada', claimsName: true, isTrusted: true, invitation: null};
+	const opening: ChatValue = {
+		at: 1,
+		requests: [{type: 'openSession', client: 'ada', nonce: 'n', nick: 'ada', opener}],
+	};
+	const checker = withVotes(opening, value(request(1)));
+	checker.onDevice(laptop, 'ada');
+	checker.onDecided(0, 0, 1, opening);
+	return checker;
+}
+
 /** For each invariant, a function that violates it. */
 const violations: Record<string, () => void> = {
 	agreement() {
@@ -87,6 +102,14 @@ const violations: Record<string, () => void> = {
 	},
 	'acknowledged messages are in the log'() {
 		withVotes(value(request(1))).onAnswered(request(1), acknowledged);
+	},
+	'authors are true'() {
+		withSession().onApplied(0, 2, [{...chatMessage(1, 'ada 1'), author: 'of eve'}], slotResult('a'));
+	},
+	'a removed device never writes'() {
+		const checker = withSession();
+		checker.onDeviceRemoved(laptop, 1);
+		checker.onApplied(0, 2, [{...chatMessage(1, 'ada 1'), slot: 2, author: laptop}], slotResult('a'));
 	},
 	'identical logs'() {
 		const checker = withVotes();

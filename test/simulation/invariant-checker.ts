@@ -100,8 +100,17 @@ export class InvariantChecker {
 	 */
 	readonly #submissions = new Map<string, Submission[]>();
 	readonly #openings = new Set<string>();
-	/** The user behind each session id. A user gets a new session id whenever a session expires. */
-	readonly #people = new Map<string, string | undefined>();
+	/** The simulated user who holds each device. */
+	readonly #users = new Map<string, string>();
+	/** The devices that are not the first of their user. */
+	readonly #linkedDevices = new Set<string>();
+	/** The author of each session's messages, by "client/slot". */
+	readonly #sessionAuthors = new Map<string, string>();
+	/** The devices that tried to open each session, by "client/slot". Usually there is only one. */
+	readonly #sessionDevices = new Map<string, readonly string[]>();
+	/** The slot of each device's last message, and the slot in which its acknowledged removal was applied. */
+	readonly #lastWrites = new Map<string, Slot>();
+	readonly #removals = new Map<string, Slot>();
 	readonly #positions = new Map<string, number>();
 	/** The ids of the clients that have restarted, and so may not know which sequence numbers they have used. */
 	readonly #resumedClients = new Set<string>();
@@ -305,8 +314,12 @@ export class InvariantChecker {
 		this.decidedByAMajority(slot, text);
 		this.validity(slot, value);
 		this.decided.set(slot, text);
-		for (const request of value.requests)
-			if (request.type === 'openSession') this.#people.set(request.client, request.opener?.person);
+		for (const request of value.requests) {
+			if (request.type !== 'openSession' || !request.opener) continue;
+			const key = `${request.client}/${slot}`;
+			this.#sessionDevices.set(key, [...new Set(this.#sessionDevices.get(key)).add(request.opener.device)]);
+		}
+
 		if (value.next) this.#configurations.push(value.next);
 	}
 
@@ -334,6 +347,7 @@ export class InvariantChecker {
 		this.realTimeOrder(position, text, acknowledgedBefore);
 		this.messageTexts[position] = text;
 		this.#positions.set(text, position);
+		this.authorsAreTrue(message, request);
 		this.referencesAreAllowed(message);
 		this.#messages.set(position, message);
 		this.notAppliedMeansNever(text);
@@ -343,6 +357,39 @@ export class InvariantChecker {
 		for (const {position: each, target} of this.#messages.values())
 			if (target?.reference?.kind === 'edit' && target.reference.position === reference.position)
 				this.#erased.add(each);
+	}
+
+	onDevice(device: string, user: string) {
+		if ([...this.#users.values()].includes(user)) this.#linkedDevices.add(device);
+		this.#users.set(device, user);
+	}
+
+	/** Records that a client was told that `slot` has removed a device. */
+	onDeviceRemoved(device: string, slot: Slot) {
+		this.#removals.set(device, slot);
+		this.removedDevicesAreSilent(device);
+	}
+
+	/** Checks that a message is attributed to the user whose device opened its session, and who can read it. */
+	authorsAreTrue({author, position, slot, target}: ChatMessage, {client, session}: ClientMessage) {
+		const [device, ...others] = this.#sessionDevices.get(`${client}/${session}`) ?? [];
+		if (device === undefined) return;
+		const isReader = target?.readers?.includes(author) ?? true;
+		if (this.#users.get(author) !== this.#users.get(device) || !isReader)
+			throw new InvariantViolation('authors are true', `${author} is not the author of ${position}`);
+		this.#sessionAuthors.set(`${client}/${session}`, author);
+		if (others.length > 0) return;
+		this.#lastWrites.set(device, slot);
+		this.removedDevicesAreSilent(device);
+	}
+
+	removedDevicesAreSilent(device: string) {
+		const [wroteIn, removedIn] = [this.#lastWrites.get(device) ?? 0, this.#removals.get(device)];
+		if (removedIn === undefined || wroteIn <= removedIn) return;
+		throw new InvariantViolation(
+			'a removed device never writes',
+			`${device} was removed in slot ${removedIn}, and wrote in slot ${wroteIn}`,
+		);
 	}
 
 	/** Records the declined requests in `text`, the log lines of one slot. They use up sequence numbers too. */
@@ -359,18 +406,17 @@ export class InvariantChecker {
 	 * Checks that a reference points to an existing message with the same readers, and that only the author
 	 * edits or deletes a message.
 	 */
-	referencesAreAllowed({client, position, target}: ChatMessage) {
+	referencesAreAllowed({author, position, target}: ChatMessage) {
 		if (!target?.reference) return;
 		const {kind, position: referred} = target.reference;
 		const original = this.#messages.get(referred);
 		const readers = original?.target?.readers;
-		const personOf = (id: string) => this.#people.get(id) ?? id;
 		const isAllowed =
 			original !== undefined &&
 			!this.#erased.has(referred) &&
 			`${readers?.toSorted()}` === `${target.readers?.toSorted()}` &&
-			(readers?.includes(personOf(client)) ?? true) &&
-			(kind === 'reply' || kind === 'react' || personOf(original.client) === personOf(client));
+			(readers?.includes(author) ?? true) &&
+			(kind === 'reply' || kind === 'react' || original.author === author);
 		if (!isAllowed)
 			throw new InvariantViolation(
 				'references are valid',
@@ -382,20 +428,31 @@ export class InvariantChecker {
 	 * Checks that a reference is declined as unknown or as another person's only if that is true. A message that
 	 * was acknowledged before the reference was submitted is known, whichever replica receives the reference.
 	 */
-	declinedForAReason({request: {client, target}, acknowledgedBefore}: Submission, denial: Denial) {
+	declinedForAReason({request: {client, session, target}, acknowledgedBefore}: Submission, denial: Denial) {
 		const {position} = target!.reference!;
 		const original = this.#messages.get(position);
 		if (!original || position > acknowledgedBefore) return;
-		const person = this.#people.get(client) ?? client;
+		const person = this.#personOf(client, session);
+		if (person === undefined) return;
 		const {isTopic, readers, reference} = original.target ?? {};
 		const isKnown =
 			!isTopic && (reference?.kind ?? 'reply') === 'reply' && (readers?.includes(person) ?? true);
-		const isAuthor = this.#people.get(original.client) === person;
+		const isAuthor = original.author === person;
 		if ((denial === 'messageUnknown' && isKnown) || (denial === 'notAuthor' && isAuthor))
 			throw new InvariantViolation(
 				'valid references are accepted',
 				`a reference to ${position} was declined with ${denial}`,
 			);
+	}
+
+	/**
+	 * Returns the person behind a session. For a linked device, which a revocation may have cut loose, that is
+	 * known only once the session has written.
+	 */
+	#personOf(client: string, session: Slot): string | undefined {
+		const key = `${client}/${session}`;
+		const [device = client, ...others] = this.#sessionDevices.get(key) ?? [];
+		return others.length > 0 || this.#linkedDevices.has(device) ? this.#sessionAuthors.get(key) : device;
 	}
 
 	promisedViewNeverDecreases(id: ReplicaId, view: View) {

@@ -333,6 +333,7 @@ class SimulationRun {
 		for (const client of this.#clients) {
 			client.competesForName = true;
 			client.plainCount = 0;
+			client.changesDevices = config.seed % 2 === 0;
 			client.deletesMessages = config.seed % 3 === 0;
 		}
 	}

@@ -131,7 +131,7 @@ export class RunningChatReplica {
 		this.handle(() => {
 			this.#clients.set(request.client, client);
 			const chat = this.#chat!;
-			const visitor = {person: client.person, isTrusted: true, invitation: null};
+			const visitor = {...client.keyOf(request), isTrusted: true};
 			const completed = completeRequest(request, visitor, chat.state, true, () => client.newNonce());
 			if (typeof completed === 'string') {
 				this.#sendResults([createRejection(request, 'refused', completed)]);

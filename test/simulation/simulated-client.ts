@@ -4,7 +4,13 @@ import {Session, type SessionClient, type SubmitResult} from '../../source/chat/
 import type {Rejection, ServiceState} from '../../source/chat/protocol/events.ts';
 import {sessionIdOf} from '../../source/chat/protocol/nonce.ts';
 import {isAmendment} from '../../source/chat/state/amendments.ts';
-import type {ClientRequest, Destination, Reference, RequestResult} from '../../source/chat/state/types.ts';
+import type {
+	ClientRequest,
+	Destination,
+	Opener,
+	Reference,
+	RequestResult,
+} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Simulation} from './simulation.ts';
 
@@ -17,8 +23,6 @@ const contestedName = 'everybody';
  */
 export class SimulatedClient implements SessionClient {
 	readonly name: string;
-	/** The user's id, which a real replica derives from a signature. */
-	readonly person: string;
 	readonly store = new ClientStore(() => Promise.resolve(emptyRange(0)));
 	/** Chooses the replica for the next request. */
 	chooseReplica: () => ReplicaId;
@@ -35,11 +39,19 @@ export class SimulatedClient implements SessionClient {
 	 * messages to that name. A revocation ends sessions, and makes replicas disagree briefly on the recipient.
 	 */
 	competesForName = false;
+	/**
+	 * Whether this client occasionally links a new device, and removes the old one while that is still writing.
+	 */
+	changesDevices = false;
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
 	#session: Session;
 	/** The session of the latest revocation. Like `Client.administer`, each revocation has its own. */
 	#adminSession: Session | undefined;
+	/** The id of the device that writes, which a real replica derives from a signature. */
+	#device: string;
+	/** The change of device in progress: the session of its current step, the next device, and its link. */
+	#move: {readonly session: Session; readonly device: string; readonly invitation: string} | undefined;
 	/** The text of the current message, until its result is known. */
 	#text: string | undefined;
 	#submittedAt = 0;
@@ -54,7 +66,8 @@ export class SimulatedClient implements SessionClient {
 	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId) {
 		this.#simulation = simulation;
 		this.name = name;
-		this.person = sessionIdOf(name);
+		this.#device = sessionIdOf(name);
+		simulation.checker.onDevice(this.#device, name);
 		this.chooseReplica = chooseReplica;
 		this.#session = this.#createSession(this.newNonce());
 		simulation.clients.push(this);
@@ -87,6 +100,7 @@ export class SimulatedClient implements SessionClient {
 		this.#text = text;
 		this.#submittedAt = this.#simulation.eventQueue.now;
 		if (this.competesForName) this.#competeForName();
+		if (this.changesDevices) this.#beginMove();
 		const target = destination ?? this.#target();
 		const kind = target?.reference?.kind;
 		const onResult = (result: SubmitResult) => this.#onCompleted(text, target, result);
@@ -130,17 +144,26 @@ export class SimulatedClient implements SessionClient {
 		this.#session = this.#createSession(this.#session.secret);
 	}
 
+	/** Returns the device that sends a request, and the invitation that it presents. */
+	keyOf({client, type}: ClientRequest): Pick<Opener, 'device' | 'invitation'> {
+		const move = this.#move;
+		return move?.session.id === client && type !== 'link' ? move : {device: this.#device, invitation: null};
+	}
+
 	/** Receives a result from a replica to which this client has sent requests, with that replica's state. */
 	onAnswer(result: RequestResult | Rejection, serviceState: ServiceState): void {
 		if (!this.#isConnected) return;
 		this.store.setServiceState(serviceState);
-		const session = [this.#session, this.#adminSession].find(each => each?.id === result.client);
+		const session = [this.#session, this.#adminSession, this.#move?.session].find(
+			each => each?.id === result.client,
+		);
 		if (!session?.request) return;
 		const {request} = session;
 		const sent = this.#withText(request);
 		session.onResult({...result, sessionIndex: 0});
 		if (session.request === request) return;
 		this.#simulation.cover(`a client received the status ${result.status}`);
+		if (session === this.#move?.session) this.#continueMove(request, result);
 		if (sent.type !== 'message') return;
 		this.#simulation.checker.onAnswered(sent, result);
 		if (this.isWaiting) this.#simulation.cover('a message was resent after its session expired');
@@ -203,6 +226,34 @@ export class SimulatedClient implements SessionClient {
 		if (this.#adminSession?.hasPendingRequest || !random.chance(0.1)) return;
 		this.#adminSession = new Session(this, contestedName);
 		void this.#adminSession.change({type: 'revoke'});
+	}
+
+	#beginMove(): void {
+		if (this.#move || !this.#simulation.random.chance(0.15)) return;
+		const [device, invitation] = [this.newNonce(), this.newNonce()];
+		this.#simulation.checker.onDevice(device, this.name);
+		this.#move = {session: new Session(this, this.name), device, invitation};
+		void this.#move.session.change({type: 'link', invitation});
+	}
+
+	/** Takes the next step after a result: from the link to the new device, and on to the removal of the old one. */
+	#continueMove(request: ClientRequest, result: RequestResult | Rejection): void {
+		const move = this.#move!;
+		this.#move = undefined;
+		if (request.type === 'removeDevice') {
+			// Move even after a denial, which a duplicate of a successful removal gets too.
+			this.#device = move.device;
+			if (result.status !== 'opened') return;
+			this.#simulation.cover('a client removed a device');
+			this.#simulation.checker.onDeviceRemoved(request.removed, result.session);
+		} else if (result.status === 'opened') {
+			this.#move = {...move, session: new Session(this, this.name)};
+			void this.#move.session.change(
+				request.type === 'link'
+					? {type: 'addDevice', name: ''}
+					: {type: 'removeDevice', removed: this.#device},
+			);
+		}
 	}
 
 	/** Varies the target, so that some messages are topics, notices, direct messages or go to other rooms. */

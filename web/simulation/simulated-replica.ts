@@ -84,7 +84,7 @@ export class SimulatedReplica {
 
 	/** Submits a request. Returns the results that are already known; the rest arrive through `onApplied`. */
 	submit(request: ClientRequest, person: string): ReadonlyArray<RequestResult | Rejection> {
-		const visitor = {person, isTrusted: true, invitation: null};
+		const visitor = {device: person, isTrusted: true, invitation: null};
 		const completed = completeRequest(request, visitor, this.chat.state, true);
 		if (typeof completed === 'string') return [createRejection(request, 'refused', completed)];
 		const {results} = this.chat.submit([completed]);

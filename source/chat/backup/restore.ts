@@ -17,12 +17,12 @@ import {replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
+import {Members, type MembersState} from '../state/members.ts';
 import {cancelChange, isChangePending, noChange, type ReplicaListState} from '../state/replica-list.ts';
 import {endedSession, ReplicatedState} from '../state/replicated-state.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
 import {keepLast} from './keep-last.ts';
-import {readMemberNames} from './member-names.ts';
 import {fillNewDirectory} from './new-directory.ts';
 
 /** Log size above which progress is reported. Copying this much takes about a second. */
@@ -63,7 +63,7 @@ export type RestoredChat = FoundChat & {
 	readonly areReplicasLogged: boolean;
 	/** The replicas whose storage was created. The others receive the log and become voters when they start. */
 	readonly founders: readonly ReplicaId[];
-	/** The members' nicks; empty for a backup. */
+	/** The members' nicks, with the number of their devices if they have several; empty for a backup. */
 	readonly members: readonly string[];
 };
 
@@ -95,7 +95,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const stored = list.slot > 0 ? list : findSizedList(options);
 	const replicas = stored?.places ?? cluster.replicas;
 	const founders = chooseFounders(replicas, options);
-	const members = options.isBackup ? [] : await readMemberNames(to, state.members);
+	const members = options.isBackup ? [] : describeMembers(state.members);
 	if (last < end.position && end.bytes > longCopyBytes) log('dropping older messages');
 	const kept = last < end.position ? await keepLast(last, to, end, sessions) : {end, marks};
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
@@ -227,4 +227,15 @@ async function createReplicas(
 		// This also fsyncs the directory, which makes the log's directory entry durable.
 		await writeStateCache(paths.snapshot, snapshot, systemDisk);
 	}
+}
+
+/** Lists the members in alphabetical order, as in `alice` and `bob (2 devices)`. */
+function describeMembers(state: MembersState): readonly string[] {
+	const members = new Members(state);
+	const descriptions = state.members.map(([person]) => {
+		const {nick} = members.namesOf(person);
+		const {length} = members.devicesOf(person);
+		return length === 1 ? `${nick}` : `${nick} (${length} devices)`;
+	});
+	return descriptions.sort();
 }

@@ -1,6 +1,6 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import type {KnownReplicas, Redactions} from '../protocol/events.ts';
+import type {KnownReplicas, Profile, Redactions} from '../protocol/events.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
@@ -13,6 +13,14 @@ export type ClientOptions = LogReadsOptions & {
 	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.
 	 */
 	readonly credentials?: Credentials;
+	/**
+	 * The name that the user has asked for, as with `--nick`. In an open chat, if the person of `credentials`
+	 * already has a different name, the client acts as a second person, with a key derived from both. In a
+	 * closed chat, such a name is an alias of the same person.
+	 */
+	readonly nick?: string | undefined;
+	/** Called when the user's names and devices are first known, and when they may have changed. */
+	readonly onProfile?: (profile: Profile) => void;
 	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
 	/** Where to start the subscription. If null or omitted, the client receives no messages. */
@@ -49,7 +57,7 @@ export type ClientOptions = LogReadsOptions & {
 	 * time.
 	 */
 	readonly onReplicas?: (replicas: KnownReplicas) => void;
-	/** Called with the ids (see `personIdOf`) of other users on this connection who have lost read access. */
+	/** Called with the device ids (see `deviceIdOf`) of other users on this connection who have lost access. */
 	readonly onPeopleDenied?: (people: readonly string[]) => void;
 	/** Called at most once, when `timeoutMs` expires. The client keeps retrying until it is closed. */
 	readonly onTimeout?: (reason: 'unreachable' | 'no quorum') => void;

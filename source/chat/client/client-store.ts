@@ -4,11 +4,12 @@ import type {
 	MessageRange,
 	PeopleList,
 	Presence,
+	Profile,
 	ReadMarks,
 	Redactions,
+	RenamedPeople,
 	ServiceState,
 } from '../protocol/events.ts';
-import {byNick} from '../protocol/presence-codec.ts';
 import {type Room, Rooms} from '../state/rooms.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import type {ServerEvent} from './connection.ts';
@@ -21,6 +22,7 @@ import {
 	MessageHistory,
 	type Originals,
 } from './message-history.ts';
+import {Renames} from './names.ts';
 import {Store} from './store.ts';
 
 export type ConnectionStatus = {
@@ -89,6 +91,10 @@ export type ClientSnapshot = {
 	readonly people: readonly Presence[] | null;
 	/** False while the replica has only just started, since other users may still be reconnecting. */
 	readonly hasAllPeople: boolean;
+	/** The person that this client acts as, with their names and devices. Null until a replica has answered. */
+	readonly profile: Profile | null;
+	/** Translates the names in messages into the nicks that their owners have now. */
+	readonly renames: Renames;
 	/** This user's read positions, merged across devices. */
 	readonly readMarks: ReadMarks;
 	/** The rooms that have messages. #main is included only if it has a topic. */
@@ -147,6 +153,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#hasFaultInjection = false;
 	#people: readonly Presence[] | null = null;
 	#hasAllPeople = false;
+	#profile: Profile | null = null;
+	#renames = new Renames();
 	/** The room list sent by the replica, updated by the messages received since. */
 	#rooms = new Rooms();
 	#redacted: ReadonlyMap<number, string> = new Map();
@@ -293,9 +301,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** Handles the replica's presence, read mark, room and redaction events. */
+	/** Handles the replica's presence, rename, read mark, room and redaction events. */
 	onServerEvent(event: ServerEvent): void {
 		if (event.name === 'people') this.setPeople(event.data);
+		else if (event.name === 'renamed') this.setRenamed(event.data);
 		else if (event.name === 'readMarks') this.setReadMarks(event.data);
 		else if (event.name === 'rooms') this.setRooms(event.data);
 		else if (event.name === 'redacted') this.#redact(event.data);
@@ -313,10 +322,33 @@ export class ClientStore extends Store<ClientSnapshot> {
 	 * reconnecting.
 	 */
 	setPeople({people, isComplete}: PeopleList): void {
-		const nicks = new Set(people.map(({nick}) => nick));
+		const nicks = new Set(people.map(({nick}) => this.#renames.nickOf(nick)));
 		const missing = isComplete ? [] : (this.#people ?? []).filter(({nick}) => !nicks.has(nick));
-		this.#people = [...people, ...missing].sort(byNick);
+		this.#people = this.#renames.presenceOf([...people, ...missing]);
 		this.#hasAllPeople ||= isComplete;
+		this.notifySoon();
+	}
+
+	setProfile(profile: Profile): void {
+		this.#profile = profile;
+		this.notifySoon();
+	}
+
+	/** Same as `getSnapshot().profile`, but without building a snapshot. */
+	get profile(): Profile | null {
+		return this.#profile;
+	}
+
+	/** Same as `getSnapshot().renames`, but without building a snapshot. */
+	get renames(): Renames {
+		return this.#renames;
+	}
+
+	/** Updates the list of renamed people, unless it comes from a replica that lags behind the previous one. */
+	setRenamed(renamed: RenamedPeople): void {
+		if (renamed.slot < this.#renames.slot) return;
+		this.#renames = new Renames(renamed);
+		this.#people &&= this.#renames.presenceOf(this.#people);
 		this.notifySoon();
 	}
 
@@ -424,6 +456,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 			hasAllPeople: this.#hasAllPeople,
 			rooms: this.#rooms.state(),
 			redacted: this.#redacted,
+			profile: this.#profile,
+			renames: this.#renames,
 			readMarks: this.#readMarks,
 			messages: this.#messages,
 			entries: this.#entries,

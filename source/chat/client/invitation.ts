@@ -4,6 +4,7 @@ import {UserError} from '../../common/errors.ts';
 import type {ClusterConfig, Invitation} from '../cluster.ts';
 import {parseConfig} from '../config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
+import {toRoomName} from '../state/rooms.ts';
 
 /** Derives a secret by hashing `parts`, so it cannot be computed without knowing all of them. */
 export const deriveWord = (...parts: readonly string[]): string =>
@@ -12,6 +13,10 @@ export const deriveWord = (...parts: readonly string[]): string =>
 /** Derives the identity of a user whose only password is an invitation, as in an IRC client. */
 export const identityOfInvitation = (word: string): Identity =>
 	createIdentity(deriveWord('invitation', word));
+
+/** Derives the identity of a second person who shares the account whose identity has the secret `word`. */
+export const identityOfNick = (word: string, nick: string): Identity =>
+	createIdentity(deriveWord('nick', word, toRoomName(nick)));
 
 /** Identifies a string as an invitation, and gives its format version. */
 const prefix = 'paxos-chat-1-';

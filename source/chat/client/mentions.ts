@@ -8,21 +8,25 @@ export const maxMentions = 20;
 const maxSearched = 1_000_000;
 
 /**
- * Reads the latest mentions of `nick` in all public rooms within the position range (`after`, `through`],
+ * Reads the latest mentions of a person's `nicks` in all public rooms within the position range (`after`, `through`],
  * oldest first.
  */
 export async function readMentions(
 	read: ReadPart,
-	nick: string,
+	nicks: readonly string[],
 	after: number,
 	through: number,
 ): Promise<readonly ChatMessage[]> {
 	const range = {after: Math.max(after, through - maxSearched), before: through + 1};
 	// A search for the bare nick would also fetch every message with a word that contains it.
 	const found = await Promise.all(
-		[`@${nick}`, `${nick}:`].map(text =>
-			readMatching(read, {...range, by: -1, limit: maxMentions, text}, message => isMentionOf(message, nick)),
-		),
+		nicks
+			.flatMap(nick => [`@${nick}`, `${nick}:`])
+			.map(text =>
+				readMatching(read, {...range, by: -1, limit: maxMentions, text}, message =>
+					isMentionOf(message, nicks),
+				),
+			),
 	);
 	const unique = new Map(found.flat().map(message => [message.position, message]));
 	return [...unique.values()].sort((one, other) => one.position - other.position).slice(-maxMentions);

@@ -8,7 +8,7 @@ import {type Credentials, helloOf} from './credentials.ts';
 export type ReplicaSelectorOptions = {
 	/** Returns the configuration with the current replica list. */
 	readonly cluster: () => ClusterConfig;
-	readonly credentials: Credentials;
+	readonly credentials: () => Credentials;
 	readonly via: ReplicaId;
 	/** Called for each new connection. Unanswered requests must be resent on it. */
 	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
@@ -115,6 +115,16 @@ export class ReplicaSelector {
 		}
 	}
 
+	/** Closes the connection and dials the same replica again, because the credentials have changed. */
+	reconnect(): void {
+		const {connection} = this;
+		if (connection === null) return;
+		connection.close();
+		this.connection = null;
+		this.#options.onDisconnected();
+		this.switchTo(connection.id);
+	}
+
 	/** Stops searching, because the current replica works. */
 	keepCurrent(): void {
 		if (this.connection === null || this.#requestedReplica !== null) return;
@@ -171,8 +181,8 @@ export class ReplicaSelector {
 		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
-			secret: this.#options.credentials.secret,
-			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
+			secret: this.#options.credentials().secret,
+			hello: challenge => helloOf('client', this.#options.credentials(), challenge, address.certificate),
 			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
 			// Events need no filtering by connection: all others are closed on their welcome or when they are

@@ -4,7 +4,14 @@ import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
 import {sessionIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
-import type {AdminChange, ClientRequest, Denial, Destination, EmojiName} from '../state/types.ts';
+import type {
+	AdminChange,
+	ClientRequest,
+	Denial,
+	Destination,
+	DeviceChange,
+	EmojiName,
+} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
@@ -52,8 +59,10 @@ export type SessionClient = {
 type QueuedMessage = {
 	/** The message text, or null if this entry only opens the session as `nick` or makes a `change`. */
 	readonly text: string | null;
-	readonly change?: AdminChange;
+	readonly change?: AdminChange | DeviceChange;
 	readonly nick?: string;
+	/** Set if `nick` becomes the person's nick, rather than an alias. */
+	readonly isRename?: true;
 	readonly target?: Destination | undefined;
 	readonly onResult: (result: SubmitResult) => void;
 	/** The message's key in the store, or 0 if it is untracked. */
@@ -135,7 +144,7 @@ export class Session {
 	}
 
 	/**
-	 * Opens the session now, optionally under a new nick, so that the first message needs no extra round trip.
+	 * Opens the session now, optionally under another name, so that the first message needs no extra round trip.
 	 * Resolves with undefined on success, or with the failure, in which case the nick is unchanged. Call it
 	 * only if the client will write, because the cluster keeps a limited number of sessions.
 	 */
@@ -143,12 +152,34 @@ export class Session {
 		return this.#enqueueSessionless(nick === undefined ? {} : {nick});
 	}
 
-	/** Makes an administrative change; see `Client.administer`. */
-	change(change: AdminChange): Promise<OpenFailure | undefined> {
+	/**
+	 * Changes the person's nick for everyone and on all of their devices, and sends future messages under it.
+	 * Resolves like `open`.
+	 */
+	rename(nick: string): Promise<OpenFailure | undefined> {
+		return this.#enqueueSessionless({nick, isRename: true});
+	}
+
+	/**
+	 * Sends future messages under `nick`, which the person has after `slot`. Does nothing if the session was
+	 * opened later than that, since it may have renamed the person again.
+	 */
+	adopt(nick: string, slot: Slot): void {
+		if (nick === this.#nick || slot < this.#session) return;
+		this.#nick = nick;
+		this.#takenNick = null;
+		if (this.#request?.type === 'openSession' && this.#requestAttempts === 0) this.#startRequest();
+		this.#onRenamed?.(nick, null);
+	}
+
+	/** Makes an administrative change, or changes the person's devices; see `Client.administer`. */
+	change(change: AdminChange | DeviceChange): Promise<OpenFailure | undefined> {
 		return this.#enqueueSessionless({change});
 	}
 
-	#enqueueSessionless(entry: Pick<QueuedMessage, 'nick' | 'change'>): Promise<OpenFailure | undefined> {
+	#enqueueSessionless(
+		entry: Pick<QueuedMessage, 'nick' | 'change' | 'isRename'>,
+	): Promise<OpenFailure | undefined> {
 		return new Promise(resolve => {
 			const onResult = (result: SubmitResult) => resolve(result.status === 'ok' ? undefined : result);
 			this.#enqueue({...entry, text: null, onResult, key: 0});
@@ -254,7 +285,13 @@ export class Session {
 		if (result.status === 'denied') {
 			const {denial, nonce} = result;
 			if (request.type === 'message' || nonce !== request.nonce) return;
-			if (denial === 'nameTaken' && this.#onRenamed && request.nick === this.#nick) {
+			// The client has switched to another identity, under which the name may be free.
+			if (denial === 'otherName') {
+				this.#startRequest();
+				return;
+			}
+
+			if (denial === 'nameTaken' && this.#onRenamed && this.#current!.nick === undefined) {
 				this.#takenNick ??= this.#nick;
 				this.#nick = similarNick(this.#nick);
 				this.#startRequest();
@@ -370,7 +407,7 @@ export class Session {
 
 	/** Sends the current message, opening the session first if necessary. */
 	#startRequest(): void {
-		const {nick = this.nick, text, target, change} = this.#current!;
+		const {nick = this.nick, text, target, change, isRename} = this.#current!;
 		const client = this.id;
 		this.#requestAttempts = 0;
 		this.#messageAttempts = 0;
@@ -379,9 +416,10 @@ export class Session {
 			// Applying an administrative change closes the session, so it must be reopened afterwards.
 			this.#session = 0;
 			this.#request = {...change, client, nonce: this.#sessionClient.newNonce(), nick};
-		} else if (this.#session === 0 || this.#sessionNick !== nick) {
+		} else if (this.#session === 0 || this.#sessionNick !== nick || isRename) {
 			const nonce = this.#sessionClient.newNonce();
-			this.#request = {type: 'openSession', client, nonce, nick, claimsName: this.#claimsName};
+			const request = {type: 'openSession', client, nonce, nick, claimsName: this.#claimsName} as const;
+			this.#request = isRename ? {...request, intent: 'rename'} : request;
 		} else if (text === null) {
 			this.#complete(openedResult);
 			return;
@@ -430,10 +468,14 @@ export class Session {
 		this.#lastSlot = session;
 		this.#sessionNick = nick;
 		this.#sequence = sequence;
-		if (nick !== this.#nick || this.#takenNick !== null) this.#onRenamed?.(nick, this.#takenNick);
+		// Without a requested name, keep `#nick`: it may have been adopted while the session was opening.
+		const wanted = this.#current!.nick ?? this.#nick;
+		const [isChanged, takenNick] = [wanted !== this.#nick, this.#takenNick];
 		this.#takenNick = null;
-		this.#nick = nick;
-		this.#startRequest();
+		this.#nick = wanted;
+		if (isChanged || takenNick !== null) this.#onRenamed?.(wanted, takenNick);
+		if (this.#current!.isRename) this.#complete(openedResult);
+		else this.#startRequest();
 	}
 
 	#complete(result: SubmitResult): void {

@@ -5,7 +5,7 @@ import {isValidProof, proofOf} from '../../replication/index.ts';
 import type {EndpointHello, OtherHello} from '../protocol/client-codec.ts';
 import type {SignedPerson} from '../protocol/events.ts';
 import {paths, secretDiffers} from '../protocol/events.ts';
-import {invitationHashOf, isValidSignature, personIdOf} from '../protocol/identity.ts';
+import {deviceIdOf, invitationHashOf, isValidSignature} from '../protocol/identity.ts';
 import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
@@ -13,7 +13,9 @@ import {completeRequest} from './request-completion.ts';
 /** The authenticated user or program behind a connection. */
 export type Visitor = {
 	readonly role: EndpointHello['role'];
-	/** The person's id (see `personIdOf`); empty for administrators. */
+	/** The id of the visitor's key (see `deviceIdOf`); empty for administrators. */
+	readonly device: string;
+	/** The person that the device acts as at this moment; empty for administrators and removed devices. */
 	readonly person: string;
 	/** Whether the visitor has proved knowledge of the cluster secret. */
 	readonly isTrusted: boolean;
@@ -34,13 +36,15 @@ export const mayMultiplex = ({isTrusted, person}: Visitor, members: Members): bo
 /** Maximum number of people, besides the one who authenticated it, on a non-gateway connection. */
 const maxOthers = 8;
 
+const deviceChanges = new Set<ClientRequest['type']>(['link', 'addDevice', 'removeDevice']);
+
 /** The nonce and protocol version that the replica sent in its challenge. */
 type SentChallenge = {readonly nonce: string; readonly version: number};
 
 /** The authentication state of a connection that has completed the handshake. */
 type AuthenticatedConnection = SentChallenge & {
 	readonly visitor: Visitor | null;
-	/** Additional people on the connection who may read the chat, keyed by person id. */
+	/** Additional people on the connection who may read the chat, keyed by device id. */
 	readonly others: Map<string, Visitor>;
 	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
 	readonly signatures: Set<string>;
@@ -60,8 +64,8 @@ export type AdmissionOptions = {
 	readonly isOpen: boolean;
 	/** This replica's TLS certificate in PEM format; undefined if TLS is off. */
 	readonly certificate?: string | undefined;
-	/** Returns the reason a person may not read an invitation-only chat, or undefined if they may. */
-	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	/** Returns the reason a device may not read an invitation-only chat, or undefined if it may. */
+	readonly readDenial: (device: string, invitation: string | null) => Denial | undefined;
 	/** Returns false if this replica may be missing decisions that the cluster has made. */
 	readonly isUpToDate: () => boolean;
 	readonly chat: () => {readonly members: Members};
@@ -99,13 +103,13 @@ export class Admission {
 		if (hello.proof !== null && !isValidProof(hello.proof, secret, 'dialer', handshake)) return secretDiffers;
 		if (isAdministrator) {
 			const proof = proofOf(secret, 'server', handshake);
-			return {role: hello.role, person: '', isTrusted: true, invitation: null, proof};
+			return {role: hello.role, device: '', person: '', isTrusted: true, invitation: null, proof};
 		}
 
 		const visitor = this.#verify(hello, challenge);
 		if (!visitor) return 'invalid signature';
 		const {proof, role} = hello;
-		const known = {...visitor, role, isTrusted: proof !== null};
+		const known = this.#withPerson({...visitor, role, isTrusted: proof !== null});
 		const refusal = this.refusalOf(known);
 		// A lagging replica may not have applied the invitation yet, and a denial would stop the client from
 		// retrying.
@@ -128,42 +132,58 @@ export class Admission {
 		if (!known) return 'invalid signature';
 		// A gateway's signatures are not cached: their number is unbounded, and a gateway may run for years.
 		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
-		if (!isGateway && !others.has(known.person) && others.size >= maxOthers)
-			return {...known, denial: 'tooManyPeople'};
-		const other: Visitor = isGateway ? {...known, isBehindGateway: true} : known;
-		if (!this.refusalOf(other)) others.set(other.person, other);
+		if (!isGateway && !others.has(known.device) && others.size >= maxOthers)
+			return this.#withPerson({...known, denial: 'tooManyPeople'});
+		const other = this.#withPerson(isGateway ? {...known, isBehindGateway: true} : known);
+		if (!this.refusalOf(other)) others.set(other.device, other);
 		return other;
 	}
 
-	/** Removes the people who have lost read access from `others`, and returns their ids. */
+	/** Removes the devices that were removed or have lost read access from `others`, and returns their ids. */
 	removeDenied(others: Map<string, Visitor>): string[] {
-		const denied = Array.from(others).flatMap(([person, visitor]) => (this.refusalOf(visitor) ? person : []));
-		for (const person of denied) others.delete(person);
+		const denied = Array.from(others).flatMap(([device, visitor]) =>
+			visitor.person === '' || this.refusalOf(visitor) ? device : [],
+		);
+		for (const device of denied) others.delete(device);
 		return denied;
 	}
 
-	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): Visitor | undefined {
+	/** Looks the person up on every use, so that a removed device loses its rights as soon as the log says so. */
+	#withPerson(visitor: VerifiedDevice): Visitor {
+		const {chat} = this.#options;
+		return {
+			...visitor,
+			get person() {
+				return chat().members.personOf(visitor.device);
+			},
+		};
+	}
+
+	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): VerifiedDevice | undefined {
 		const {id, identity} = this.#options;
 		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
 		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
 	}
 
 	/** Returns the reason the visitor may not read the chat, or undefined if they may. */
-	refusalOf({denial, person, isTrusted, invitation}: Visitor): Denial | undefined {
+	refusalOf({denial, device, isTrusted, invitation}: Visitor): Denial | undefined {
 		if (denial) return denial;
-		return isTrusted || this.#options.isOpen ? undefined : this.#options.readDenial(person, invitation);
+		return isTrusted || this.#options.isOpen ? undefined : this.#options.readDenial(device, invitation);
 	}
 
 	/** Returns the request in the form in which it is replicated, or the reason it is denied. */
 	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Denial {
 		const {chat, isOpen} = this.#options;
+		if (visitor.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
 		return this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen);
 	}
 }
 
-const visitorOf = ({invitation, publicKey}: SignedPerson): Visitor => ({
+type VerifiedDevice = Omit<Visitor, 'person'>;
+
+const visitorOf = ({invitation, publicKey}: SignedPerson): VerifiedDevice => ({
 	role: 'client',
-	person: personIdOf(publicKey),
+	device: deviceIdOf(publicKey),
 	isTrusted: false,
 	invitation: invitation === null ? null : invitationHashOf(invitation),
 	proof: null,

@@ -2,6 +2,7 @@ import type {Server, Socket} from 'socket.io';
 import {networksOf} from '../../common/local-address.ts';
 import type {ClientToServer, ResultRow, ServerToClient} from '../protocol/events.ts';
 import {chooseVersion} from '../protocol/versions.ts';
+import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Visitor} from './admission.ts';
 
@@ -47,7 +48,7 @@ export class ClientConnection {
 	readonly address: string;
 	/** The networks that contain the remote address, widest first. */
 	readonly networks: readonly string[];
-	/** Additional people on this connection who may read the chat, keyed by person id. */
+	/** Additional people on this connection who may read the chat, keyed by device id. */
 	readonly others = new Map<string, Visitor>();
 	/** Owners of the sessions that do not belong to the visitor, keyed by session id. */
 	readonly #owners = new Map<string, Visitor>();
@@ -100,6 +101,7 @@ export class ClientConnection {
 	#weight = 1;
 	readonly #onRefused: (reason: string) => void;
 	readonly #onResized: (weight: number) => void;
+	readonly #devicesOf: Members['devicesOf'];
 
 	/**
 	 * `onResized` is called whenever the connection's memory use changes its weight in the quota.
@@ -110,7 +112,9 @@ export class ClientConnection {
 		limits: QueueLimits,
 		onRefused: (reason: string) => void,
 		onResized: (weight: number) => void,
+		devicesOf: Members['devicesOf'],
 	) {
+		this.#devicesOf = devicesOf;
 		this.#onRefused = onRefused;
 		this.#onResized = onResized;
 		this.socket = socket;
@@ -162,13 +166,14 @@ export class ClientConnection {
 
 	/** Removes the additional people who no longer own a session on this connection. */
 	forgetAbsentPeople(): void {
-		const present = new Set(Array.from(this.#owners.values(), ({person}) => person));
-		for (const person of this.others.keys()) if (!present.has(person)) this.others.delete(person);
+		const present = new Set(Array.from(this.#owners.values(), ({device}) => device));
+		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
 	}
 
 	/** Whether the person uses this connection, either as its visitor or as an additional user. */
 	hasPerson(person: string): boolean {
-		return person === this.visitor!.person || this.others.has(person);
+		if (person === this.visitor!.person) return person !== '';
+		return this.others.size > 0 && this.#devicesOf(person).some(({id}) => this.others.has(id));
 	}
 
 	/**

@@ -40,6 +40,7 @@ import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeNumberedRead} from '../protocol/reading-codec.ts';
+import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
 import {Admission, mayMultiplex} from './admission.ts';
@@ -56,6 +57,7 @@ import {defaultEndpointLimits, type EndpointLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {limitPackets, scheduleReads, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 import {PresenceExchange} from './presence-exchange.ts';
+import {ProfilePublisher} from './profile-publisher.ts';
 import {Publisher} from './publisher.ts';
 import {ReadMarkExchange} from './read-mark-exchange.ts';
 import {SessionRouter} from './session-router.ts';
@@ -71,7 +73,7 @@ export type EndpointHandlers = LogHandlers & {
 	readonly confirm: (done: (slot: Slot) => void) => () => void;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
 	/** See `AdmissionOptions.readDenial`. */
-	readonly readDenial: (person: string, invitation: string | null) => Denial | undefined;
+	readonly readDenial: (device: string, invitation: string | null) => Denial | undefined;
 	/** See `AdmissionOptions.isUpToDate`. */
 	readonly isUpToDate: () => boolean;
 	/** Returns the parts of the replicated state that the endpoint reads. */
@@ -142,6 +144,7 @@ export class ClientEndpoint {
 	readonly #subscriptions: SubscriberGroups;
 	readonly #logReader: LogReader;
 	readonly #presence: PresenceExchange;
+	readonly #profiles: ProfilePublisher;
 	readonly readMarks: ReadMarkExchange;
 	readonly publisher: Publisher;
 	/** The accepted events by name, each with its allowed roles, decoder and handler. */
@@ -152,9 +155,10 @@ export class ClientEndpoint {
 				value => decodeHello(value) ?? decodeOtherHello(value),
 				(connection, hello) => this.#onHello(connection, hello),
 			),
-			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) =>
-				this.#sessionRouter.attach(connection, sessions),
-			),
+			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) => {
+				const owner = this.#sessionRouter.attach(connection, sessions);
+				if (owner) this.#profiles.send(connection, owner);
+			}),
 			detachSessions: createEventHandler(['client'], decodeDetachSessions, (connection, indexes) =>
 				this.#sessionRouter.detach(connection, indexes),
 			),
@@ -209,6 +213,8 @@ export class ClientEndpoint {
 		onGone: (peer: ReplicaId): void => this.#presence.setPeer(peer, null),
 	};
 	readonly #sweepTimer: NodeJS.Timeout;
+	/** The members, and their count of removals, when the access of all connections was last checked. */
+	#checked: {readonly members: Members; readonly removalCount: number} | undefined;
 	#clients = 0;
 	#isClosed = false;
 
@@ -245,6 +251,12 @@ export class ClientEndpoint {
 			limits: this.#limits,
 			subscribers: () => this.#subscriptions.connections,
 		});
+		this.#profiles = new ProfilePublisher({
+			server: this.#server,
+			isOpen: options.isOpen,
+			chat: this.#handlers.chat,
+			appliedSlot: () => this.#handlers.serviceState().appliedSlot,
+		});
 		this.readMarks = new ReadMarkExchange(options.handlers);
 		this.publisher = new Publisher({...this.#handlers, server: this.#server, connections: this.#connections});
 		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
@@ -267,7 +279,10 @@ export class ClientEndpoint {
 	 * Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log.
 	 */
 	publishMessages(messages: readonly ChatMessage[]): void {
-		if (!this.#isClosed) this.#subscriptions.publish(messages);
+		if (this.#isClosed) return;
+		this.#enforceRemovals();
+		this.#profiles.publishRenamed(this.#clients);
+		this.#subscriptions.publish(messages);
 	}
 
 	/** Closes all connections and refuses new ones. */
@@ -321,7 +336,9 @@ export class ClientEndpoint {
 				reason === secretDiffers ? describeDifferentSecret(this.#options.id) : reason,
 			);
 		const resize = (weight: number) => this.#options.quota.resize(socket.conn.request.socket, weight);
-		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize);
+		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize, person =>
+			this.#handlers.chat().members.devicesOf(person),
+		);
 		this.#connections.set(socket.conn, connection);
 		socket.on('disconnect', () => this.#onDisconnect(connection));
 		// This middleware handles every event and never calls `next`, so listeners see nothing.
@@ -350,6 +367,7 @@ export class ClientEndpoint {
 	}
 
 	#onEvent(connection: ClientConnection, event: unknown, payload: unknown): void {
+		this.#enforceRemovals();
 		if (connection.isClosed || this.#isClosed) return;
 		try {
 			const handler = this.#eventHandlers.get(event);
@@ -374,9 +392,12 @@ export class ClientEndpoint {
 		this.#assignShare(connection);
 		if (role === 'client') this.#clients++;
 		const serviceState = this.#handlers.serviceState();
-		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection});
+		const profile = role === 'client' && this.#profiles.changedProfileOf(visitor);
+		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, ...(profile && {profile})});
 		this.publisher.greet(connection);
-		if (role === 'client') this.readMarks.send(connection);
+		if (role !== 'client') return;
+		this.#profiles.greet(connection);
+		this.readMarks.send(connection);
 	}
 
 	/**
@@ -467,24 +488,38 @@ export class ClientEndpoint {
 		this.#handlers.onError(error);
 	}
 
+	/** Stops serving revoked members and removed devices, before anything else is sent to them. */
+	#enforceRemovals(): void {
+		const {members} = this.#handlers.chat();
+		if (members === this.#checked?.members && members.removalCount === this.#checked.removalCount) return;
+		this.#checked = {members, removalCount: members.removalCount};
+		for (const connection of this.#connections.values()) this.#checkAccess(connection);
+	}
+
+	#checkAccess(connection: ClientConnection): void {
+		const reason = connection.visitor && this.#admission.refusalOf(connection.visitor);
+		if (reason) connection.refuse(reason);
+		// Fast path: most connections carry no additional people.
+		if (connection.others.size === 0) return;
+		connection.forgetAbsentPeople();
+		const denied = this.#admission.removeDenied(connection.others);
+		if (denied.length > 0) connection.socket.emit('peopleDenied', denied);
+	}
+
 	#sweep(): void {
 		for (const connection of this.#connections.values()) {
 			this.#assignShare(connection, true);
 			connection.advanceTime(this.#limits.sweepIntervalMs);
 			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
 				connection.refuse(`no hello within ${this.#limits.helloTimeoutMs / 1000} s`);
-			// Recheck access: the member may have been revoked, or the invitation may have expired.
-			const reason = connection.visitor && this.#admission.refusalOf(connection.visitor);
-			if (reason) connection.refuse(reason);
-			// Fast path: most connections carry no additional people.
-			if (connection.others.size === 0) continue;
-			connection.forgetAbsentPeople();
-			const denied = this.#admission.removeDenied(connection.others);
-			if (denied.length > 0) connection.socket.emit('peopleDenied', denied);
+			// An invitation can expire without any change to the log.
+			this.#checkAccess(connection);
 		}
 
 		this.#subscriptions.retry();
-		this.#presence.publish();
+		// A client that saw a new nick in the presence list first would take its owner for somebody else.
+		if (this.#profiles.publishRenamed(this.#clients)) this.#presence.publish();
+		this.#profiles.publishProfiles(this.#connections.values());
 		this.readMarks.publish(this.#connections.values());
 		this.publisher.sendChanges(this.#clients);
 	}

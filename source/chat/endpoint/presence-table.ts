@@ -1,7 +1,7 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
-import {byNick, maxRoomsPerPerson} from '../protocol/presence-codec.ts';
+import {byNick, mergePresence} from '../protocol/presence-lists.ts';
 import {type Members, programNameKey} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
@@ -104,7 +104,7 @@ export class PresenceTable {
 		named.nameKeys ??= named.people.map(({nick}) => nameKeyOf(nick));
 		for (const [index, presence] of named.people.entries()) {
 			const nameKey = named.nameKeys[index]!;
-			if (nameKey === programNameKey) continue;
+			if (nameKey === programNameKey || visitor === '') continue;
 			const owner = members.ownerOf(nameKey);
 			if (owner !== undefined && !connection.hasPerson(owner)) continue;
 			if (named.isGateway || (owner !== undefined && members.isRegular(owner))) regulars.push(presence);
@@ -154,15 +154,8 @@ function merge(lists: readonly People[]): People {
 		characters += charactersOf(presence);
 		if (characters > maxListCharacters) break;
 		const other = people.get(nick);
-		people.set(nick, other ? mergeTwo(other, presence) : presence);
+		people.set(nick, other ? mergePresence(other, presence) : presence);
 	}
 
 	return [...people.values()];
 }
-
-const mergeTwo = (one: Presence, other: Presence): Presence => ({
-	...other,
-	...one,
-	rooms: [...new Set([...one.rooms, ...other.rooms])].slice(0, maxRoomsPerPerson),
-	away: one.away === null || other.away === null ? null : one.away,
-});

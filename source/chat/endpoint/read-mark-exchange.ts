@@ -15,7 +15,7 @@ type ReadMarkExchangeOptions = {
 };
 
 /**
- * Synchronizes each person's read marks across devices and replicas. Marks only increase, so merging is
+ * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so merging is
  * commutative and idempotent and does not need the replicated log.
  */
 export class ReadMarkExchange {
@@ -41,6 +41,8 @@ export class ReadMarkExchange {
 	 */
 	add(people: PeopleReadMarks): void {
 		for (const [person, marks] of people) {
+			// A removed device has no person.
+			if (person === '') continue;
 			const before = this.#marks.get(person) ?? [];
 			const merged = merge(before, marks);
 			if (isDeepStrictEqual(merged, before)) continue;
@@ -93,9 +95,14 @@ export class ReadMarkExchange {
 
 /** Merges two sets of read marks, highest position first, so that truncation drops the least active rooms. */
 function merge(one: ReadMarks, other: ReadMarks): ReadMarks {
-	const positions = new Map(one);
-	for (const [room, position] of other) positions.set(room, Math.max(position, positions.get(room) ?? 0));
-	return [...positions]
+	return Array.from(
+		Map.groupBy([...one, ...other], ([room]) => room),
+		([room, marks]): ReadMarks[number] => {
+			const position = Math.max(...marks.map(mark => mark[1]));
+			const changes = Math.max(...marks.map(mark => mark[2] ?? 0));
+			return changes === 0 ? [room, position] : [room, position, changes];
+		},
+	)
 		.sort(([a, first], [b, second]) => second - first || (a < b ? -1 : 1))
 		.slice(0, maxReadMarks);
 }

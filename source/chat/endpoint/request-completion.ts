@@ -10,8 +10,8 @@ import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} fr
  */
 export function completeRequest(
 	request: ClientRequest,
-	{invitation, isTrusted, person}: Pick<Opener, 'invitation' | 'isTrusted' | 'person'>,
-	{members}: {readonly members: Pick<Members, 'ownerOf'>},
+	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation' | 'isTrusted'>,
+	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf'>},
 	isOpen: boolean,
 	newSalt = newNonce,
 ): SubmittedRequest | Denial {
@@ -23,15 +23,20 @@ export function completeRequest(
 		if (!target?.room?.startsWith('@')) return request as MessageRequest;
 		const recipient = members.ownerOf(nameKeyOf(target.room.slice(1)));
 		if (recipient === undefined) return 'nameUnknown';
-		const readers = [...new Set([person, recipient])];
+		const readers = [...new Set([members.personOf(device) || device, recipient])];
 		return {...request, target: createTarget({...target, readers, salt: newSalt()})};
 	}
 
 	if (request.type === 'redact' || request.type === 'changeReplicas')
-		return normalizeRequest({...request, person});
+		return normalizeRequest({...request, device});
+	if (request.type === 'addDevice') return normalizeRequest({...request, device, invitation});
+	if (request.type === 'link' || request.type === 'removeDevice')
+		return normalizeRequest({...request, device, standing: isTrusted ? 'secret' : isOpen ? 'open' : 'none'});
 	const nameKey = nameKeyOf(request.nick);
-	if (request.type !== 'openSession') return normalizeRequest({...request, person, nameKey});
-	const {claimsName, ...rest} = request;
-	const opener = {claimsName, person, nameKey, isTrusted: isOpen || isTrusted, invitation};
-	return normalizeRequest({...rest, opener});
+	if (request.type !== 'openSession') return normalizeRequest({...request, device, nameKey});
+	const {claimsName, intent, ...rest} = request;
+	const opener = {claimsName, device, nameKey, isTrusted: isOpen || isTrusted, invitation};
+	// In a closed chat a second key would not be admitted, so a second name is always an alias.
+	const isKept = intent === 'rename' || (intent === 'ownName' && isOpen);
+	return normalizeRequest({...rest, opener: isKept ? {...opener, intent} : opener});
 }

@@ -3,7 +3,7 @@ import type {AttachSessions, Rejection} from '../protocol/events.ts';
 import {sessionIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
 import type {ClientRequest, RequestResult} from '../state/types.ts';
-import type {Admission} from './admission.ts';
+import type {Admission, Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
@@ -38,12 +38,15 @@ export class SessionRouter {
 		this.#admission = admission;
 	}
 
-	/** Attaches the clients whose secrets the connection has sent, or refuses the connection. */
-	attach(connection: ClientConnection, {secrets, person}: AttachSessions): void {
+	/**
+	 * Attaches the clients whose secrets the connection has sent, or refuses the connection. Returns their owner
+	 * if that is an additional person.
+	 */
+	attach(connection: ClientConnection, {secrets, person}: AttachSessions): Visitor | null {
 		const limit = this.#limits.clientsPerConnection;
 		if (connection.sessionIds.size + secrets.length > limit) {
 			connection.refuse(`a connection can attach at most ${limit} clients`);
-			return;
+			return null;
 		}
 
 		// Make room for the new person. Gateways have no limit, and scanning their many people would be slow.
@@ -51,7 +54,7 @@ export class SessionRouter {
 		const owner = person ? this.#admission.addPerson(connection, person) : null;
 		if (typeof owner === 'string') {
 			connection.refuse(owner);
-			return;
+			return null;
 		}
 
 		for (const secret of secrets) {
@@ -64,6 +67,8 @@ export class SessionRouter {
 			connection.setOwner(client, owner);
 			this.#setRoute(connection, client);
 		}
+
+		return owner;
 	}
 
 	/** Records a request of an attached client as pending. Returns false if too many requests are pending. */

@@ -286,4 +286,4 @@ function* splitIntoPages(
 
 /** Returns the approximate size of an encoded message in bytes. */
 export const estimateBytes = ({reactions, text}: ChatMessage): number =>
-	180 + text.length + 60 * (reactions?.length ?? 0);
+	215 + text.length + 60 * (reactions?.length ?? 0);

@@ -1,6 +1,7 @@
 import {countOf} from '../../common/count-of.ts';
 import {UserError} from '../../common/errors.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
+import type {Renames} from '../client/names.ts';
 import type {Session} from '../client/session.ts';
 import {isMentionOf} from '../state/addressing.ts';
 import {isPrivate, privately, roomOf, toRoomName} from '../state/rooms.ts';
@@ -27,12 +28,18 @@ export const lateMs = 10_000;
 /** Notice shown at a device's next login if the gateway was killed while it was connected. */
 const afterKill = 'the gateway was interrupted: what you wrote just before may not have arrived';
 
-/** The chat session and person id under which an IRC connection writes. */
-export type Speaker = {readonly session: Session; readonly person: string};
+/** The chat session under which an IRC connection writes, and the id of its key. */
+export type Speaker = {
+	readonly session: Session;
+	readonly device: string;
+	/** The person that the key acts as at this moment, or '' if it was removed. */
+	readonly person: string;
+};
 
 /** The gateway's interface for `Delivery`. */
 export type DeliveryHost = {
 	readonly people: People;
+	readonly renames: Renames;
 	readonly history: History;
 	/** See `IrcGatewayOptions.maxMissed`. */
 	readonly maxMissed: number;
@@ -102,6 +109,11 @@ export class Delivery {
 		return this.device.clients;
 	}
 
+	/** The client's nick, and the nicks that its person had before. */
+	get #nicks(): readonly string[] {
+		return this.#host.renames.nicksOf(this.#connection.nick!);
+	}
+
 	get #rooms(): readonly string[] {
 		const {rooms} = this.#connection;
 		return this.#hasBegun ? [privately, ...rooms] : [...rooms];
@@ -155,9 +167,14 @@ export class Delivery {
 
 	/** Tells the client about a message that addresses its user in a room that it has not joined. */
 	sendMention(message: ChatMessage): void {
-		const {nick, rooms, unreadBytes} = this.#connection;
+		const {rooms, unreadBytes} = this.#connection;
 		const room = roomOf(message);
-		if (!this.#hasBegun || rooms.has(room) || unreadBytes > maxUnreadBytes || !isMentionOf(message, nick!))
+		if (
+			!this.#hasBegun ||
+			rooms.has(room) ||
+			unreadBytes > maxUnreadBytes ||
+			!isMentionOf(message, this.#nicks)
+		)
 			return;
 		const [excerpt] = splitText(safeLine(message.text), maxExcerptBytes);
 		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${safeLine(room)}: ${excerpt}`);
@@ -170,7 +187,7 @@ export class Delivery {
 		const {history, position} = this.#host;
 		const after = this.device.rooms.get(privately)?.received ?? Math.max(0, position - recentPositions);
 		try {
-			for (const message of await history.mentions(this.#connection.nick!, after))
+			for (const message of await history.mentions(this.#nicks, after))
 				if (!this.device.rooms.has(roomOf(message))) this.sendMention(message);
 		} catch (error) {
 			if (!(error instanceof UserError)) throw error;
@@ -516,12 +533,12 @@ export class Delivery {
 	}
 
 	/**
-	 * Readdresses an incoming private message to the connection's current nick, since a person may have
-	 * several.
+	 * Readdresses a private message to its recipient's current nick, under which the client files it.
 	 */
 	#addressed(message: ChatMessage): ChatMessage {
-		if (!isPrivate(message) || this.#isFromSelf(message)) return message;
-		return {...message, target: {...message.target, room: `@${this.#connection.nick}`}};
+		if (!isPrivate(message)) return message;
+		const nick = this.#isFromSelf(message) ? this.#host.renames.recipientOf(message) : this.#connection.nick;
+		return {...message, target: {...message.target, room: `@${nick}`}};
 	}
 
 	/**
@@ -530,22 +547,26 @@ export class Delivery {
 	 */
 	isWith(nick: string | null, message: ChatMessage): boolean {
 		if (!this.#isWanted(privately, message)) return false;
-		return nick === null || toRoomName(this.bufferOf(message)) === toRoomName(nick);
+		return (
+			nick === null || toRoomName(this.bufferOf(message)) === toRoomName(this.#host.renames.nickOf(nick))
+		);
 	}
 
-	/** Returns the buffer in which a client displays a message: the room, or the other party's nick. */
+	/** Returns the buffer in which a client displays a message: the room, or the other party's current nick. */
 	bufferOf(message: ChatMessage): string {
 		if (!isPrivate(message)) return roomOf(message);
-		return safeNick(this.#isFromSelf(message) ? roomOf(message).slice(1) : message.nick);
+		const {renames} = this.#host;
+		return safeNick(this.#isFromSelf(message) ? renames.recipientOf(message) : renames.authorOf(message));
 	}
 
 	/**
-	 * Returns the sender's mask. The user's own private messages get the current nick, so that the client
-	 * recognizes them.
+	 * Returns the sender's mask. Private messages get their author's current nick, so that the client files
+	 * them in the right conversation.
 	 */
 	#maskOf(message: ChatMessage): string {
-		const nick = this.#isFromSelf(message) ? this.#connection.nick! : message.nick;
-		return this.#host.people.maskOf(safeNick(nick));
+		const {people, renames} = this.#host;
+		if (this.#isFromSelf(message)) return people.maskOf(safeNick(this.#connection.nick!));
+		return people.maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
 	}
 }
 

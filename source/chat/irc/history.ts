@@ -42,10 +42,11 @@ export class History {
 	}
 
 	/** Returns the latest mentions of a nick after a position, in any public room. */
-	async mentions(nick: string, after: number): Promise<readonly ChatMessage[]> {
-		const latest = this.latest(after)?.filter(message => isMentionOf(message, nick));
+	async mentions(nicks: readonly string[], after: number): Promise<readonly ChatMessage[]> {
+		const latest = this.latest(after)?.filter(message => isMentionOf(message, nicks));
 		return (
-			latest?.slice(-maxMentions) ?? readMentions(this.#store.read, nick, after, this.#store.receivedPosition)
+			latest?.slice(-maxMentions) ??
+			readMentions(this.#store.read, nicks, after, this.#store.receivedPosition)
 		);
 	}
 

@@ -8,11 +8,12 @@ import {safeNick} from '../../common/safe-text.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
+import {includesName, isAliasOf, type Renames} from '../client/names.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {ServerCertificate} from '../directory/certificate.ts';
 import {describeDenial} from '../protocol/event-text.ts';
-import {personIdOf} from '../protocol/identity.ts';
+import {deviceIdOf} from '../protocol/identity.ts';
 import {addressedNicks} from '../state/addressing.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {isPrivate, type Room, roomOf, toRoomName} from '../state/rooms.ts';
@@ -129,7 +130,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			readTimeoutMs: options.readTimeoutMs,
 			onReadFailed: ({message}) => log(message),
 			onMismatch: reason => this.#notifyAll(reason, log),
-			onPeopleDenied: people => this.#disconnect(people),
+			onPeopleDenied: devices => this.#disconnect(devices),
 			...(options.onReplicas && {onReplicas: options.onReplicas}),
 			onConnectionStatus: ({state, description, isDenied}) => {
 				if (state !== 'connecting') this.#reportedPosition = this.#client.store.lastPosition;
@@ -203,6 +204,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		return this.#client.store.receivedPosition;
 	}
 
+	get renames(): Renames {
+		return this.#client.store.renames;
+	}
+
 	isLate({at, position}: ChatMessage): boolean {
 		// Clocks may be skewed, so trust the timestamp only for messages that predate the last reconnect.
 		return position <= this.#reportedPosition && Date.now() - at > lateMs;
@@ -258,13 +263,51 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			other !== connection &&
 			toRoomName(other.nick ?? '') === key &&
 			(own
-				? speaker.person !== personIdOf(own.identity.publicKey)
+				? !this.#isDeviceOf(speaker, own)
 				: connection.deviceName === null || connection.deviceName === other.deviceName);
 		const rivals = [...this.#deliveries].filter(isRival);
-		// A login with a password never displaces a person who has a different password.
+		// A login with a password never displaces another person.
 		if (own) return rivals.length === 0;
 		const areDead = await Promise.all(rivals.map(([other]) => this.#closeIfDead(other)));
 		return areDead.every(Boolean);
+	}
+
+	/** Whether these credentials belong to one of the devices of the speaker's person. */
+	#isDeviceOf({device}: Speaker, {identity}: Credentials): boolean {
+		const wanted = deviceIdOf(identity.publicKey);
+		return (
+			wanted === device || (this.#client.profileOf(device)?.devices.some(({id}) => id === wanted) ?? false)
+		);
+	}
+
+	#createSpeaker(session: Session): Speaker {
+		const client = this.#client;
+		const device = deviceIdOf((session.credentials ?? this.#credentials).identity.publicKey);
+		return {
+			session,
+			device,
+			get person() {
+				return client.profileOf(device)?.person ?? device;
+			},
+		};
+	}
+
+	/** Whether a speaker writes under the nick of their person, rather than under an alias. */
+	#isUnderOwnNick({device, session}: Speaker): boolean {
+		const profile = this.#client.profileOf(device);
+		return !profile?.nick || !isAliasOf(profile, session.nick);
+	}
+
+	/** Gives a client the nick that its person has chosen on another device, or in an earlier connection. */
+	#followNick(connection: IrcConnection, {device, session}: Speaker): void {
+		const profile = this.#client.profileOf(device);
+		const from = connection.nick!;
+		if (!profile?.nick || !includesName(profile.formerNicks, from)) return;
+		session.adopt(profile.nick, profile.slot);
+		// The session refuses a profile that predates its own rename.
+		if (session.nick === from) return;
+		connection.nick = session.nick;
+		this.onRenamed(connection, from);
 	}
 
 	/** Pings a connection and closes it if there is no answer. Returns whether it was dead. */
@@ -321,7 +364,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	): Promise<OpenFailure | undefined> {
 		const delivery = this.#deliveries.get(connection);
 		const speaker = delivery?.speaker;
-		if (speaker && own) return speaker.session.open(nick);
+		if (speaker && own)
+			return this.#isUnderOwnNick(speaker) ? speaker.session.rename(nick) : speaker.session.open(nick);
 		// The new nick gets a new session. Wait for the old session's pending messages first, to preserve their
 		// order.
 		await speaker?.session.open();
@@ -344,8 +388,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			connection.socket.off('close', onClose);
 			if (!failure && !this.#connections.has(connection)) this.#retire(session);
 			else if (!failure) {
-				const {publicKey} = (credentials ?? this.#credentials).identity;
-				const next = {session, person: personIdOf(publicKey)};
+				const next = this.#createSpeaker(session);
 				if (delivery && speaker?.person === next.person) delivery.speaker = next;
 				else await this.#addDelivery(connection, next, nick);
 				if (speaker) this.#retire(speaker.session);
@@ -392,10 +435,21 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	onRenamed(connection: IrcConnection, from: string): void {
 		const away = this.people.get(from)?.away ?? null;
 		const mask = this.people.maskOf(from);
+		const line = `:${mask} NICK :${connection.nick}\r\n`;
+		const delivery = this.#deliveries.get(connection)!;
+		// The person's other clients change along with this one, so that the new nick is announced once.
+		const others = this.#clientsOf(from).filter(
+			each => this.#deliveries.get(each)!.speaker.person === delivery.speaker.person,
+		);
+		for (const other of others) {
+			other.nick = connection.nick;
+			void this.#deliveries.get(other)!.speaker.session.open(connection.nick!);
+		}
+
 		this.people.remove(from, performance.now());
 		this.onPresenceChanged(connection, away);
-		this.#broadcastAs(connection, `:${mask} NICK :${connection.nick}\r\n`);
-		this.#deliveries.get(connection)!.beginPrivateMessages();
+		this.#broadcastAs([connection, ...others], line);
+		delivery.beginPrivateMessages();
 	}
 
 	onClosed(connection: IrcConnection, reason?: string): void {
@@ -470,9 +524,9 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		void this.#deliveries.get(connection)!.begin(room);
 	}
 
-	#disconnect(people: readonly string[]): void {
+	#disconnect(devices: readonly string[]): void {
 		for (const [connection, {speaker}] of this.#deliveries)
-			if (people.includes(speaker.person)) connection.close('you no longer have access to this chat');
+			if (devices.includes(speaker.device)) connection.close('you no longer have access to this chat');
 	}
 
 	/** Removes a session once its pending messages have been decided. */
@@ -480,15 +534,22 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		void session.open().then(() => this.#client.remove(session));
 	}
 
-	/** Sends a line to a connection and to every client that shares a room with it. */
-	#broadcastAs(connection: IrcConnection, line: string): void {
-		if (connection.rooms.size === 0) connection.write(line);
-		else this.broadcast(connection.rooms, line);
+	/** Sends a line to these connections and to every client that shares a room with one of them. */
+	#broadcastAs(connections: readonly IrcConnection[], line: string): void {
+		for (const connection of connections) if (connection.rooms.size === 0) connection.write(line);
+		this.broadcast(
+			connections.flatMap(({rooms}) => [...rooms]),
+			line,
+		);
 	}
 
-	/** Announces remote joins and parts to IRC clients, and reports this gateway's users to the cluster. */
+	/** Announces remote joins, parts and new nicks to IRC clients, and reports this gateway's users to the cluster. */
 	#updatePeople(): void {
-		const {people} = this.#client.store.getSnapshot();
+		const {people, renames} = this.#client.store.getSnapshot();
+		for (const [connection, {speaker}] of this.#deliveries)
+			if (connection.isRegistered) this.#followNick(connection, speaker);
+		for (const {mask, nick, rooms} of this.people.rename(name => renames.nickOf(name)))
+			this.broadcast(rooms, `:${mask} NICK :${nick}\r\n`);
 		for (const {hasLeft, joined, mask, parted} of this.people.update(people ?? [], performance.now())) {
 			if (hasLeft) this.broadcast(parted, `:${mask} QUIT :left\r\n`);
 			else for (const room of parted) this.broadcast([room], `:${mask} PART ${room}\r\n`);

@@ -1,8 +1,7 @@
 import type {Credentials} from '../client/credentials.ts';
-import {decodeInvitation, deriveWord, identityOfInvitation} from '../client/invitation.ts';
+import {decodeInvitation, identityOfInvitation, identityOfNick} from '../client/invitation.ts';
 import {createIdentity} from '../protocol/identity.ts';
 import {isWord} from '../protocol/nonce.ts';
-import {toRoomName} from '../state/rooms.ts';
 
 /**
  * Prefix of the short form of an invitation. Many clients truncate the full form, which includes the
@@ -12,7 +11,7 @@ const shortPrefix = 'invitation-';
 
 /**
  * Derives credentials from an IRC password, which is either an identity's secret or an invitation. An
- * invitation keeps working as the password after it is redeemed. Returns undefined for any other password.
+ * invitation keeps working as the password after it is redeemed. Returns undefined for any other password, including a link.
  */
 export function credentialsOfPassword(password: string): Credentials | undefined {
 	if (isWord(password)) return {identity: createIdentity(password)};
@@ -24,7 +23,8 @@ function wordOf(invitation: string): string | undefined {
 	const short = invitation.startsWith(shortPrefix) ? invitation.slice(shortPrefix.length) : '';
 	if (isWord(short)) return short;
 	try {
-		return decodeInvitation(invitation).invitation.word;
+		const {isLink, word} = decodeInvitation(invitation).invitation;
+		return isLink ? undefined : word;
 	} catch {
 		return undefined;
 	}
@@ -37,5 +37,5 @@ export const shortPasswordOf = (word: string): string => `${shortPrefix}${word}`
  * Derives a stable identity for a passwordless client from its nick and the gateway's identity secret `word`.
  */
 export const credentialsOfNick = (word: string, nick: string): Credentials => ({
-	identity: createIdentity(deriveWord('nick', word, toRoomName(nick))),
+	identity: identityOfNick(word, nick),
 });

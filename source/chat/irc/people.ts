@@ -73,6 +73,21 @@ export class People {
 		this.#forget(key);
 	}
 
+	/**
+	 * Gives the users of other gateways and clients the nicks that they have now. Returns those whose nick has
+	 * changed, each with the mask that they had before.
+	 */
+	rename(currentNickOf: (nick: string) => string): Array<Presence & {readonly mask: string}> {
+		return [...this.#people].flatMap(([key, before]) => {
+			const after = {...before, nick: currentNickOf(before.nick)};
+			if (after.nick === before.nick || this.#own.has(key)) return [];
+			const mask = this.maskOf(before.nick);
+			this.#forget(key);
+			if (!this.#own.has(toRoomName(after.nick))) this.#people.set(toRoomName(after.nick), after);
+			return [{...after, mask}];
+		});
+	}
+
 	/** Applies the cluster's presence list and returns the changes. Call periodically. */
 	update(list: readonly Presence[], now: number): PeopleChange[] {
 		for (const [key, leftAt] of this.#own)

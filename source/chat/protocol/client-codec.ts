@@ -1,8 +1,9 @@
 import * as v from 'valibot';
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {safeLine} from '../../common/safe-text.ts';
+import {maxDevices} from '../state/device-table.ts';
 import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
-import {decodeClientRequest, resultIdOf} from '../state/requests.ts';
+import {decodeClientRequest, deviceNamePattern, resultIdOf} from '../state/requests.ts';
 import type {Room} from '../state/rooms.ts';
 import {replicasSchema} from '../state/state-codec.ts';
 import {
@@ -31,8 +32,10 @@ import {
 	type MessagePage,
 	maxTextBytes,
 	nickPattern,
+	type Profile,
 	type Redactions,
 	type Rejection,
+	type RenamedPeople,
 	type ReplicaEvent,
 	type ResultRow,
 	type ServiceState,
@@ -128,6 +131,13 @@ export function decodeMessagePage(value: unknown): MessagePage | undefined {
 	return {after, end, messages, isLive};
 }
 
+const requestsWithoutSecret = new Set<ClientRequest['type']>([
+	'openSession',
+	'link',
+	'addDevice',
+	'removeDevice',
+]);
+
 /**
  * Returns a human-readable reason why a request is invalid, or undefined. Clients also call it before
  * sending.
@@ -136,7 +146,8 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 	const nickProblem = validateNick(request.nick);
 	if (nickProblem !== undefined) return nickProblem;
 	if (request.type !== 'message') {
-		if (request.type !== 'openSession' && !isTrusted) return 'this requires the cluster secret: see --data';
+		if (!isTrusted && !requestsWithoutSecret.has(request.type))
+			return 'this requires the cluster secret: see --data';
 		return isRandomId(request.nonce)
 			? undefined
 			: 'a request outside a session must have a nonce of 32 hex digits';
@@ -486,12 +497,40 @@ export const decodeChallenge: (value: unknown) => Challenge | undefined = create
 	}),
 );
 
+const personNames = {
+	person: nonce,
+	nick: v.nullable(checkedName),
+	formerNicks: v.pipe(v.array(checkedName), v.maxLength(maxListLength)),
+	aliases: v.pipe(v.array(checkedName), v.maxLength(maxListLength)),
+};
+const linkedDevice = v.object({
+	id: nonce,
+	name: v.pipe(v.string(), v.regex(deviceNamePattern)),
+	addedAt: count,
+});
+const devices = v.pipe(v.array(linkedDevice), v.maxLength(maxDevices));
+const profile = v.object({
+	...personNames,
+	person: v.union([nonce, v.literal('')]),
+	slot: count,
+	device: nonce,
+	devices,
+	isChatOpen: v.boolean(),
+});
+
+export const decodeDevices: (value: unknown) => Profile['devices'] | undefined = createDecoder(devices);
+export const decodeProfile: (value: unknown) => Profile | undefined = createDecoder(profile);
+export const decodeRenamed: (value: unknown) => RenamedPeople | undefined = createDecoder(
+	v.object({slot: count, people: v.pipe(v.array(v.object(personNames)), v.maxLength(maxListLength))}),
+);
+
 export const decodeWelcome: (value: unknown) => Welcome | undefined = createDecoder(
 	v.object({
 		id,
 		proof: v.nullable(digest),
 		serviceState,
 		hasFaultInjection: v.boolean(),
+		profile: v.exactOptional(profile),
 	}),
 );
 

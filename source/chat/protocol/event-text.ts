@@ -5,6 +5,7 @@ import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} fr
 import {fullViewName, viewName} from '../../consensus/index.ts';
 import type {SlowSync} from '../../replication/index.ts';
 import {maxReactionsPerMessage} from '../state/amendments.ts';
+import {maxDevices} from '../state/device-table.ts';
 import {maxEditsPerMessage} from '../state/references.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
@@ -251,7 +252,19 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 	readOnly: 'your invitation is read-only',
 	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
 	invitationExpired: 'this invitation has expired: ask for a new one',
-	invitationUsed: 'this invitation has already been used: ask for a new one',
+	invitationUsed:
+		'this invitation has already been used: to add a device, run `paxos-chat link` on one that is in the chat; otherwise ask for a new invitation',
+	invitationIsLink: 'this invitation adds a device to a person: give it to `paxos-chat join` on that device',
+	linkForbidden: 'a gateway cannot add or remove devices: run `paxos-chat link` on a device of your own',
+	deviceRemoved:
+		'this device was removed from the chat: to return, move its file paxos-chat/identity away, and join with a new `paxos-chat link`',
+	deviceTaken:
+		'this device already belongs to another person in this chat: ask an operator to `paxos-chat revoke` that name, and join again',
+	deviceUnknown: 'you have no such device: `paxos-chat devices` lists yours',
+	lastDevice: 'this is your only device, so it cannot be removed: add another with `paxos-chat link` first',
+	tooManyDevices: `you have ${maxDevices} devices, which is the limit: remove one with \`paxos-chat unlink\``,
+	noName: 'you have no name in this chat yet: open the chat once, and try again',
+	otherName: 'you already have another name in this chat: change it with /nick',
 	nameUnknown: 'nobody has this name',
 	replicasChanged: 'the replicas were changed concurrently: see `paxos-chat monitor --once`, and try again',
 	addressUsed: 'another replica has this address',

@@ -1,7 +1,9 @@
 import type {ProtocolEvent, ReplicaId, ReplicaStatus, Slot, View} from '../../consensus/index.ts';
 import type {LogVersion, PeerChallenge, PeerHello, peersPath, SlowSync} from '../../replication/index.ts';
+import type {LinkedDevice} from '../state/device-table.ts';
 import type {LineKind} from '../state/log-lines.ts';
 import {latestLogVersion} from '../state/log-version.ts';
+import type {PersonNames} from '../state/members.ts';
 import type {MessageRow} from '../state/message-codec.ts';
 import type {MessageFilter} from '../state/message-filter.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
@@ -93,6 +95,8 @@ export type Welcome = {
 	readonly serviceState: ServiceState;
 	/** Whether the replica was started with --faults, and therefore accepts fault commands. */
 	readonly hasFaultInjection: boolean;
+	/** The person that the client's device acts as. Sent to clients only. */
+	readonly profile?: Profile;
 };
 
 /**
@@ -376,6 +380,19 @@ export type KnownReplicas = ReplicaListState & {readonly cluster?: string};
 /** The positions of redacted messages, each with the nick that redacted it. */
 export type Redactions = ReadonlyArray<readonly [position: number, by: string]>;
 
+/** The person that a device acts as, after `slot`. `person` is '' if the device was removed. */
+export type Profile = PersonNames & {
+	readonly slot: Slot;
+	readonly device: string;
+	/** All of the person's devices, oldest first. */
+	readonly devices: readonly LinkedDevice[];
+	/** Whether anyone may write without an invitation, so that a new key can be a new person. */
+	readonly isChatOpen: boolean;
+};
+
+/** The people who have changed their nick, after `slot`. */
+export type RenamedPeople = {readonly slot: Slot; readonly people: readonly PersonNames[]};
+
 /** A user who is currently online. Presence is soft state, and is not stored in the log. */
 export type Presence = {
 	readonly nick: string;
@@ -396,9 +413,12 @@ export type PeopleList = {
 /** One replica's users, as sent to its peers. `lost` lists those who just disconnected and may return. */
 export type PeerPeople = {readonly connected: readonly Presence[]; readonly lost: readonly Presence[]};
 
-/** A user's read position in each room and private conversation. Read marks are not stored in the log. */
-export type ReadMarks = ReadonlyArray<readonly [room: string, position: number]>;
-/** Read marks by person id; see `personIdOf`. */
+/**
+ * A person's read position in each room and private conversation. `changes` counts how often they have joined
+ * or left the room, so it is odd while they are in it. Read marks are not stored in the log.
+ */
+export type ReadMarks = ReadonlyArray<readonly [room: string, position: number, changes?: number]>;
+/** Read marks by person id. */
 export type PeopleReadMarks = ReadonlyArray<readonly [person: string, marks: ReadMarks]>;
 
 export type ClientToServer = {
@@ -432,7 +452,11 @@ export type ServerToClient = {
 	/** The presence list, sent to subscribers whenever it changes. */
 	people: (list: PeopleList) => void;
 	serviceState: (state: ServiceState) => void;
-	/** The ids (see `personIdOf`) of other users on this connection who have lost read access. */
+	/** The profile of a device on this connection, sent when it is attached and when it changes. */
+	profile: (profile: Profile) => void;
+	/** Sent to clients after the welcome, and whenever the list changes. */
+	renamed: (renamed: RenamedPeople) => void;
+	/** The device ids (see `deviceIdOf`) of other users on this connection who have lost access. */
 	peopleDenied: (people: readonly string[]) => void;
 	/** The user's read positions, merged across devices. */
 	readMarks: (marks: ReadMarks) => void;

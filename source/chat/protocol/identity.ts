@@ -12,8 +12,8 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterIdentity} from '../../replication/index.ts';
 
 /**
- * A user's identity across connections and devices: an Ed25519 key pair derived from a secret word. Anyone
- * who knows the word can act as that user.
+ * A device's identity across connections: an Ed25519 key pair derived from a secret word. Anyone
+ * who knows the word can act as that device.
  */
 export type Identity = {
 	/**
@@ -79,8 +79,8 @@ function signedBytes({version, cluster, rules, server, serverNonce, certificate}
 	return Buffer.from(JSON.stringify([...fields, certificate ?? null]));
 }
 
-/** Returns the id by which replicas know a user: the first 32 hex digits of the SHA-256 of the public key. */
-export const personIdOf = (publicKey: string): string => shortHash(publicKey);
+/** Returns the id by which replicas know a device: the first 32 hex digits of the SHA-256 of its public key. A person has the id of their first device. */
+export const deviceIdOf = (publicKey: string): string => shortHash(publicKey);
 
 /** Hashes an invitation's word. The log stores only this hash. */
 export const invitationHashOf = (word: string): string => shortHash(`invitation ${word}`);

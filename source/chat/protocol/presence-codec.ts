@@ -10,13 +10,11 @@ import {
 	roomPattern,
 } from './events.ts';
 import {validateNick} from './nick-validation.ts';
+import {maxRoomsPerPerson} from './presence-lists.ts';
 
 export const userNamePattern = /^[\w.-]{1,16}$/;
 /** The maximum length of an IRC real name, in UTF-16 code units. */
 export const maxRealNameLength = 100;
-
-/** The maximum number of rooms listed in one user's presence. */
-export const maxRoomsPerPerson = 50;
 
 const name = v.pipe(v.string(), v.regex(checkedNamePattern));
 
@@ -31,9 +29,6 @@ const presence = v.object({
 	userName: v.exactOptional(v.pipe(v.string(), v.regex(userNamePattern))),
 	realName: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRealNameLength))),
 });
-
-/** The comparator that sorts presence lists by nick. */
-export const byNick = (one: Presence, other: Presence): number => (one.nick < other.nick ? -1 : 1);
 
 /** The maximum number of users on one connection. Only gateways have more than one. */
 export const maxPeoplePerClient = 1000;

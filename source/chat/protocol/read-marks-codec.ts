@@ -8,8 +8,10 @@ export const maxReadMarks = 50;
 /** The maximum number of users whose read marks are kept, chosen so that all marks fit in one packet. */
 export const maxReaders = 1000;
 
+const room = v.pipe(v.string(), v.regex(checkedNamePattern));
+const count = v.custom<number>(isCount);
 const readMarks = v.pipe(
-	v.array(v.tuple([v.pipe(v.string(), v.regex(checkedNamePattern)), v.custom<number>(isCount)])),
+	v.array(v.union([v.strictTuple([room, count]), v.tuple([room, count, count])])),
 	v.maxLength(maxReadMarks),
 );
 

@@ -165,8 +165,8 @@ export class ChatClients {
 				hash: slot => this.#status.hashAt(slot),
 				confirm: done => replica.read(() => done(state.appliedSlot)),
 				executeCommand: command => this.#execute(command),
-				readDenial: (person, invitation) =>
-					state.members.readDenial(person, invitation, replica.clusterClock.now()),
+				readDenial: (device, invitation) =>
+					state.members.readDenial(device, invitation, replica.clusterClock.now()),
 				isUpToDate: () => chat.voters.isUpToDate,
 				sendToPeers: (event, data) => replica.peers.sendEvent(event, data),
 				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),

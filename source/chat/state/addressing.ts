@@ -16,9 +16,9 @@ export function addressedNicks(text: string): ReadonlySet<string> {
 	);
 }
 
-/** Whether a message is public, was written by someone else, and explicitly mentions `nick`. */
-export const isMentionOf = (message: ChatMessage, nick: string): boolean =>
-	!isPrivate(message) &&
-	!message.target?.isTopic &&
-	message.nick !== nick &&
-	addressedNicks(message.text).has(searchable(nick));
+/** Whether a message is public, was written by someone else, and explicitly mentions one of a person's nicks. */
+export function isMentionOf(message: ChatMessage, nicks: readonly string[]): boolean {
+	if (isPrivate(message) || message.target?.isTopic || nicks.includes(message.nick)) return false;
+	const addressed = addressedNicks(message.text);
+	return nicks.some(nick => addressed.has(searchable(nick)));
+}

@@ -69,6 +69,9 @@ export const lineKinds = [
 	'revoke',
 	'redact',
 	'changeReplicas',
+	'link',
+	'addDevice',
+	'removeDevice',
 ] as const;
 export type LineKind = (typeof lineKinds)[number];
 
@@ -158,9 +161,9 @@ function encodeRequestField(request: SessionlessRequest): object {
 		return {client, nick, nonce, ...opener};
 	}
 
-	const {client, nick, nonce, person, nameKey, ...change} = {nameKey: undefined, ...request};
+	const {client, nick, nonce, device, nameKey, ...change} = {nameKey: undefined, ...request};
 	const type = change.type === 'changeReplicas' ? 'replicas' : change.type;
-	return {client, nick, nonce, change: {...change, type}, person, nameKey};
+	return {client, nick, nonce, change: {...change, type}, device, nameKey};
 }
 
 function decodeRequestField(data: unknown): SessionlessRequest | undefined {

@@ -19,6 +19,7 @@ import type {
 	Request,
 	RequestResult,
 	SessionlessRequest,
+	Target,
 } from './types.ts';
 
 /** The whole replicated state, with the log point that it corresponds to. */
@@ -309,7 +310,7 @@ export class ReplicatedState {
 		const denial = this.#execute(request, slot, at);
 		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
 		else {
-			const session = newSession(slot, request, this.#sessions.get(request.client));
+			const session = newSession(slot, request, this.#sessions.get(request.client), this.members);
 			this.#sessions.use(request.client, session, this.members.isRegular(session.person));
 		}
 	}
@@ -317,11 +318,17 @@ export class ReplicatedState {
 	#execute(request: SessionlessRequest, slot: Slot, at: number): Denial | undefined {
 		switch (request.type) {
 			case 'openSession':
-				return request.opener && this.members.open(request.opener, at);
+				return request.opener && this.members.open(request.opener, request.nick, at);
 			case 'invite':
 				return this.members.invite(request, request.nameKey, at);
 			case 'revoke':
 				return this.members.revoke(request.nameKey);
+			case 'link':
+				return this.members.link(request, at);
+			case 'addDevice':
+				return this.members.addDevice(request.device, request.name, request.invitation, at);
+			case 'removeDevice':
+				return this.members.removeDevice(request, request.removed);
 			case 'redact':
 				return this.#redact(request.position, request.nick);
 			case 'changeReplicas':
@@ -409,6 +416,7 @@ function newSession(
 	slot: Slot,
 	request: SessionlessRequest,
 	previous: SessionEntry | undefined,
+	members: Members,
 ): SessionEntry {
 	const session = {
 		...endedSession(previous?.sequence),
@@ -417,12 +425,12 @@ function newSession(
 		nick: request.nick,
 	};
 	if (request.type !== 'openSession') return session;
-	const {isTrusted, nameKey, person} = request.opener ?? {isTrusted: true, nameKey: '', person: ''};
-	return {...session, person, nameKey, isTrusted};
+	const {device, isTrusted, nameKey} = request.opener ?? {device: '', isTrusted: true, nameKey: ''};
+	return {...session, person: members.personOf(device), device, nameKey, isTrusted};
 }
 
 /** The rights of a session whose owner has lost write access. */
-const noRights = {person: '', isTrusted: false, isRegular: false};
+const noRights = {person: '', device: '', isTrusted: false, isRegular: false};
 const hasRights = ({person, isTrusted}: SessionEntry): boolean => isTrusted || person !== '';
 
 /**
@@ -448,11 +456,22 @@ function messageOf(
 	slot: Slot,
 	at: number,
 ): ChatMessage {
-	const {client, sequence, nick, text, target} = request;
+	const {client, sequence, nick, text} = request;
+	const target = request.target?.readers ? readableBy(author, request.target) : request.target;
 	// Avoid object spread, which is slower on this hot path.
 	return target
 		? {position, slot, client, sequence, author, nick, text, at, target}
 		: {position, slot, client, sequence, author, nick, text, at};
+}
+
+/**
+ * Makes the author the first reader of a private message. The replica that added the readers may not have
+ * known yet which person the sender's device belongs to.
+ */
+function readableBy(author: string, target: Target): Target {
+	const readers = target.readers!;
+	if (author === '' || readers[0] === author) return target;
+	return {...target, readers: [...new Set([author, ...readers.slice(-1)])]};
 }
 
 const openedResult = (client: string, {session, nonce, sequence}: SessionEntry): RequestResult => ({

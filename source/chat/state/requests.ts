@@ -164,6 +164,9 @@ function decodeMessageRequest(
 
 /** The maximum length of a name key, in UTF-16 code units. */
 export const maxNameKeyLength = 128;
+export const maxDeviceNameLength = 32;
+/** The format of a device's name, which is usually its host name. */
+export const deviceNamePattern = new RegExp(`^[\\w.-]{0,${maxDeviceNameLength}}$`);
 const maxRoomLength = 64;
 const hash = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
 const maxReplicas = 99;
@@ -193,7 +196,7 @@ const openSession = sessionless('openSession');
 const invite = {
 	...sessionless('invite'),
 	invitation: hash,
-	access: v.picklist(['write', 'read', 'gateway']),
+	access: v.picklist(['write', 'read', 'gateway', 'recovery']),
 	validForMs: count,
 };
 const revoke = sessionless('revoke');
@@ -203,27 +206,38 @@ const changeReplicas = {
 	places: v.pipe(placesSchema, v.minLength(1)),
 	after: count,
 };
+const link = {...sessionless('link'), invitation: hash};
+const addDevice = {...sessionless('addDevice'), name: v.pipe(v.string(), v.regex(deviceNamePattern))};
+const removeDevice = {...sessionless('removeDevice'), removed: hash};
+const sender = {device: hash, standing: v.picklist(['secret', 'open', 'none'])};
+const naming = {claimsName: v.boolean(), intent: v.exactOptional(v.picklist(['rename', 'ownName']))};
 const openerSchema = v.object({
-	claimsName: v.boolean(),
-	person: hash,
+	...naming,
+	device: hash,
 	nameKey,
 	isTrusted: v.boolean(),
 	invitation: v.nullable(hash),
 });
 
 const clientRequestSchema = v.variant('type', [
-	v.object({...openSession, claimsName: v.boolean()}),
+	v.object({...openSession, ...naming}),
 	v.object(invite),
 	v.object(revoke),
 	v.object(redact),
 	v.object(changeReplicas),
+	v.object(link),
+	v.object(addDevice),
+	v.object(removeDevice),
 ]);
 const sessionlessSchema = v.variant('type', [
 	v.object({...openSession, opener: v.exactOptional(openerSchema)}),
-	v.object({...invite, person: hash, nameKey}),
-	v.object({...revoke, person: hash, nameKey}),
-	v.object({...redact, person: hash}),
-	v.object({...changeReplicas, person: hash}),
+	v.object({...invite, device: hash, nameKey}),
+	v.object({...revoke, device: hash, nameKey}),
+	v.object({...redact, device: hash}),
+	v.object({...changeReplicas, device: hash}),
+	v.object({...link, ...sender}),
+	v.object({...addDevice, device: hash, invitation: v.nullable(hash)}),
+	v.object({...removeDevice, ...sender}),
 ]);
 const requestSchema = v.variant('type', [
 	sessionlessSchema,

@@ -2,7 +2,9 @@ import type {Slot} from '../../consensus/index.ts';
 import type {Denial, Opener} from './types.ts';
 
 /** A client's session. Each client has at most one at a time. */
-export type SessionState = Pick<Opener, 'person' | 'nameKey' | 'isTrusted'> & {
+export type SessionState = Pick<Opener, 'device' | 'nameKey' | 'isTrusted'> & {
+	/** The person that the device acted as when the session was opened. */
+	readonly person: string;
 	readonly client: string;
 	/** The slot that opened the session, which serves as its id. */
 	readonly session: Slot;

@@ -40,6 +40,7 @@ export const encodeState = ({sessions, ...rest}: StateContent) => ({
 		one.slot,
 		one.nick,
 		one.person,
+		one.device,
 		one.nameKey,
 		one.isTrusted,
 		one.isRegular,
@@ -57,7 +58,22 @@ export function decodeState(data: unknown): StateContent | undefined {
 
 const text = v.string();
 const count = v.custom<number>(isCount);
-const people = v.array(v.tupleWithRest([text, count], text));
+const name = v.tuple([text, text, v.picklist(['nick', 'former', 'alias'])]);
+const people = v.array(v.tupleWithRest([text, count], name));
+
+const devicesSchema = v.object({
+	people: v.array(
+		v.object({
+			person: text,
+			devices: v.array(v.object({id: text, name: text, addedAt: count})),
+			links: v.array(
+				v.object({hash: text, madeBy: text, madeAt: count, validForMs: count, usedBy: v.nullable(text)}),
+			),
+		}),
+	),
+	retired: v.array(text),
+	unlinked: v.array(text),
+});
 
 const sessionSchema = v.pipe(
 	v.strictTuple([
@@ -70,12 +86,13 @@ const sessionSchema = v.pipe(
 		text,
 		text,
 		text,
+		text,
 		v.boolean(),
 		v.boolean(),
 		v.nullish(v.picklist(denials), null),
 	]),
 	v.transform(([client, session, nonce, sequence, position, slot, ...opener]): SessionState => {
-		const [nick, person, nameKey, isTrusted, isRegular, denial] = opener;
+		const [nick, person, device, nameKey, isTrusted, isRegular, denial] = opener;
 		return {
 			client,
 			session,
@@ -85,6 +102,7 @@ const sessionSchema = v.pipe(
 			slot,
 			nick,
 			person,
+			device,
 			nameKey,
 			isTrusted,
 			isRegular,
@@ -118,6 +136,8 @@ const stateSchema = v.object({
 		members: people,
 		strangers: people,
 		gateways: v.array(text),
+		renamed: v.array(text),
+		devices: devicesSchema,
 		denials: v.array(v.tuple([text, v.picklist(denials)])),
 		invitations: v.array(
 			v.tuple([text, v.picklist(['write', 'read', 'gateway']), count, count, text, v.nullable(text)]),

@@ -15,7 +15,7 @@ export type Request = SubmittedRequest | RaiseLogVersionRequest | FillSlotReques
 
 /** A client's request, with the fields that the receiving replica adds. */
 export type SubmittedRequest = MessageRequest | SessionlessRequest;
-export type SessionlessRequest = OpenSessionRequest | ChangeRequest;
+export type SessionlessRequest = OpenSessionRequest | ChangeRequest | DeviceRequest;
 
 /** Posts a message. (client, session, sequence) identifies it across retries. */
 export type MessageRequest = {
@@ -57,12 +57,23 @@ type OpenSessionRequest = Sessionless & {
 	readonly opener?: Opener;
 };
 
-/** An administrative change. `person` is the administrator; `nameKey` is `nameKeyOf(nick)`. */
-type ChangeRequest = Sessionless & {readonly person: string} & (
+/** An administrative change. `device` is the administrator's; `nameKey` is `nameKeyOf(nick)`. */
+type ChangeRequest = Sessionless & {readonly device: string} & (
 		| ((Invite | Revoke) & {readonly nameKey: string})
 		| Redact
 		| ChangeReplicas
 	);
+
+/** A change to the sender's own devices. A new device presents the hash of its link as `invitation`. */
+type DeviceRequest = Sessionless &
+	(((MakeLink | RemoveDevice) & DeviceSender) | (AddDevice & Pick<Opener, 'device' | 'invitation'>));
+
+/** The device that sent a request, as authenticated by the replica that received it. */
+export type DeviceSender = {
+	readonly device: string;
+	/** What lets the sender write without being a member: the cluster secret, an open chat, or nothing. */
+	readonly standing: 'secret' | 'open' | 'none';
+};
 
 /** Proposed by the leader when all voters speak a newer protocol; see `LogVersion`. */
 type RaiseLogVersionRequest = {readonly type: 'raiseLogVersion'; readonly version: number};
@@ -75,7 +86,7 @@ export type Target = {
 	/** A room such as `#ops`, or `@bob` for a private message. Absent for #main. */
 	readonly room?: string;
 	/**
-	 * The ids (see `personIdOf`) of the people who may read a private message: its author and its recipient.
+	 * The ids of the people who may read a private message: its author and its recipient.
 	 */
 	readonly readers?: readonly string[];
 	/**
@@ -145,12 +156,13 @@ export type AdminChange = Invite | Revoke | Redact | ChangeReplicas;
 
 /**
  * Creates an invitation for the request's `nick`; `invitation` is the hash of its secret word. A read-only
- * invitation admits any number of readers until it expires, while the other kinds make one person a member.
+ * invitation admits any number of readers until it expires, while `write` and `gateway` make one person a member.
+ * `recovery` removes all devices of the owner of `nick`, and is a link for their next one.
  */
 export type Invite = {
 	readonly type: 'invite';
 	readonly invitation: string;
-	readonly access: Access;
+	readonly access: Access | 'recovery';
 	readonly validForMs: number;
 };
 
@@ -169,21 +181,38 @@ export type ChangeReplicas = {
 	readonly after: Slot;
 };
 
+/** A change to the sender's own devices, which does not require the cluster secret. */
+export type DeviceChange = MakeLink | AddDevice | RemoveDevice;
+
+/** Creates a link, an invitation for the sender's next device. `invitation` is the hash of its secret word. */
+export type MakeLink = {readonly type: 'link'; readonly invitation: string};
+
+/** Redeems the link in the sender's credentials. `name` identifies the new device in lists. */
+type AddDevice = {readonly type: 'addDevice'; readonly name: string};
+
+/** Removes the device with the id `removed`. */
+type RemoveDevice = {readonly type: 'removeDevice'; readonly removed: string};
+
 /** A request as a client sends it, without the fields that only the receiving replica may fill in. */
 export type ClientRequest =
 	| ClientMessage
-	| (Sessionless & {readonly type: 'openSession'} & Pick<Opener, 'claimsName'>)
-	| (Sessionless & AdminChange);
+	| (Sessionless & {readonly type: 'openSession'} & Pick<Opener, 'claimsName' | 'intent'>)
+	| (Sessionless & (AdminChange | DeviceChange));
 export type ClientMessage = Omit<MessageRequest, 'target' | 'original'> & {
 	readonly target?: Omit<Target, 'readers' | 'salt'> | undefined;
 };
 
-/** The person who opens a session, as authenticated by the replica that received the request. */
+/** The device that opens a session, as authenticated by the replica that received the request. */
 export type Opener = {
 	/** If false, the session uses the name without claiming it, as load tests do. */
 	readonly claimsName: boolean;
-	/** The person's id; see `personIdOf`. */
-	readonly person: string;
+	/**
+	 * `rename` makes the name the person's nick. `ownName` refuses a new name to a person who already has one.
+	 * By default, a person's first name becomes their nick, and any other an alias.
+	 */
+	readonly intent?: 'rename' | 'ownName';
+	/** The device's id; see `deviceIdOf`. The log decides which person it acts as. */
+	readonly device: string;
 	/** The key of the requested name; see `nameKeyOf`. */
 	readonly nameKey: string;
 	/** Whether the person may write without being a member. */
@@ -202,6 +231,20 @@ export const denials = [
 	'invitationUnknown',
 	'invitationExpired',
 	'invitationUsed',
+	/** A link was presented in place of an invitation for a new person. */
+	'invitationIsLink',
+	/** The sender is a gateway, or a user behind one. */
+	'linkForbidden',
+	'deviceRemoved',
+	/** The device that redeems a link already belongs to another person. */
+	'deviceTaken',
+	'deviceUnknown',
+	'lastDevice',
+	'tooManyDevices',
+	/** The sender has never used a name, so there is no person to add a device to. */
+	'noName',
+	/** The person already has a different name; see `Opener.intent`. */
+	'otherName',
 	/** The name to revoke has no owner. */
 	'nameUnknown',
 	/** The connection has more users than a non-gateway may have. */

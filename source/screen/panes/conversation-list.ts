@@ -87,7 +87,7 @@ function conversationSpans(
 ): Row {
 	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
 	const hasFailed = client.pending.some(
-		pending => pending.state === 'failed' && conversationOf(pending, state.ownNicks) === name,
+		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
 	);
 	return [
 		span(name, unreadCount === 0 ? 'dim' : isMentioned ? 'warn' : 'accent'),

@@ -330,6 +330,9 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	revoke: 'a member was removed',
 	redact: 'the text of a message was removed',
 	changeReplicas: 'a membership change',
+	link: 'an invitation for a device',
+	addDevice: 'a new device',
+	removeDevice: 'the removal of a device',
 };
 
 /** Describes the value decided in a slot, or why it is not known. */
@@ -355,7 +358,8 @@ const factLabelWidth = 8;
 const minMessageRows = 2;
 
 /** Lists the messages of a slot, one per row. If they do not all fit, the last row counts the rest. */
-function messageRows({lookup, ownNicks}: UiState, slot: Slot, width: number, height: number): readonly Row[] {
+function messageRows(state: UiState, slot: Slot, width: number, height: number): readonly Row[] {
+	const {lookup} = state;
 	if (lookup?.found?.slot?.slot !== slot) return [];
 	const {after, end, messages} = lookup.found;
 	const maxRows = Math.min(Math.max(minMessageRows, height), maxSlotMessages);
@@ -363,7 +367,7 @@ function messageRows({lookup, ownNicks}: UiState, slot: Slot, width: number, hei
 	const lines = Array.from({length: shown}, (_, index) => {
 		const position = after + 1 + index;
 		const message = messages.find(each => each.position === position);
-		const room = message && conversationOf(message, ownNicks);
+		const room = message && conversationOf(message, state);
 		return room ? describeMessage(message, room, width - factLabelWidth - 1) : `#${position} is private`;
 	});
 	if (after + shown < end) lines.push(`and ${end - after - shown} more, up to #${end}`);

@@ -77,9 +77,7 @@ export class MessageList {
 		for (const pending of input.client.pending)
 			if (pending.sequence !== null)
 				this.#pendingBySequence.set(`${pending.client} ${pending.sequence}`, pending);
-		const pending = input.client.pending.filter(
-			each => conversationOf(each, state.ownNicks) === state.conversation,
-		);
+		const pending = input.client.pending.filter(each => conversationOf(each, state) === state.conversation);
 		const isShown = ({position}: PendingMessage) => position === undefined || position > last;
 		const tail = [
 			...latestNotices.map(notice => ({at: notice.at, rows: this.#noticeRows([notice])})),
@@ -260,13 +258,13 @@ export class MessageList {
 		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
 		const isSelected = this.#state.selectedPosition === message.position;
 		const quoted = replyLine(message, this.#input.client);
-		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.nick} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.ownNicks} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at, position} = message;
 		const text = note ?? message.text;
 		const isByOther = !isOwn && !isByUser(message, this.#state, this.#input);
-		const isMention = isByOther && note === undefined && mentions(message, this.#state.nick);
+		const isMention = isByOther && note === undefined && mentions(message, this.#state.ownNicks);
 		const labels = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
 		const meta = message.lastEdit === undefined ? labels : [`edited ${labels.at(-1) ?? ''}`.trim()];
 		const [first = [], ...rest] = this.#layoutRows({

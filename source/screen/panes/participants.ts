@@ -5,6 +5,7 @@ import {mainRoom, toRoomName} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatTime} from '../cluster-view.ts';
+import type {Reader} from '../state.ts';
 
 /** People beyond this limit are counted rather than listed by name. */
 const maxListed = 40;
@@ -52,12 +53,13 @@ export const isIn =
 	({nick, rooms}: Presence): boolean =>
 		conversation.startsWith('@') ? `@${toRoomName(nick)}` === conversation : rooms.includes(conversation);
 
-/** Summarizes in one line who joined, left, went away or came back between two lists; empty if no change. */
+/** Summarizes in one line who joined, left, changed their nick, went away or came back between two lists; empty if no change. */
 export function describeChanges(
-	before: readonly Presence[],
+	earlierList: readonly Presence[],
 	after: readonly Presence[],
-	ownNicks: readonly string[],
+	{ownNicks, renames}: Reader,
 ): string {
+	const before = renames.presenceOf(earlierList);
 	const isOther = ({nick}: Presence) => !ownNicks.includes(nick);
 	const earlier = new Map(before.map(presence => [presence.nick, presence]));
 	const present = new Set(after.map(({nick}) => nick));
@@ -70,6 +72,7 @@ export function describeChanges(
 	const reason = away.length === 1 && away[0]!.away ? `: ${safeLine(away[0]!.away)}` : '';
 	const are = ({length}: readonly Presence[]) => (length === 1 ? 'is' : 'are');
 	return [
+		describeRenames(earlierList, {ownNicks, renames}),
 		sentence(joined, 'joined'),
 		sentence(left, 'left'),
 		sentence(away, `${are(away)} away${reason}`),
@@ -77,6 +80,15 @@ export function describeChanges(
 	]
 		.filter(text => text !== '')
 		.join('; ');
+}
+
+/** Summarizes which of these people, other than the user, have changed their nick; empty if none has. */
+export function describeRenames(people: readonly Presence[], {ownNicks, renames}: Reader): string {
+	const changes = people.flatMap(({nick}) => {
+		const now = renames.nickOf(nick);
+		return now === nick || ownNicks.includes(now) ? [] : [`${safeNick(nick)} is now ${safeNick(now)}`];
+	});
+	return changes.length > maxNamed ? `${changes.length} people changed their nicks` : changes.join('; ');
 }
 
 function sentence(people: readonly Presence[], predicate: string): string {

@@ -26,11 +26,14 @@ export const roomChoices = (_: UiState, {client}: ScreenInput): readonly Complet
 const maxNicks = 50;
 
 /** Returns nick completions: recent authors first, then everyone else who is present. */
-export function nickChoices({ownNicks}: UiState, {client, info}: ScreenInput): readonly Completion[] {
+export function nickChoices(
+	{ownNicks, renames}: UiState,
+	{client, info}: ScreenInput,
+): readonly Completion[] {
 	const authors = client.messages
 		.slice(-300)
 		.toReversed()
-		.flatMap(each => (each.client === info.client ? [] : [each.nick]));
+		.flatMap(each => (each.client === info.client ? [] : [renames.authorOf(each)]));
 	const present = (client.people ?? []).flatMap(({nick}) => (ownNicks.includes(nick) ? [] : [nick]));
 	return [...new Set([...authors, ...present])].slice(0, maxNicks).map(nick => choice(nick));
 }

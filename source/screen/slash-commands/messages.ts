@@ -166,7 +166,7 @@ function refusalToRefer(context: CommandContext): string | null {
 		return 'the messages of a load test cannot be replied to, edited, deleted or reacted to';
 	if (message.text === '') return describeDenial('messageRedacted');
 	if (message.target?.isTopic) return 'this is a topic change: use /topic to set a new one';
-	const conversation = conversationOf(message, state.ownNicks);
+	const conversation = conversationOf(message, state);
 	if (conversation !== state.conversation)
 		return `#${message.position} is in another conversation: /goto ${message.position} shows it`;
 	return null;

@@ -46,7 +46,8 @@ export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	showsChat(state.view);
 
 /** Switches to a conversation, restoring its draft and scroll position, or opens it if it is new. */
-export function showConversation(state: UiState, name: string, input: ScreenInput): UpdateResult {
+export function showConversation(state: UiState, wanted: string, input: ScreenInput): UpdateResult {
+	const name = state.renames.conversationOf(wanted);
 	const visible = showChat(state);
 	if (name === state.conversation) return withEffects(visible);
 	const conversations = conversationsAfterLeaving(state, input);
@@ -61,6 +62,7 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 		popup: null,
 		selectedPosition: null,
 		conversation: name,
+		roomChanges: known?.isJoined ? state.roomChanges : withRoomChange(state, name, true),
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
 			each === next ? {...each, unreadCount: 0, isMentioned: false, isJoined: true} : each,
 		),
@@ -69,6 +71,13 @@ export function showConversation(state: UiState, name: string, input: ScreenInpu
 	const isSecond = conversations.length === 1;
 	const told = isSecond ? withToast(shown, 'Alt+↓, Alt+↑ and Alt+1…9 switch conversations', input) : shown;
 	return withEffects(told, ...effects, {type: 'presence'});
+}
+
+/** Counts that the user has joined or left a room on this device, so that their other devices follow. */
+function withRoomChange({roomChanges}: UiState, name: string, isJoined: boolean): UiState['roomChanges'] {
+	if (!name.startsWith('#')) return roomChanges;
+	const changes = roomChanges.get(name) ?? (isJoined ? 0 : 1);
+	return new Map(roomChanges).set(name, changes % 2 === Number(isJoined) ? changes : changes + 1);
 }
 
 /** Switches to the previous (-1) or next (1) conversation in the list, wrapping around. */
@@ -81,11 +90,12 @@ export function showNextConversation(state: UiState, input: ScreenInput, by: -1 
 }
 
 /** Returns why the current conversation cannot be closed, or null if it can. */
-export function refusalToLeave({conversation, ownNicks}: UiState, {client}: ScreenInput): string | null {
+export function refusalToLeave(state: UiState, {client}: ScreenInput): string | null {
+	const {conversation} = state;
 	if (conversation === mainRoom) return '#main cannot be closed';
 	// Closing the conversation would hide the outcome of a pending message.
 	const open = client.pending.find(
-		each => each.state !== 'decided' && conversationOf(each, ownNicks) === conversation,
+		each => each.state !== 'decided' && conversationOf(each, state) === conversation,
 	);
 	if (open === undefined) return null;
 	return open.state === 'failed'
@@ -99,7 +109,11 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 	const index = conversations.findIndex(({name}) => name === conversation);
 	return andThen(showConversation(state, conversations[index - 1]!.name, input), shown =>
 		withEffects(
-			{...shown, conversations: shown.conversations.filter(({name}) => name !== conversation)},
+			{
+				...shown,
+				conversations: shown.conversations.filter(({name}) => name !== conversation),
+				roomChanges: withRoomChange(state, conversation, false),
+			},
 			{type: 'presence'},
 		),
 	);
@@ -115,10 +129,10 @@ const maxConversations = 100;
 export function withUnread(state: UiState, messages: readonly ChatMessage[], input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
 	for (const message of messages) {
-		const name = conversationOf(message, state.ownNicks);
+		const name = conversationOf(message, state);
 		if (name === null || name === state.conversation) continue;
 		const isPrivate = name.startsWith('@');
-		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.nick));
+		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.ownNicks));
 		const before = open.get(name) ?? (opens ? {...newConversation(name), isJoined: isPrivate} : undefined);
 		if (before === undefined || message.target?.isTopic) continue;
 		const {position} = message;
@@ -127,7 +141,7 @@ export function withUnread(state: UiState, messages: readonly ChatMessage[], inp
 			open.set(name, {
 				...before,
 				unreadCount: before.unreadCount + 1,
-				isMentioned: before.isMentioned || isPrivate || mentions(message, state.nick),
+				isMentioned: before.isMentioned || isPrivate || mentions(message, state.ownNicks),
 				firstUnread: Math.min(firstUnread, position),
 			});
 		else if (position >= firstUnread)
@@ -179,9 +193,9 @@ export function onMissed(
 	input: ScreenInput,
 ): UpdateResult {
 	const isInMain = ({target}: ChatMessage) => target?.room === undefined;
-	const read = new Map(input.client.readMarks).get(mainRoom) ?? 0;
+	const read = input.client.readMarks.find(([room]) => room === mainRoom)?.[1] ?? 0;
 	const isUnread = (message: ChatMessage) =>
-		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.nick);
+		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.ownNicks);
 	const first = messages.find(each => isInMain(each) && each.position > read && isUnread(each));
 	const isMarked = state.conversation === mainRoom && state.firstUnread === null;
 	const counted = withUnread(
@@ -204,10 +218,10 @@ export const findMention = (
 	isSeen: boolean,
 ): ChatMessage | undefined =>
 	messages.find(message => {
-		const name = conversationOf(message, state.ownNicks);
+		const name = conversationOf(message, state);
 		const conversation = state.conversations.find(each => each.name === name);
 		if (!conversation || isByUser(message, state, input) || message.target?.isTopic) return false;
 		const isShown = name === state.conversation;
 		const {isMuted} = isShown ? state : conversation;
-		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message, state.nick));
+		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message, state.ownNicks));
 	});

@@ -1,12 +1,17 @@
+import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
+import {nicksOf} from '../../chat/client/names.ts';
+import {describeDenial} from '../../chat/protocol/event-text.ts';
+import type {Profile} from '../../chat/protocol/events.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeChanges, isIn} from '../panes/participants.ts';
-import type {UiState} from '../state.ts';
+import type {Conversation, UiState} from '../state.ts';
+import {perConversationStateOf} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
 const coalesceMs = 60_000;
 
-/** Adds a notice about joins, leaves and away changes in this conversation, except for the initial list. */
+/** Adds a notice about joins, leaves, new nicks and away changes in this conversation, except for the initial list. */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
 	const {hasAllPeople, people} = client;
 	const {conversation} = state;
@@ -21,9 +26,9 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 		now - last.people.sinceMs < coalesceMs;
 	const {before, sinceMs} = isContinued ? last.people! : {before: state.people, sinceMs: now};
 	const text = describeChanges(
-		before.filter(isIn(conversation)),
+		before.filter(each => isIn(conversation)({...each, nick: state.renames.nickOf(each.nick)})),
 		people.filter(isIn(conversation)),
-		state.ownNicks,
+		state,
 	);
 	if (isContinued && text === last.text) return next;
 	const notices = isContinued ? state.notices.slice(0, -1) : state.notices;
@@ -31,3 +36,52 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 	if (text === '') return {...next, notices};
 	return withNotice({...next, notices}, text, {now}, {people: {before, sinceMs}});
 }
+
+/** Takes over the user's former nicks, and adds a notice for each device that was added or removed. */
+export function withProfile(state: UiState, profile: Profile, input: ScreenInput): UiState {
+	if (profile.person === '')
+		return state.devices?.length === 0
+			? state
+			: withNotice({...state, devices: []}, describeDenial('deviceRemoved'), input, {isError: true});
+	const {device, devices} = profile;
+	const ownNicks = [...new Set([...nicksOf(profile), state.nick])];
+	// A list without this device belongs to an identity that the user had earlier.
+	const before = state.devices?.some(({id}) => id === device) ? state.devices : devices;
+	return describeDeviceChanges(before, devices).reduce(
+		(next, text) => withNotice(next, text, input, {kind: 'answer'}),
+		{...state, devices, ownNicks} as UiState,
+	);
+}
+
+/** Renames the private conversations with people who have changed their nick, and merges any duplicates. */
+export function withRenames(state: UiState, {client: {renames}}: ScreenInput): UiState {
+	if (renames === state.renames) return state;
+	const conversation = renames.conversationOf(state.conversation);
+	const current = state.conversations.map(each =>
+		each.name === state.conversation ? {...each, ...perConversationStateOf(state)} : each,
+	);
+	const conversations = Array.from(
+		Map.groupBy(current, ({name}) => renames.conversationOf(name)),
+		([name, same]) => ({
+			...same.reduce(mergeConversations),
+			name,
+			...(name === conversation && {unreadCount: 0, isMentioned: false}),
+		}),
+	);
+	const notices = state.notices.map(each => ({
+		...each,
+		conversation: renames.conversationOf(each.conversation),
+	}));
+	return {...state, renames, conversation, conversations, notices};
+}
+
+const mergeConversations = (one: Conversation, other: Conversation): Conversation => ({
+	...one,
+	line: one.line.text === '' ? other.line : one.line,
+	unreadCount: one.unreadCount + other.unreadCount,
+	isMentioned: one.isMentioned || other.isMentioned,
+	firstUnread:
+		one.firstUnread === null
+			? other.firstUnread
+			: Math.min(one.firstUnread, other.firstUnread ?? one.firstUnread),
+});

@@ -1,16 +1,15 @@
+import {type ReadMarks, roomPattern} from '../../chat/protocol/events.ts';
+import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
-import type {UiState} from '../state.ts';
+import {joinedRooms, newConversation, type UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
 
 /**
- * Returns the last read position per conversation. Messages that arrived after the user's last input count as
+ * Returns the last read position per conversation, and the rooms that the user is in. Messages that arrived after the user's last input count as
  * unread.
  */
-export function readMarksOf(
-	state: UiState,
-	input: ScreenInput,
-): ReadonlyArray<readonly [name: string, position: number]> {
+export function readMarksOf(state: UiState, input: ScreenInput): ReadMarks {
 	const positions = new Map<string, number>();
 	const conversations = conversationsAfterLeaving(state, input);
 	const unreadFrom = new Map(
@@ -19,19 +18,52 @@ export function readMarksOf(
 	const used = state.lastActivity?.position ?? state.lastPosition;
 	for (const message of input.client.messages) {
 		if (message.position > used) break;
-		const name = conversationOf(message, state.ownNicks);
+		const name = conversationOf(message, state);
 		if (name !== null && message.position < (unreadFrom.get(name) ?? 0))
 			positions.set(name, message.position);
 	}
 
-	return [...positions];
+	const changes = new Map([...joinedRooms(state).map(room => [room, 1] as const), ...state.roomChanges]);
+	changes.delete(mainRoom);
+	return Array.from(new Set([...positions.keys(), ...changes.keys()]), name => {
+		const position = positions.get(name) ?? 0;
+		return changes.has(name) ? [name, position, changes.get(name)!] : [name, position];
+	});
+}
+
+/**
+ * Joins and leaves the rooms that the user has joined and left on other devices. A room that is on screen or
+ * has a draft stays open.
+ */
+function withRoomsOf(marks: ReadMarks, state: UiState): UiState {
+	const roomChanges = new Map(state.roomChanges);
+	let {conversations} = state;
+	for (const [room, , changes = 0] of marks) {
+		if (changes <= (roomChanges.get(room) ?? 0) || room === mainRoom || !roomPattern.test(room)) continue;
+		roomChanges.set(room, changes);
+		const known = conversations.find(({name}) => name === room);
+		if (changes % 2 === 1)
+			conversations = known
+				? conversations.map(each => (each === known ? {...each, isJoined: true} : each))
+				: [...conversations, newConversation(room)];
+		else if (known?.isJoined && room !== state.conversation && known.line.text === '')
+			conversations = conversations.filter(each => each !== known);
+	}
+
+	return {...state, conversations, roomChanges};
 }
 
 /** Applies read marks from the user's other devices to all conversations except the current one. */
-export function withReadElsewhere(state: UiState, input: ScreenInput): UiState {
+export function withReadElsewhere(before: UiState, input: ScreenInput): UiState {
 	const {messages, readMarks} = input.client;
-	if (readMarks === state.readMarks) return state;
-	const marks = new Map(readMarks);
+	if (readMarks === before.readMarks || input.info.isAlias) return before;
+	const state = withRoomsOf(readMarks, before);
+	const marks = new Map<string, number>();
+	for (const [room, position] of readMarks) {
+		const name = state.renames.conversationOf(room);
+		marks.set(name, Math.max(position, marks.get(name) ?? 0));
+	}
+
 	const conversations = state.conversations.map(each => {
 		const position = marks.get(each.name) ?? 0;
 		if (each.name === state.conversation || each.firstUnread === null || each.firstUnread > position)
@@ -39,7 +71,7 @@ export function withReadElsewhere(state: UiState, input: ScreenInput): UiState {
 		const unread = messages.filter(
 			message =>
 				message.position > position &&
-				conversationOf(message, state.ownNicks) === each.name &&
+				conversationOf(message, state) === each.name &&
 				!isByUser(message, state, input),
 		);
 		const firstUnread = unread[0]?.position ?? null;

@@ -52,7 +52,7 @@ export const scrollToEnd = (state: UiState): UpdateResult =>
 function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
 	const {entries} = input.client;
 	const entry = entries[indexOfPosition(entries, position)];
-	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state.ownNicks);
+	const name = isOmission(entry) || !entry ? state.conversation : conversationOf(entry, state);
 	if (name === null) return showError(state, privateText(position), input);
 	const {state: shown, effects} = showConversation(state, name, input);
 	const size = messageArea(shown, input)!;
@@ -61,7 +61,7 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 }
 
 export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
-	find(state, input, {type: 'mention', nick: state.nick, ownClient: input.info.client}, -1);
+	find(state, input, {type: 'mention', nicks: state.ownNicks, ownClient: input.info.client}, -1);
 
 /**
  * Returns the position of the first unread message if it is off screen. Otherwise returns the name of another

@@ -17,11 +17,11 @@ import {
 } from '../cluster-view.ts';
 import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
 import {showsChat} from '../screen-size.ts';
-import type {Effect, LocalEvent, UiState, UpdateResult} from '../state.ts';
+import {type Effect, joinedRooms, type LocalEvent, type UiState, type UpdateResult} from '../state.ts';
 import {assignNickTones} from '../theme.ts';
 import {refreshDialog} from './confirmations.ts';
 import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
-import {withPeople} from './people.ts';
+import {withPeople, withRenames} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
 import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
@@ -32,7 +32,8 @@ const maxBackfill = 200_000;
 const commandEventWindowMs = 5000;
 
 /** Reacts to store changes: new messages, mentions, replica events, divergence and connection state. */
-export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult {
+export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult {
+	const state = withRenames(before, input);
 	const effects: Effect[] = [];
 	let next = state;
 	const {entries, messages} = input.client;
@@ -55,6 +56,7 @@ export function onStoreUpdate(state: UiState, input: ScreenInput): UpdateResult 
 	}
 
 	next = withNickTones(withReadElsewhere(next, input), input);
+	if (joinedRooms(next).join() !== joinedRooms(state).join()) effects.push({type: 'presence'});
 	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
 	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {
 		next = withNotice({...next, sawDivergence: true}, input.monitor.agreement.description, input, {

@@ -12,6 +12,7 @@ import {showView} from './display.ts';
 import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
+import {withProfile} from './people.ts';
 import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
 import {endSearch, loadQuotations} from './scrolling.ts';
 import {onMatches, readMoreResults} from './search.ts';
@@ -48,13 +49,15 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			return withEffects(withToast(state, event.text, input));
 		case 'renamed': {
 			const {nick, takenNick} = event;
-			const ownNicks = [...state.ownNicks.filter(each => each !== takenNick), nick];
+			const ownNicks = [...state.ownNicks.filter(each => each !== takenNick && each !== nick), nick];
 			const renamed = {...state, nick, ownNicks};
 			const tell: Effect = {type: 'presence'};
 			if (takenNick === null) return withEffects(withToast(renamed, `you are now ${nick}`, input), tell);
 			const text = safeLine(`${takenNick} is taken, so you are ${nick}; /nick NAME changes it`);
 			return withEffects(withNotice(renamed, text, input), tell);
 		}
+		case 'profile':
+			return withEffects(withProfile(state, event.profile, input));
 		case 'missed':
 			return onMissed(state, event, input);
 		case 'notice': {

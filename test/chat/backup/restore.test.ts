@@ -116,10 +116,10 @@ const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0')
  */
 function opening(nameKey: string, change?: AdminChange): Request {
 	const head = {nonce: `nonce for ${nameKey}`, nick: nameKey};
-	const operator = {client: 'operator', person: hash('operator'), nameKey};
+	const operator = {client: 'operator', device: hash('operator'), nameKey};
 	if (change) return normalizeRequest({...head, ...operator, ...change});
 	const opener = {
-		person: hash(nameKey),
+		device: hash(nameKey),
 		nameKey,
 		claimsName: true,
 		isTrusted: false,
@@ -157,7 +157,7 @@ test.each([[[]], [[2, 4]]])(
 		expect(await restoreFrom(source)).toMatchObject({...whole, messages: 3});
 		const {members, rooms} = (await start(2)).state();
 		expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
-		expect(members.members).toEqual([[hash('alice'), 3, 'alice']]);
+		expect(members.members).toEqual([[hash('alice'), 3, ['alice', expect.any(String), 'nick']]]);
 		expect(rooms).toMatchObject([{topic: 'on call: eve'}, {name: '#ops'}]);
 	},
 );

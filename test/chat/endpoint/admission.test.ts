@@ -9,9 +9,9 @@ import {
 import type {Challenge} from '../../../source/chat/protocol/events.ts';
 import {
 	createIdentity,
+	deviceIdOf,
 	invitationHashOf,
 	newWord,
-	personIdOf,
 } from '../../../source/chat/protocol/identity.ts';
 import {
 	connectClient,
@@ -83,12 +83,12 @@ describe('the client handshake', () => {
 		expect(requests.map(request => (request.type === 'openSession' ? request.opener : undefined))).toEqual([
 			{
 				...opener,
-				person: personIdOf(member.identity.publicKey),
+				device: deviceIdOf(member.identity.publicKey),
 				isTrusted: false,
 				invitation: invitationHashOf(word),
 			},
 			undefined,
-			{...opener, person: personIdOf(operator.identity.publicKey), isTrusted: true, invitation: null},
+			{...opener, device: deviceIdOf(operator.identity.publicKey), isTrusted: true, invitation: null},
 			undefined,
 		]);
 	});
@@ -104,7 +104,7 @@ test('an invitation-only chat refuses strangers and former members', async () =>
 	for (const role of ['client', 'monitor'] as const)
 		expect(await refusalOf(port, challenge => helloOf(role, {identity}, challenge))).toBe('notMember');
 
-	members.add(personIdOf(identity.publicKey));
+	members.add(deviceIdOf(identity.publicKey));
 	const member = await connectClient(port, {identity});
 	const operator = await new TestClient(port).hello('monitor', {identity: createIdentity(), secret});
 	members.clear();
@@ -176,7 +176,7 @@ test('a client can neither raise the log version nor claim its own privileges', 
 	client.attachSessions('a');
 	const opener = {
 		claimsName: true,
-		person: 'f'.repeat(32),
+		device: 'f'.repeat(32),
 		nameKey: 'root',
 		isTrusted: true,
 		invitation: null,
@@ -187,6 +187,6 @@ test('a client can neither raise the log version nor claim its own privileges', 
 	client.socket.emit('submit', [raise]);
 	await client.waitForServer();
 	expect(requests).toMatchObject([
-		{opener: {person: personIdOf(credentials.identity.publicKey), nameKey: 'allce'}},
+		{opener: {device: deviceIdOf(credentials.identity.publicKey), nameKey: 'allce'}},
 	]);
 });

@@ -10,7 +10,7 @@ import {
 	protocolVersion,
 	type Status,
 } from '../../../source/chat/protocol/events.ts';
-import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {Members, noMembers} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -66,6 +66,7 @@ describe('ClientEndpoint: handshake', () => {
 			proof: null,
 			serviceState: healthyState,
 			hasFaultInjection: true,
+			profile: expect.objectContaining({nick: null, isChatOpen: true}),
 		});
 		expect(endpoint.clients).toBe(1);
 		client.close();
@@ -272,8 +273,8 @@ describe('ClientEndpoint: connections', () => {
 
 	test('never evicts a regular for strangers from the same network', async () => {
 		const credentials = newCredentials();
-		const person = personIdOf(credentials.identity.publicKey);
-		const members = new Members({...noMembers, strangers: [[person, 8, 'regular']]});
+		const person = deviceIdOf(credentials.identity.publicKey);
+		const members = new Members({...noMembers, strangers: [[person, 8, ['regular', 'regular', 'nick']]]});
 		const {port} = await startEndpoint({connections: 4, handlers: {chat: () => chatOf(members)}});
 		const regular = await connectClient(port, credentials);
 		for (let count = 0; count < 10; count++) await connectClient(port);
@@ -541,8 +542,12 @@ describe('ClientEndpoint: protocol errors', () => {
 		const credentials = newCredentials();
 		const team = await connectClient(port, credentials);
 		const monitor = await connectMonitor(port);
-		const person = personIdOf(credentials.identity.publicKey);
-		members = new Members({...noMembers, members: [[person, 0, 'team']], gateways: [person]});
+		const person = deviceIdOf(credentials.identity.publicKey);
+		members = new Members({
+			...noMembers,
+			members: [[person, 0, ['team', 'team', 'nick']]],
+			gateways: [person],
+		});
 		// Wait for two updates: the second is sent by the endpoint's periodic sweep, which also updates the packet
 		// limit.
 		for (const position of [1, 2]) {

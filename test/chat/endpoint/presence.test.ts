@@ -2,7 +2,7 @@ import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {PresenceTable} from '../../../source/chat/endpoint/presence-table.ts';
 import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
-import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {decodePeerPeople, decodePeople} from '../../../source/chat/protocol/presence-codec.ts';
 import {Members} from '../../../source/chat/state/members.ts';
@@ -21,7 +21,11 @@ describe('PresenceTable', () => {
 		hasPerson: (other: string) => other === person,
 	});
 	const claim = (person: string, nick: string) =>
-		members.open({person, nameKey: nameKeyOf(nick), claimsName: true, isTrusted: true, invitation: null}, 0);
+		members.open(
+			{device: person, nameKey: nameKeyOf(nick), claimsName: true, isTrusted: true, invitation: null},
+			nick,
+			0,
+		);
 	const everybody = (now: number) => nicksOf(table.lists(now).all.people);
 	beforeEach(() => {
 		members = new Members();
@@ -205,10 +209,10 @@ describe('PresenceExchange', () => {
 
 	test('accepts presence only from clients, well-formed, and under their own nicks', async () => {
 		const owner = newCredentials();
-		const ownerId = personIdOf(owner.identity.publicKey);
+		const ownerId = deviceIdOf(owner.identity.publicKey);
 		const chat = new ReplicatedState({sessions: 1});
-		const opener = {person: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
-		chat.members.open({...opener, isTrusted: true, invitation: null}, 0);
+		const opener = {device: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
+		chat.members.open({...opener, isTrusted: true, invitation: null}, 'alice', 0);
 		const {port} = await startEndpoint({handlers: {chat: () => chat}});
 		const [reader, other] = [await connectClient(port, owner), await connectClient(port)];
 		const monitor = await connectMonitor(port);

@@ -3,7 +3,7 @@ import {expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
 import type {PeopleReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
-import {personIdOf} from '../../../source/chat/protocol/identity.ts';
+import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {maxReaders} from '../../../source/chat/protocol/read-marks-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {connectClient, startEndpoint} from './fixtures.ts';
@@ -72,7 +72,11 @@ test('does not save again until the previous save has finished', async () => {
 
 test('keeps the most recent conversations, and never evicts regulars for strangers', () => {
 	const chat = new ReplicatedState({sessions: 1});
-	chat.members.open({person: 'ann', nameKey: 'ann', claimsName: true, isTrusted: true, invitation: null}, 0);
+	chat.members.open(
+		{device: 'ann', nameKey: 'ann', claimsName: true, isTrusted: true, invitation: null},
+		'ann',
+		0,
+	);
 	for (let count = 0; count < 8; count++) chat.members.countMessage('ann');
 	const {exchange} = createExchange(chat);
 	const marks = Array.from({length: 50}, (_, room) => [`#r${room}`, room + 1] as const);
@@ -126,7 +130,7 @@ test('accepts any number of updates on one connection, and sends them only to th
 	expect(await late.next('readMarks')).toEqual([['#main', 600]]);
 	await stranger.waitForServer();
 	expect(stranger.unreadCount('readMarks')).toBe(0);
-	expect(sent[0]!.map(([person]) => person)).toEqual([personIdOf(credentials.identity.publicKey)]);
+	expect(sent[0]!.map(([person]) => person)).toEqual([deviceIdOf(credentials.identity.publicKey)]);
 	expect(fixture.requests).toEqual([]);
 });
 

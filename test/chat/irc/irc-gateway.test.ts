@@ -7,7 +7,7 @@ import {decodeInvitation, encodeInvitation} from '../../../source/chat/client/in
 import {ownCertificate} from '../../../source/chat/directory/certificate.ts';
 import {IrcGateway, type IrcGatewayOptions} from '../../../source/chat/irc/irc-gateway.ts';
 import type {Presence} from '../../../source/chat/protocol/events.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {Access, ChatMessage} from '../../../source/chat/state/types.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
@@ -1250,4 +1250,48 @@ describe('the IRC gateway of a cluster', () => {
 			expect(textsOf(client)).toEqual(expected);
 		}
 	}, 30_000);
+});
+
+describe('a person with a linked device', () => {
+	async function startWithBob() {
+		const {cluster, open} = await startRealIrc();
+		const laptop = cluster.connect({credentials: newCredentials()});
+		const session = laptop.userSession('bob');
+		await session.open();
+		const phone = {...newCredentials(), invitation: newWord()};
+		await laptop.administer({type: 'link', invitation: invitationHashOf(phone.invitation)}, 'bob');
+		await cluster.connect({credentials: phone}).administer({type: 'addDevice', name: 'phone'}, 'bob');
+		return {laptop, open, phone, session};
+	}
+
+	test('is renamed once for IRC users, whose history of the new nick includes the old', async () => {
+		const {laptop, open, session} = await startWithBob();
+		const ann = await open().join('ann');
+		laptop.setPresence([{nick: 'bob', rooms: ['#main'], away: null}]);
+		await session.submit('as bob', targetOf('@ann'));
+		await ann.waitFor(/^:bob!\S+ JOIN #main/m);
+		await session.rename('robert');
+		await session.submit('as robert', targetOf('@ann'));
+		await ann.waitFor(/^:bob!\S+ NICK :robert/m);
+		ann.send('CHATHISTORY LATEST robert * 10');
+		await ann.waitFor(/<robert> as robert/);
+		expect(ann.text).toMatch(/^:robert!\S+ NOTICE ann :.*<bob> as bob/m);
+		expect(ann.text.match(/ (?:NICK|QUIT) /g)).toEqual([' NICK ']);
+	});
+
+	test('reads their private messages with its password, follows a rename, and is closed on removal', async () => {
+		const {laptop, open, phone, session} = await startWithBob();
+		const [ann, bob] = [await open().join('ann'), open()];
+		bob.send(`PASS ${phone.identity.word}`);
+		await bob.join('bob');
+		ann.send('PRIVMSG bob :for bob');
+		await bob.waitFor(/PRIVMSG bob :for bob/);
+		await session.rename('robert');
+		await bob.waitFor(/^:bob!\S+ NICK :robert/m);
+		bob.send('NICK rob');
+		await until('the laptop follows', () => session.nick === 'rob');
+		await laptop.administer({type: 'removeDevice', removed: deviceIdOf(phone.identity.publicKey)}, 'rob');
+		await bob.waitFor(/ERROR .*you no longer have access/);
+		expect(ann.text.match(/ NICK :\w+/g)?.[0]).toBe(' NICK :robert');
+	});
 });

@@ -98,7 +98,7 @@ class ReferenceLog {
 			nonce: `nonce ${slot}`,
 			nick: 'root',
 			position,
-			person: '0'.repeat(32),
+			device: '0'.repeat(32),
 		};
 	}
 

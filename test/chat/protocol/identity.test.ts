@@ -1,9 +1,9 @@
 import {expect, test} from '@jest/globals';
 import {
 	createIdentity,
+	deviceIdOf,
 	isValidSignature,
 	newWord,
-	personIdOf,
 	signHello,
 } from '../../../source/chat/protocol/identity.ts';
 import {isWord} from '../../../source/chat/protocol/nonce.ts';
@@ -14,7 +14,7 @@ test('the same word always derives the same key', () => {
 	const identity = createIdentity('a'.repeat(32));
 	expect(createIdentity(identity.word).publicKey).toBe(identity.publicKey);
 	expect(identity.publicKey).toMatch(/^[\w-]{43}$/);
-	expect(personIdOf(identity.publicKey)).toMatch(/^[0-9a-f]{32}$/);
+	expect(deviceIdOf(identity.publicKey)).toMatch(/^[0-9a-f]{32}$/);
 	expect(createIdentity().publicKey).not.toBe(identity.publicKey);
 	expect(isWord(newWord())).toBe(true);
 	expect(isWord('A'.repeat(32))).toBe(false);

@@ -75,12 +75,12 @@ describe('reading from real replicas', () => {
 				room: '#main',
 				includes: () => true,
 			});
-		const found = search({type: 'mention', nick: 'needle', ownClient: ''});
+		const found = search({type: 'mention', nicks: ['needle'], ownClient: ''});
 		await cluster.stop(0);
 		expect(await found).toBe(1);
 		expect(store.getSnapshot().messages[0]).toMatchObject({position: 1, text: 'ann, look: a needle'});
-		expect(await search({type: 'mention', nick: 'ANN', ownClient: ''})).toBe(1);
-		expect(await search({type: 'mention', nick: 'an', ownClient: ''})).toBeNull();
+		expect(await search({type: 'mention', nicks: ['ANN'], ownClient: ''})).toBe(1);
+		expect(await search({type: 'mention', nicks: ['an'], ownClient: ''})).toBeNull();
 		const {slot} = store.getSnapshot().messages.at(-1)!;
 		expect(await search({type: 'slot', slot})).toBe(402);
 	});

@@ -274,7 +274,7 @@ describe('readMentions', () => {
 	test('does not fetch the messages in which the nick is only part of a word', async () => {
 		const {client} = await startWithMessages(100);
 		const read = jest.fn(client.store.read);
-		expect(await readMentions(read, 'ex', 0, 100)).toEqual([]);
+		expect(await readMentions(read, ['ex'], 0, 100)).toEqual([]);
 		const pages = await Promise.all(read.mock.results.map(({value}) => value));
 		expect(pages).toEqual(pages.map(() => expect.objectContaining({messages: []})));
 	});
@@ -287,7 +287,7 @@ describe('readMentions', () => {
 		for (const text of ['bob: look', 'bob is away', 'me@bob.example', '@bobby'])
 			await ann.session.submit(text);
 		await bob.session.submit('I am @bob');
-		const texts = (await readMentions(bob.client.store.read, 'bob', 0, 30)).map(({text}) => text);
+		const texts = (await readMentions(bob.client.store.read, ['bob'], 0, 30)).map(({text}) => text);
 		expect(texts).toEqual([...Array.from({length: 19}, (_, index) => `@Bob ${index + 7}`), 'bob: look']);
 	});
 });

@@ -5,9 +5,10 @@ import {findText, withoutTexts} from '../../../source/chat/state/redaction.ts';
 import {decodeState, encodeState, type StateContent} from '../../../source/chat/state/state-codec.ts';
 
 const head = {position: 3, slot: 4};
-const opener = {claimsName: true, person: 'a'.repeat(32), nameKey: 'ann', isTrusted: false, invitation: null};
+const opener = {claimsName: true, device: 'a'.repeat(32), nameKey: 'ann', isTrusted: false, invitation: null};
 const sender = {client: 'c', nonce: 'nonce', nick: 'ann\u200b'};
-const {person, nameKey} = opener;
+const {device, nameKey} = opener;
+const person = device;
 const voters = [{id: 2, storageId: '0a'.repeat(16)}];
 const state: StateContent = {
 	sessions: [
@@ -21,6 +22,7 @@ const state: StateContent = {
 			denial: 'notAuthor',
 			nick: 'ann',
 			person: 'a11',
+			device: 'd1',
 			nameKey: 'ann',
 			isTrusted: false,
 			isRegular: true,
@@ -29,9 +31,11 @@ const state: StateContent = {
 	evictedThrough: 6,
 	configuration: {epoch: 1, voters},
 	members: {
-		members: [['b0b', 0, 'bob', 'rob']],
-		strangers: [['a11', 8, 'ann']],
+		members: [['b0b', 0, ['bob', 'Bob', 'former'], ['rob', 'Rob', 'nick']]],
+		strangers: [['a11', 8, ['ann', 'ann', 'nick']]],
 		gateways: ['b0b'],
+		renamed: ['b0b'],
+		devices: {people: [], retired: ['01d'], unlinked: []},
 		denials: [['c1/n1', 'nameTaken']],
 		invitations: [['c0de', 'read', 5000, 1000, 'bob', null]],
 	},
@@ -66,19 +70,19 @@ test('each kind of line round-trips, as one line of printable characters', () =>
 			request: {
 				...sender,
 				type: 'invite',
-				person,
+				device,
 				nameKey,
 				invitation: person,
 				access: 'read',
 				validForMs: 9,
 			},
 		},
-		{...head, at: 5, request: {...sender, type: 'revoke', person, nameKey}},
-		{...head, at: 5, request: {...sender, type: 'redact', person, position: 2}},
+		{...head, at: 5, request: {...sender, type: 'revoke', device, nameKey}},
+		{...head, at: 5, request: {...sender, type: 'redact', device, position: 2}},
 		{
 			...head,
 			at: 5,
-			request: {...sender, type: 'changeReplicas', person, places: [{id: 0, host: 'a', port: 1}], after: 0},
+			request: {...sender, type: 'changeReplicas', device, places: [{id: 0, host: 'a', port: 1}], after: 0},
 		},
 		{...head, endSession: 'c'},
 		{...head, evicted: ['c', 'd']},

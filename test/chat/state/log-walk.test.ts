@@ -18,7 +18,7 @@ const nameKey = fc.constantFrom('ann', 'bob', 'eve', 'systern');
 const word = fc.constantFrom('one', 'two', 'three').map(hashOf);
 const opener: fc.Arbitrary<Opener> = fc.record({
 	claimsName: fc.boolean(),
-	person,
+	device: person,
 	nameKey,
 	isTrusted: fc.boolean(),
 	invitation: fc.option(word),
@@ -71,7 +71,7 @@ function requestOf({client, step, text, target: to, opening}: Intent, chat: Repl
 	const head = {client, nonce: `${opening?.nonce}`, nick: client};
 	if (!opening) return {...head, type: 'openSession'};
 	const {opener, change} = opening;
-	const admin = {person: opener.person, nameKey: opener.nameKey};
+	const admin = {device: opener.device, nameKey: opener.nameKey};
 	return normalizeRequest(change ? {...head, ...change, ...admin} : {...head, type: 'openSession', opener});
 }
 

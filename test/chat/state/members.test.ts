@@ -5,7 +5,7 @@ import type {Access, Invite, Opener, Request} from '../../../source/chat/state/t
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
-	person: hash(person),
+	device: hash(person),
 	nameKey: person,
 	claimsName: true,
 	isTrusted: false,
@@ -26,57 +26,57 @@ describe('names', () => {
 		const members = new Members();
 		const alice = opener('alice', {isTrusted: true});
 		const impostor = opener('eve', {isTrusted: true, nameKey: 'alice'});
-		expect(members.open(alice, 0)).toBeUndefined();
-		expect(members.open(impostor, 0)).toBe('nameTaken');
-		expect(reopened(members).open(impostor, 0)).toBe('nameTaken');
-		expect(members.open(alice, 0)).toBeUndefined();
+		expect(members.open(alice, 'n', 0)).toBeUndefined();
+		expect(members.open(impostor, 'n', 0)).toBe('nameTaken');
+		expect(reopened(members).open(impostor, 'n', 0)).toBe('nameTaken');
+		expect(members.open(alice, 'n', 0)).toBeUndefined();
 		expect(members.revoke('alice')).toBeUndefined();
 		expect(members.revoke('alice')).toBe('nameUnknown');
-		expect(members.open(impostor, 0)).toBeUndefined();
-		expect(members.open(alice, 0)).toBe('nameTaken');
+		expect(members.open(impostor, 'n', 0)).toBeUndefined();
+		expect(members.open(alice, 'n', 0)).toBe('nameTaken');
 	});
 
 	test('that look like the system nick cannot be claimed, even if a stored state says otherwise', () => {
-		const members = new Members({...noMembers, members: [['alice', 0, programNameKey]]});
+		const members = new Members({...noMembers, members: [['alice', 0, [programNameKey, 'system', 'nick']]]});
 		for (const person of ['alice', 'eve']) {
 			const claim = opener(person, {isTrusted: true, nameKey: programNameKey});
-			expect(members.open(claim, 0)).toBe('nameTaken');
+			expect(members.open(claim, 'n', 0)).toBe('nameTaken');
 			members.revoke(programNameKey);
-			for (const each of [members, reopened(members)]) expect(each.open(claim, 0)).toBe('nameTaken');
+			for (const each of [members, reopened(members)]) expect(each.open(claim, 'n', 0)).toBe('nameTaken');
 		}
 	});
 
 	test("of load tests are not claimed, and cannot be another user's name", () => {
 		const members = new Members();
 		const load = (person: string) => opener(person, {nameKey: 'load', isTrusted: true, claimsName: false});
-		for (const person of ['a', 'b']) expect(members.open(load(person), 0)).toBeUndefined();
-		expect(members.open(opener('c', {nameKey: 'load', isTrusted: true}), 0)).toBeUndefined();
-		expect(members.open(load('a'), 0)).toBe('nameTaken');
+		for (const person of ['a', 'b']) expect(members.open(load(person), 'n', 0)).toBeUndefined();
+		expect(members.open(opener('c', {nameKey: 'load', isTrusted: true}), 'n', 0)).toBeUndefined();
+		expect(members.open(load('a'), 'n', 0)).toBe('nameTaken');
 	});
 
-	test('are limited to four per person, releasing the least recently used', () => {
+	test('are limited to four per person, releasing the least recently used alias', () => {
 		const members = new Members();
 		for (const nameKey of ['a', 'b', 'c', 'd', 'a', 'e'])
-			expect(members.open(opener('x', {nameKey, isTrusted: true}), 0)).toBeUndefined();
+			expect(members.open(opener('x', {nameKey, isTrusted: true}), 'n', 0)).toBeUndefined();
 		const isFree = (nameKey: string) =>
-			reopened(members).open(opener('y', {nameKey, isTrusted: true}), 0) === undefined;
+			reopened(members).open(opener('y', {nameKey, isTrusted: true}), 'n', 0) === undefined;
 		expect(['a', 'b', 'c', 'd', 'e'].filter(isFree)).toEqual(['b']);
 	});
 
 	test('of strangers are limited, and never evict those of members', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
-		members.open(opener('bob', {invitation: hash('word')}), 0);
-		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {isTrusted: true}), 0);
+		members.open(opener('bob', {invitation: hash('word')}), 'n', 0);
+		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {isTrusted: true}), 'n', 0);
 		const {strangers} = members.state();
 		expect(strangers).toHaveLength(5000);
-		expect(strangers.at(-1)).toEqual([hash('s5999'), 0, 's5999']);
-		expect(members.open(opener('eve', {nameKey: 'bob', isTrusted: true}), 0)).toBe('nameTaken');
+		expect(strangers.at(-1)).toEqual([hash('s5999'), 0, ['s5999', 'n', 'nick']]);
+		expect(members.open(opener('eve', {nameKey: 'bob', isTrusted: true}), 'n', 0)).toBe('nameTaken');
 	});
 });
 
 describe('people who have written', () => {
-	const come = (members: Members, person: string) => members.open(opener(person, {isTrusted: true}), 0);
+	const come = (members: Members, person: string) => members.open(opener(person, {isTrusted: true}), 'n', 0);
 	const write = (members: Members, person: string, count: number) => {
 		for (; count > 0; count--) members.countMessage(hash(person));
 	};
@@ -84,7 +84,7 @@ describe('people who have written', () => {
 	test('become regulars after eight messages, while members are regulars from the start', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
-		members.open(opener('member', {invitation: hash('word')}), 0);
+		members.open(opener('member', {invitation: hash('word')}), 'n', 0);
 		for (const person of ['silent', 'new', 'regular']) come(members, person);
 		write(members, 'new', 7);
 		write(members, 'regular', 20);
@@ -117,20 +117,20 @@ describe('people who have written', () => {
 describe('a closed chat', () => {
 	test('admits members by invitation, and invitations expire by log time', () => {
 		const members = new Members();
-		expect(members.open(opener('bob'), 0)).toBe('notMember');
-		expect(members.open(opener('bob', {invitation: hash('word')}), 0)).toBe('invitationUnknown');
+		expect(members.open(opener('bob'), 'n', 0)).toBe('notMember');
+		expect(members.open(opener('bob', {invitation: hash('word')}), 'n', 0)).toBe('invitationUnknown');
 		members.invite(invite('word'), 'operator', 5000);
 		expect(members.readDenial(hash('bob'), hash('word'), 6001)).toBe('invitationExpired');
 		expect(members.readDenial(hash('bob'), hash('word'), 6000)).toBeUndefined();
 		// An invitation created while the clocks were far ahead is also rejected.
 		expect(members.readDenial(hash('bob'), hash('word'), 3999)).toBe('invitationExpired');
-		expect(members.open(opener('bob', {invitation: hash('word')}), 6000)).toBeUndefined();
-		expect(members.open(opener('eve', {invitation: hash('word')}), 6000)).toBe('invitationUsed');
+		expect(members.open(opener('bob', {invitation: hash('word')}), 'n', 6000)).toBeUndefined();
+		expect(members.open(opener('eve', {invitation: hash('word')}), 'n', 6000)).toBe('invitationUsed');
 		members.invite(invite('second'), 'operator', 6000);
-		expect(members.open(opener('bob', {invitation: hash('second')}), 6000)).toBeUndefined();
+		expect(members.open(opener('bob', {invitation: hash('second')}), 'n', 6000)).toBeUndefined();
 		expect(members.readDenial(hash('eve'), hash('second'), 6000)).toBe('invitationUsed');
 		const later = reopened(members);
-		expect(later.open(opener('bob'), 9_000_000)).toBeUndefined();
+		expect(later.open(opener('bob'), 'n', 9_000_000)).toBeUndefined();
 		expect(later.readDenial(hash('bob'), null, 9_000_000)).toBeUndefined();
 		expect(later.readDenial(hash('eve'), null, 0)).toBe('notMember');
 	});
@@ -138,10 +138,10 @@ describe('a closed chat', () => {
 	test('an invitation is not used up by a name that is taken', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
-		members.open(opener('alice', {isTrusted: true}), 0);
+		members.open(opener('alice', {isTrusted: true}), 'n', 0);
 		const bob = opener('bob', {invitation: hash('word'), nameKey: 'alice'});
-		expect(members.open(bob, 0)).toBe('nameTaken');
-		expect(members.open({...bob, nameKey: 'bob'}, 0)).toBeUndefined();
+		expect(members.open(bob, 'n', 0)).toBe('nameTaken');
+		expect(members.open({...bob, nameKey: 'bob'}, 'n', 0)).toBeUndefined();
 	});
 
 	test('a read-only invitation can be shared, and does not allow writing', () => {
@@ -149,14 +149,14 @@ describe('a closed chat', () => {
 		members.invite(invite('word', 'read'), 'operator', 0);
 		for (const person of ['a', 'b']) {
 			expect(members.readDenial(hash(person), hash('word'), 0)).toBeUndefined();
-			expect(members.open(opener(person, {invitation: hash('word')}), 0)).toBe('readOnly');
+			expect(members.open(opener(person, {invitation: hash('word')}), 'n', 0)).toBe('readOnly');
 		}
 	});
 
 	test('a gateway invitation grants gateway status until it is revoked', () => {
 		const members = new Members();
 		members.invite(invite('word', 'gateway'), 'operator', 0);
-		members.open(opener('team', {invitation: hash('word')}), 0);
+		members.open(opener('team', {invitation: hash('word')}), 'n', 0);
 		for (const each of [members, reopened(members)])
 			expect([each.isGateway(hash('team')), each.isGateway(hash('bob'))]).toEqual([true, false]);
 		members.revoke('team');
@@ -166,7 +166,7 @@ describe('a closed chat', () => {
 	test('a revoked user is no longer a member', () => {
 		const members = new Members();
 		members.invite(invite('word'), 'operator', 0);
-		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 0);
+		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 'n', 0);
 		members.revoke('bob');
 		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
 	});
@@ -185,11 +185,11 @@ describe('a closed chat', () => {
 		// Robert was invited as bob, and later another user takes that name.
 		const members = new Members();
 		for (const word of ['one', 'two']) members.invite(invite(word), 'bob', 0);
-		members.open(opener('robert', {invitation: hash('one')}), 0);
+		members.open(opener('robert', {invitation: hash('one')}), 'n', 0);
 		const later = reopened(members);
 		expect(members.revoke('bob')).toBeUndefined();
 		expect(isMember(members, 'robert')).toBe(false);
-		later.open(opener('eve', {nameKey: 'bob', invitation: hash('two')}), 0);
+		later.open(opener('eve', {nameKey: 'bob', invitation: hash('two')}), 'n', 0);
 		expect(later.revoke('bob')).toBeUndefined();
 		expect([isMember(later, 'robert'), isMember(later, 'eve')]).toEqual([true, false]);
 	});
@@ -207,7 +207,7 @@ describe('revocation', () => {
 	});
 	const open = (client: string, by: Opener, nonce = 'x') =>
 		({type: 'openSession', client, nonce, nick: 'eve', opener: by}) as const;
-	const operator = {client: 'c0', nonce: 'x', nick: 'eve', person: hash('operator'), nameKey: 'operator'};
+	const operator = {client: 'c0', nonce: 'x', nick: 'eve', device: hash('operator'), nameKey: 'operator'};
 	const revoke: Request = {...operator, type: 'revoke', nameKey: 'eve'};
 	const join = (word: string, nonce?: string) => open('c1', opener('eve', {invitation: hash(word)}), nonce);
 	/** Creates a chat in which Eve is a member with an open session. */

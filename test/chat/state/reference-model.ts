@@ -59,7 +59,7 @@ export class ReferenceModel {
 			if (row?.nonce !== nonce) {
 				const last = row?.last ?? 0;
 				this.rows = this.rows.filter(other => other !== row);
-				const person = opener?.person ?? '';
+				const person = opener?.device ?? '';
 				const {group, lastUsed} = row ?? {group: '', lastUsed: 0};
 				row = {client, person, group, session: this.slot, nonce, last, result: undefined, lastUsed};
 				this.rows.push(row);

@@ -36,8 +36,14 @@ class Chat {
 
 	open(name: string, nick = name): void {
 		const client = idOf(name);
-		const opener = {person: client, nameKey: nick, claimsName: true, isTrusted: true, invitation: null};
-		const {session, sequence} = this.apply({type: 'openSession', client, nonce: nick, nick, opener});
+		const opener = {device: client, nameKey: nick, claimsName: true, isTrusted: true, invitation: null};
+		const {session, sequence} = this.apply({
+			type: 'openSession',
+			client,
+			nonce: nick,
+			nick,
+			opener: {...opener, intent: 'rename'},
+		});
 		this.#sessions.set(name, {session, sequence, nick});
 	}
 
@@ -179,7 +185,7 @@ describe('References', () => {
 			client: idOf('root'),
 			nonce: 'n',
 			nick: 'root',
-			person: idOf('root'),
+			device: idOf('root'),
 			position,
 		});
 		expect([...chat.state.references.erased]).toEqual([1, 2, 3]);

@@ -20,7 +20,9 @@ const openRequest = (client: string, nonce = 'first', person?: string) => ({
 	client,
 	nonce,
 	nick: client,
-	...(person && {opener: {person, nameKey: person, claimsName: true, isTrusted: true, invitation: null}}),
+	...(person && {
+		opener: {device: person, nameKey: person, claimsName: true, isTrusted: true, invitation: null},
+	}),
 });
 const messageRequest = (
 	client: string,

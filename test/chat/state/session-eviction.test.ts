@@ -5,6 +5,7 @@ const sessionOf = (person: string, rest: Partial<SessionEntry> = {}): SessionEnt
 	person,
 	nameKey: person,
 	nick: person,
+	device: '',
 	isTrusted: true,
 	isRegular: true,
 	session: 1,

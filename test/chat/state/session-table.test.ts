@@ -5,7 +5,15 @@ import {SessionTable} from '../../../source/chat/state/session-table.ts';
 
 test('does not leak memory when a session is reused', () => {
 	const sessions = new SessionTable(10);
-	const session = {session: 1, nonce: '', nick: 'ann', person: 'ann', nameKey: 'ann', isTrusted: true};
+	const session = {
+		session: 1,
+		nonce: '',
+		nick: 'ann',
+		person: 'ann',
+		device: 'ann',
+		nameKey: 'ann',
+		isTrusted: true,
+	};
 	const writeOften = () => {
 		for (let sequence = 1; sequence <= 200_000; sequence++)
 			sessions.use('a', {

@@ -66,7 +66,7 @@ describe('a closed chat', () => {
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
 		expect(await run('eve', ['join'], line)).toEqual(
-			failure(1, 'this invitation has already been used: ask for a new one'),
+			failure(1, /this invitation has already been used: to add a device, run `paxos-chat link`/),
 		);
 		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
 		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({

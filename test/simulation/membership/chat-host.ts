@@ -174,7 +174,7 @@ export class ChatHost extends MemberHost {
 		const {environment} = this.process!;
 		const sendRequest = (session: Session) => {
 			const request = session.request!;
-			const visitor = {person: session.id, isTrusted: true, invitation: null};
+			const visitor = {device: session.id, isTrusted: true, invitation: null};
 			const completed = completeRequest(request, visitor, chat.state, true);
 			if (typeof completed === 'string') throw new Error(`a request was refused: ${completed}`);
 			const poll = chat.replica.guard(() => {

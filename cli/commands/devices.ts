@@ -1,0 +1,87 @@
+import type {Client} from '../../source/chat/client/client.ts';
+import {describeDevice, shortIdOf} from '../../source/chat/client/describe-devices.ts';
+import {encodeInvitation} from '../../source/chat/client/invitation.ts';
+import {describeDenial} from '../../source/chat/protocol/event-text.ts';
+import type {Profile} from '../../source/chat/protocol/events.ts';
+import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {safeLine} from '../../source/common/safe-text.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
+import {loadCluster} from '../cluster/cluster-flags.ts';
+import {credentialsOf} from '../cluster/credentials.ts';
+import {log, printLine, printLines} from '../output.ts';
+import {formatTable} from './helpers/table.ts';
+import {warnIfLocal} from './invite.ts';
+
+/** `paxos-chat link`: prints an invitation for the user's own next device. */
+export function link(_: readonly string[], flags: Flags): Promise<number> {
+	return withProfile(flags, async ({nick}, client, withTimeout) => {
+		const word = newWord();
+		const change = {type: 'link', invitation: invitationHashOf(word)} as const;
+		const failure = await withTimeout(client.administer(change, nick));
+		if (failure) throw new UserError(failure.reason);
+		printLine(encodeInvitation(client.cluster, {cluster: client.clusterId!, word, nick, isLink: true}));
+		log(
+			`on your other device, run \`paxos-chat join\` and paste this line; whoever uses it first becomes ${nick}, and can read your private messages; it expires in 1 hour`,
+		);
+		warnIfLocal(client.cluster);
+	});
+}
+
+/** `paxos-chat devices`: lists the user's devices. */
+export function devices(_: readonly string[], flags: Flags): Promise<number> {
+	return withProfile(flags, async profile => {
+		const rows = profile.devices.map(each => [
+			shortIdOf(each),
+			each.name || '-',
+			each.addedAt === 0
+				? 'first device'
+				: `${new Date(each.addedAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+			each.id === profile.device ? '(this device)' : '',
+		]);
+		printLines(formatTable([['ID', 'NAME', 'ADDED', ''], ...rows]));
+	});
+}
+
+/** `paxos-chat unlink DEVICE`: removes one of the user's devices, given its id or its name. */
+export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<number> {
+	return withProfile(flags, async (profile, client, withTimeout) => {
+		const [device, ...others] = profile.devices.filter(
+			each => wanted !== '' && [each.id, shortIdOf(each), each.name].includes(wanted),
+		);
+		if (!device) throw new UserError(`${safeLine(wanted)}: ${describeDenial('deviceUnknown')}`, 2);
+		if (others.length > 0)
+			throw new UserError(
+				`several of your devices are named ${wanted}: specify an id from \`paxos-chat devices\``,
+				2,
+			);
+		const removal = client.administer({type: 'removeDevice', removed: device.id}, profile.nick);
+		const failure = await withTimeout(removal).catch((error: unknown) => {
+			// A device that removes itself may be disconnected before the result reaches it.
+			const {isDenied} = client.store.getSnapshot().connection;
+			if (!isDenied || device.id !== profile.device) throw error;
+		});
+		if (failure) throw new UserError(failure.reason);
+		printLine(`${describeDevice(device)} is no longer a device of ${profile.nick}`);
+	});
+}
+
+/** Connects as the user, and runs `use`. Rejects with a UserError if the chat does not know the user. */
+async function withProfile(
+	flags: Flags,
+	use: (
+		profile: Profile & {readonly nick: string},
+		client: Client,
+		withTimeout: WithTimeout,
+	) => Promise<void>,
+): Promise<number> {
+	const cluster = loadCluster(flags);
+	await withClient(cluster, await credentialsOf(cluster, flags), flags, async (client, withTimeout) => {
+		const profile = await withTimeout(client.untilProfile(), 'no replica answered');
+		const {nick, person} = profile;
+		if (nick === null) throw new UserError(describeDenial(person === '' ? 'deviceRemoved' : 'noName'));
+		await use({...profile, nick}, client, withTimeout);
+	});
+	return 0;
+}

@@ -1,0 +1,82 @@
+import type {Presence, RenamedPeople} from '../protocol/events.ts';
+import {byNick, mergePresence} from '../protocol/presence-lists.ts';
+import type {PersonNames} from '../state/members.ts';
+import {toRoomName} from '../state/rooms.ts';
+import type {Target} from '../state/types.ts';
+
+/** Whether `name` is among `names`, in any case. */
+export const includesName = (names: readonly string[], name: string): boolean =>
+	names.some(each => toRoomName(each) === toRoomName(name));
+
+/** Returns a person's nick and former nicks, the current one last. Aliases are not among them. */
+export const nicksOf = ({formerNicks, nick}: PersonNames): readonly string[] =>
+	nick === null ? [] : [...formerNicks, nick];
+
+/** Whether `name` is a person's nick or one of their former nicks. */
+export const isNickOf = (names: PersonNames, name: string): boolean => includesName(nicksOf(names), name);
+
+/** Whether `name` is one of a person's aliases. */
+export const isAliasOf = ({aliases}: PersonNames, name: string): boolean => includesName(aliases, name);
+
+/** A message, or a pending one, which has neither an author nor readers yet. */
+export type Addressed = {
+	readonly author?: string;
+	readonly nick: string;
+	readonly target?: Target | undefined;
+};
+
+/**
+ * Translates the names in messages and presence lists into the nicks that their owners have now. An alias is
+ * never translated, so that a person's bot stays apart from the person. Immutable.
+ */
+export class Renames {
+	/** The slot after which the nicks are current. */
+	readonly slot: number;
+	readonly #byPerson: ReadonlyMap<string, PersonNames>;
+	readonly #byName: ReadonlyMap<string, PersonNames>;
+
+	constructor({people, slot}: RenamedPeople = {people: [], slot: 0}) {
+		this.slot = slot;
+		this.#byPerson = new Map(people.map(names => [names.person, names]));
+		this.#byName = new Map(people.flatMap(names => nicksOf(names).map(nick => [toRoomName(nick), names])));
+	}
+
+	/**
+	 * Returns the current nick of `person`, who has used `name`. Without a person, it goes by the name's present
+	 * owner.
+	 */
+	nickOf(name: string, person?: string): string {
+		if (this.#byPerson.size === 0) return name;
+		const names = person === undefined ? this.#byName.get(toRoomName(name)) : this.#byPerson.get(person);
+		return names?.nick && !isAliasOf(names, name) ? names.nick : name;
+	}
+
+	/** Returns all current and former nicks of the person who has or had the nick `name`. */
+	nicksOf(name: string): readonly string[] {
+		const names = this.#byName.get(toRoomName(name));
+		return names ? nicksOf(names) : [name];
+	}
+
+	/** Returns the current nick of a message's author. */
+	authorOf({author, nick}: Addressed): string {
+		return this.nickOf(nick, author);
+	}
+
+	/** Returns the current nick of a private message's recipient. */
+	recipientOf({target}: Addressed): string {
+		return this.nickOf(target?.room?.slice(1) ?? '', target?.readers?.at(-1));
+	}
+
+	/** Returns the current name of a conversation: `@robert` for `@bob` after bob's rename. Rooms keep theirs. */
+	conversationOf(name: string): string {
+		return name.startsWith('@') ? toRoomName(`@${this.nickOf(name.slice(1))}`) : name;
+	}
+
+	/** Lists each person once and under their current nick, even if one of their devices still uses a former one. */
+	presenceOf(people: readonly Presence[]): readonly Presence[] {
+		const renamed = people.map(each => ({...each, nick: this.nickOf(each.nick)}));
+		return Array.from(Map.groupBy(renamed, ({nick}) => nick).values(), same =>
+			same.reduce(mergePresence),
+		).sort(byNick);
+	}
+}

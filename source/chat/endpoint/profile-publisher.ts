@@ -1,0 +1,98 @@
+import type {Slot} from '../../consensus/index.ts';
+import type {Profile} from '../protocol/events.ts';
+import type {Members} from '../state/members.ts';
+import type {Visitor} from './admission.ts';
+import type {ClientConnection, ClientServer} from './client-connection.ts';
+import {maxListCharactersPerMs} from './limits.ts';
+
+type ProfilePublisherOptions = {
+	readonly server: ClientServer;
+	readonly isOpen: boolean;
+	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
+	readonly chat: () => {readonly members: Members};
+	readonly appliedSlot: () => Slot;
+};
+
+/** Tells each client which person its devices act as, and all clients who has changed their nick. */
+export class ProfilePublisher {
+	readonly #options: ProfilePublisherOptions;
+	/** The JSON of the profile that was last sent for each visitor, without its slot. */
+	readonly #sent = new WeakMap<Visitor, string>();
+	/** The JSON of the list of renamed people that was last sent to all clients. */
+	#sentRenamed = '[]';
+	#renamedVersion: MembersVersion | undefined;
+	#profilesVersion: MembersVersion | undefined;
+	#pausedUntil = 0;
+
+	constructor(options: ProfilePublisherOptions) {
+		this.#options = options;
+	}
+
+	/** Returns a visitor's profile, or undefined if it has not changed since the last call. */
+	changedProfileOf(visitor: Visitor): Profile | undefined {
+		const {appliedSlot, chat, isOpen} = this.#options;
+		const {members} = chat();
+		const {device, person} = visitor;
+		const profile = {
+			...members.namesOf(person),
+			device,
+			devices: members.devicesOf(person),
+			isChatOpen: isOpen,
+		};
+		const text = JSON.stringify(profile);
+		if (text === this.#sent.get(visitor)) return undefined;
+		this.#sent.set(visitor, text);
+		return {...profile, slot: appliedSlot()};
+	}
+
+	/** Sends the profile of a visitor on this connection if it has changed. */
+	send({socket}: ClientConnection, visitor: Visitor): void {
+		const profile = this.changedProfileOf(visitor);
+		if (profile) socket.emit('profile', profile);
+	}
+
+	/** Sends the list of renamed people to a client that has just completed the handshake. */
+	greet({socket}: ClientConnection): void {
+		const {appliedSlot, chat} = this.#options;
+		const people = chat().members.renamedPeople();
+		if (people.length > 0) socket.emit('renamed', {slot: appliedSlot(), people});
+	}
+
+	/**
+	 * Sends the list of renamed people if it has changed. Returns false if it is held back in order to limit the
+	 * traffic to this number of clients. `now` is in milliseconds on a monotonic clock.
+	 */
+	publishRenamed(clients: number, now = performance.now()): boolean {
+		const {appliedSlot, chat, server} = this.#options;
+		const {members} = chat();
+		if (isCurrent(this.#renamedVersion, members)) return true;
+		const people = members.renamedPeople();
+		const text = JSON.stringify(people);
+		if (text !== this.#sentRenamed) {
+			if (now < this.#pausedUntil) return false;
+			server.to('clients').emit('renamed', {slot: appliedSlot(), people});
+			this.#sentRenamed = text;
+			this.#pausedUntil = now + (text.length * clients) / maxListCharactersPerMs;
+		}
+
+		this.#renamedVersion = {members, version: members.version};
+		return true;
+	}
+
+	/** Sends the profiles that have changed. Call periodically. */
+	publishProfiles(connections: Iterable<ClientConnection>): void {
+		const {members} = this.#options.chat();
+		if (isCurrent(this.#profilesVersion, members)) return;
+		this.#profilesVersion = {members, version: members.version};
+		for (const connection of connections) {
+			if (connection.role !== 'client') continue;
+			for (const visitor of [connection.visitor!, ...connection.others.values()])
+				this.send(connection, visitor);
+		}
+	}
+}
+
+type MembersVersion = {readonly members: Members; readonly version: number};
+
+const isCurrent = (known: MembersVersion | undefined, members: Members): boolean =>
+	known?.members === members && known.version === members.version;

@@ -1,0 +1,164 @@
+import type {Denial} from './types.ts';
+
+/** How many devices one person can have. */
+export const maxDevices = 8;
+/** How long a link that a person makes for their own next device stays valid. */
+export const linkValidForMs = 3_600_000;
+/** How many links are kept per person. A new link evicts that person's oldest one. */
+const maxLinksPerPerson = 4;
+/** How many removed devices, other than first devices, are remembered in order to explain their refusal. */
+const maxUnlinked = 1000;
+
+/** One of a person's devices. */
+export type LinkedDevice = {
+	/** The hash of the device's key; see `deviceIdOf`. */
+	readonly id: string;
+	/** The name that the device gave itself, or '' for a person's first device. */
+	readonly name: string;
+	/** When the device was added, in Unix milliseconds, or 0 for a person's first device. */
+	readonly addedAt: number;
+};
+
+/** An invitation that names an existing person, and admits one more device of theirs. */
+export type Link = {
+	/** The hash of the link's secret word. */
+	readonly hash: string;
+	/** The device that made the link, or '' if an operator did. */
+	readonly madeBy: string;
+	/** When the link was made, in Unix milliseconds. */
+	readonly madeAt: number;
+	readonly validForMs: number;
+	/** The device that redeemed the link, or null if it is unused. */
+	readonly usedBy: string | null;
+};
+
+type Entry = {
+	readonly person: string;
+	readonly devices: readonly LinkedDevice[];
+	readonly links: readonly Link[];
+};
+
+/** The serializable form of `DeviceTable`. */
+export type DeviceTableState = {
+	/** The people who have made a link. Everyone else has only their first device. */
+	readonly people: readonly Entry[];
+	/** The first devices that were removed. They are kept forever, because their ids are the ids of people. */
+	readonly retired: readonly string[];
+	/** The other devices that were removed most recently. */
+	readonly unlinked: readonly string[];
+};
+
+export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: []};
+
+/**
+ * The part of the replicated state that maps devices to people. A person's id is the id of their first
+ * device, so a device that is not in the table is a person of its own. See "People and their devices" in
+ * docs/protocol.md.
+ */
+export class DeviceTable {
+	readonly #entries = new Map<string, Entry>();
+	/** The person of each device, and of each link by its hash. */
+	readonly #owners = new Map<string, string>();
+	readonly #linkOwners = new Map<string, string>();
+	readonly #retired: Set<string>;
+	readonly #unlinked: Set<string>;
+
+	constructor({people, retired, unlinked} = noDevices) {
+		this.#retired = new Set(retired);
+		this.#unlinked = new Set(unlinked);
+		for (const entry of people) this.#set(entry);
+	}
+
+	state(): DeviceTableState {
+		return {people: [...this.#entries.values()], retired: [...this.#retired], unlinked: [...this.#unlinked]};
+	}
+
+	/** The number of first devices that were removed. */
+	get retiredCount(): number {
+		return this.#retired.size;
+	}
+
+	/** Returns the id of the person that a device acts as, or '' if the device was removed. */
+	personOf(device: string): string {
+		if (this.#retired.has(device) || this.#unlinked.has(device)) return '';
+		return this.#owners.get(device) ?? device;
+	}
+
+	/** Returns a person's devices, oldest first. */
+	devicesOf(person: string): readonly LinkedDevice[] {
+		const isOwnDevice = person !== '' && this.personOf(person) === person;
+		return this.#entries.get(person)?.devices ?? (isOwnDevice ? [{id: person, name: '', addedAt: 0}] : []);
+	}
+
+	/** Returns the link with this hash and the person that it names. */
+	findLink(hash: string): (Link & {readonly person: string}) | undefined {
+		const entry = this.#entries.get(this.#linkOwners.get(hash) ?? '');
+		return entry && {...entry.links.find(link => link.hash === hash)!, person: entry.person};
+	}
+
+	addLink(person: string, link: Link): void {
+		const entry = this.#entryOf(person);
+		this.#set({...entry, links: [...entry.links, link].slice(-maxLinksPerPerson)});
+	}
+
+	/** Adds a device to a person, and marks the link with this hash as used. */
+	add(person: string, device: LinkedDevice, hash: string): Denial | undefined {
+		const {devices, links} = this.#entryOf(person);
+		if (devices.length >= maxDevices) return 'tooManyDevices';
+		this.#set({
+			person,
+			devices: [...devices, device],
+			links: links.map(link => (link.hash === hash ? {...link, usedBy: device.id} : link)),
+		});
+		return undefined;
+	}
+
+	/** Removes one of a person's devices, unless it is their last, and voids the unused links that it made. */
+	remove(person: string, device: string): Denial | undefined {
+		const {devices, links} = this.#entryOf(person);
+		if (!devices.some(({id}) => id === device)) return 'deviceUnknown';
+		if (devices.length === 1) return 'lastDevice';
+		this.#set({
+			person,
+			devices: devices.filter(({id}) => id !== device),
+			links: links.filter(({madeBy, usedBy}) => madeBy !== device || usedBy !== null),
+		});
+		this.#markRemoved(person, device);
+		return undefined;
+	}
+
+	/** Removes all of a person's devices, and voids all of their links. */
+	removeAll(person: string): void {
+		for (const {id} of this.devicesOf(person)) this.#markRemoved(person, id);
+		this.#set({person, devices: [], links: []});
+	}
+
+	/** Drops a person's links and linked devices. A first device that was removed stays removed. */
+	forget(person: string): void {
+		this.#unindex(person);
+		this.#entries.delete(person);
+	}
+
+	#markRemoved(person: string, device: string): void {
+		(device === person ? this.#retired : this.#unlinked).add(device);
+		if (this.#unlinked.size > maxUnlinked) this.#unlinked.delete(this.#unlinked.values().next().value!);
+	}
+
+	#entryOf(person: string): Entry {
+		return this.#entries.get(person) ?? {person, devices: this.devicesOf(person), links: []};
+	}
+
+	#set(entry: Entry): void {
+		const {person, devices, links} = entry;
+		this.#unindex(person);
+		this.#entries.set(person, entry);
+		for (const {id} of devices) this.#owners.set(id, person);
+		for (const {hash} of links) this.#linkOwners.set(hash, person);
+	}
+
+	#unindex(person: string): void {
+		const {devices = [], links = []} = this.#entries.get(person) ?? {};
+		for (const {id} of devices) this.#owners.delete(id);
+		for (const {hash} of links) this.#linkOwners.delete(hash);
+	}
+}

@@ -1,0 +1,120 @@
+import {describe, expect, jest, test} from '@jest/globals';
+import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
+import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
+import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
+import {startCluster, until} from './test-cluster.ts';
+
+/** Each test connects several clients to a real replica, which is slow on a busy machine. */
+jest.setTimeout(60_000);
+
+const idOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
+
+async function startChat(open: boolean) {
+	const cluster = await startCluster(0, {open});
+	const operator = cluster.connect({credentials: await cluster.operator()});
+	const connect = (credentials: Credentials, nick: string, options: Partial<ClientOptions> = {}) => {
+		const texts: string[] = [];
+		const client = cluster.connect({
+			credentials,
+			subscribeFrom: {after: 0},
+			onMessages: messages => void texts.push(...messages.map(({text}) => text)),
+			...options,
+		});
+		return {client, credentials, session: client.userSession(nick), texts};
+	};
+	const invite = async (nick: string) => {
+		const credentials = {...newCredentials(), invitation: newWord()};
+		const invitation = invitationHashOf(credentials.invitation);
+		await operator.administer({type: 'invite', invitation, access: 'write', validForMs: 3_600_000}, nick);
+		const user = connect(credentials, nick);
+		await user.session.open();
+		return user;
+	};
+	const link = async ({client}: ReturnType<typeof connect>) => {
+		const credentials = {...newCredentials(), invitation: newWord()};
+		await client.administer({type: 'link', invitation: invitationHashOf(credentials.invitation)}, 'n');
+		await cluster.connect({credentials}).administer({type: 'addDevice', name: 'phone'}, 'n');
+		return connect(credentials, 'unused');
+	};
+	return {cluster, connect, invite, link, operator};
+}
+
+describe('a removed device', () => {
+	test.each([true, false])('gets no later private message, and cannot write (open: %s)', async open => {
+		const {invite, link} = await startChat(open);
+		const [ann, laptop] = [await invite('ann'), await invite('bob')];
+		const phone = await link(laptop);
+		await ann.session.submit('before', targetOf('@bob'));
+		await until(() => [laptop, phone].every(({texts}) => texts.includes('before')), 'the first message');
+		await phone.client.administer({type: 'removeDevice', removed: idOf(laptop.credentials)}, 'bob');
+		await ann.session.submit('after', targetOf('@bob'));
+		await ann.session.submit('public');
+		await until(() => phone.texts.includes('public'), 'the later messages');
+		expect(phone.texts).toEqual(['before', 'after', 'public']);
+		if (open) {
+			await until(() => laptop.texts.includes('public'), 'the public message');
+			expect(await laptop.client.read({room: privately, limit: 10})).toEqual([]);
+			expect(await laptop.session.submit('me again')).toMatchObject({
+				status: 'failed',
+				denial: 'deviceRemoved',
+			});
+		} else await until(() => laptop.client.store.getSnapshot().connection.isDenied === true, 'the refusal');
+
+		expect(laptop.texts).toEqual(open ? ['before', 'public'] : ['before']);
+	});
+});
+
+test('a user behind a gateway cannot make a link', async () => {
+	const {operator} = await startChat(true);
+	const session = operator.session('ann', {credentials: newCredentials()});
+	await session.open();
+	expect(await session.change({type: 'link', invitation: invitationHashOf('word')})).toMatchObject({
+		denial: 'linkForbidden',
+	});
+});
+
+describe('a nick', () => {
+	test('reaches the other devices, and outlasts the connection', async () => {
+		const {cluster, connect, invite, link} = await startChat(false);
+		const laptop = await invite('bob');
+		const phone = await link(laptop);
+		await phone.session.submit('one');
+		await laptop.session.rename('robert');
+		await until(() => phone.session.nick === 'robert', 'the new nick');
+		await phone.session.submit('two');
+		await connect(laptop.credentials, 'bob', {nick: 'bob'}).session.submit('three');
+		const author = idOf(laptop.credentials);
+		expect(cluster.messages(0)).toMatchObject(['bob', 'robert', 'robert'].map(nick => ({author, nick})));
+	});
+
+	test('that is requested in an open chat selects a person, even if two terminals start together', async () => {
+		const {cluster, connect} = await startChat(true);
+		const credentials = newCredentials();
+		const start = (nick: string) => connect(credentials, nick, {nick});
+		const [alice, bob] = [start('alice'), start('bob')];
+		await Promise.all([alice.session.open(), bob.session.open()]);
+		await alice.session.submit('for bob', targetOf('@bob'));
+		await start('bob').session.submit('for bob only', targetOf('@bob'));
+		await start('alice').session.submit('public');
+		await until(() => [alice, bob].every(({texts}) => texts.includes('public')), 'the last message');
+		expect([alice.texts, bob.texts]).toEqual([
+			['for bob', 'public'],
+			['for bob', 'for bob only', 'public'],
+		]);
+		const [first, second, third] = cluster.messages(0).map(({author}) => author);
+		expect([first === second, first === third]).toEqual([false, true]);
+	});
+
+	test('that is requested in a closed chat is an alias, which renames nobody and is not renamed', async () => {
+		const {connect, invite} = await startChat(false);
+		const bob = await invite('bob');
+		const bot = connect(bob.credentials, 'bot', {nick: 'bot'});
+		await bot.session.open();
+		await bot.client.rename(bot.session, 'clock');
+		await bob.client.rename(bob.session, 'robert');
+		await until(() => bot.client.store.profile?.nick === 'robert', 'the new nick');
+		expect(bot.client.store.profile).toMatchObject({formerNicks: ['bob'], aliases: ['bot', 'clock']});
+		expect(bot.session.nick).toBe('clock');
+	});
+});

@@ -1,0 +1,294 @@
+import {describe, expect, test} from '@jest/globals';
+import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
+import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import {linkValidForMs} from '../../../source/chat/state/device-table.ts';
+import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
+import type {
+	AdminChange,
+	ClientRequest,
+	DeviceChange,
+	Invite,
+	Opener,
+	Request,
+} from '../../../source/chat/state/types.ts';
+import {personOf as idOf} from '../../support/person-of.ts';
+
+type Rights = {readonly word?: string; readonly hasSecret?: boolean};
+
+/** A chat whose devices and invitations are named by words. It checks that its log and its snapshot agree. */
+class Chat {
+	state = new ReplicatedState({sessions: 100});
+	time = 0;
+	readonly #replayed = new ReplicatedState({sessions: 100});
+	readonly #isOpen: boolean;
+	#count = 0;
+
+	constructor(kind: 'open' | 'closed') {
+		this.#isOpen = kind === 'open';
+	}
+
+	apply(request: Request) {
+		const applied = this.state.apply(this.state.appliedSlot + 1, {at: this.time, requests: [request]});
+		this.#replayed.replay(decodeLogLines(applied.logText)!, this.state.end);
+		const {end, ...content} = this.state.state();
+		expect(this.#replayed.state()).toEqual({end, ...content});
+		const decoded = decodeState(JSON.parse(JSON.stringify(encodeState(content))))!;
+		this.state = new ReplicatedState({sessions: 100}, {...decoded, end});
+		return applied;
+	}
+
+	complete(device: string, request: ClientRequest, {word, hasSecret = false}: Rights = {}): Request {
+		const visitor = {device: idOf(device), invitation: word ? idOf(word) : null, isTrusted: hasSecret};
+		return completeRequest(request, visitor, this.state, this.#isOpen) as Request;
+	}
+
+	/** Returns the denial of a change, or undefined if it was made. */
+	change(device: string, change: AdminChange | DeviceChange, rights?: Rights, nick = 'n') {
+		const head = {client: `c${++this.#count}`, nonce: 'n', nick};
+		const [result] = this.apply(this.complete(device, {...change, ...head}, rights)).results;
+		return result?.status === 'denied' ? result.denial : undefined;
+	}
+
+	invite(nick: string, word: string, access: Invite['access'] = 'write') {
+		const change = {type: 'invite', invitation: idOf(word), access, validForMs: 1000} as const;
+		return this.change('operator', change, {hasSecret: true}, nick);
+	}
+
+	link = (device: string, word: string, rights?: Rights) =>
+		this.change(device, {type: 'link', invitation: idOf(word)}, rights);
+	add = (device: string, word: string) => this.change(device, {type: 'addDevice', name: device}, {word});
+	remove = (device: string, removed: string) =>
+		this.change(device, {type: 'removeDevice', removed: idOf(removed)});
+
+	open(device: string, nick: string, {intent, ...rights}: Rights & Pick<Opener, 'intent'> = {}) {
+		const client = `c${++this.#count}`;
+		const request = {type: 'openSession', client, nonce: 'n', nick, claimsName: true} as const;
+		const [result] = this.apply(this.complete(device, {...request, ...(intent && {intent})}, rights)).results;
+		let sequence = 0;
+		const message = (room?: string): ClientRequest => ({
+			...{type: 'message', client, session: result!.session, sequence: ++sequence, nick, text: 'hi'},
+			...(room && {target: {room}}),
+		});
+		return {
+			denial: result?.status === 'denied' ? result.denial : undefined,
+			message,
+			/** Returns the message, or undefined if it was not applied. */
+			say: (room?: string) => this.apply(this.complete(device, message(room), rights)).messages[0],
+		};
+	}
+}
+
+/** Creates a chat in which bob has the devices `laptop` and `phone`, and ann has `desk`. */
+function createChat(kind: 'open' | 'closed'): Chat {
+	const chat = new Chat(kind);
+	for (const [nick, device] of Object.entries({bob: 'laptop', ann: 'desk'})) {
+		if (kind === 'closed') chat.invite(nick, `for ${nick}`);
+		chat.open(device, nick, {word: `for ${nick}`});
+	}
+
+	expect([chat.link('laptop', 'first'), chat.add('phone', 'first')]).toEqual([undefined, undefined]);
+	return chat;
+}
+
+const [bob, ann] = [idOf('laptop'), idOf('desk')];
+
+function testDevices(kind: 'open' | 'closed'): void {
+	test('write and are addressed as one person', () => {
+		const chat = createChat(kind);
+		expect(chat.open('phone', 'bob').say('@ann')).toMatchObject({author: bob, target: {readers: [bob, ann]}});
+		expect(chat.open('desk', 'ann').say('@bob')?.target?.readers).toEqual([ann, bob]);
+	});
+
+	test('keep their private messages even if a lagging replica took the device for a person', () => {
+		const chat = createChat(kind);
+		const request = chat.complete('tablet', {...chat.open('phone', 'bob').message('@ann')});
+		expect(request).toMatchObject({target: {readers: [idOf('tablet'), ann]}});
+		expect(chat.apply(request).messages[0]?.target?.readers).toEqual([bob, ann]);
+	});
+
+	test('cannot be added with a link that is used, expired, unknown or an ordinary invitation', () => {
+		const chat = createChat(kind);
+		chat.link('phone', 'late');
+		chat.invite('eve', 'ordinary');
+		expect(['first', 'guessed', 'ordinary'].map(word => chat.add('thief', word))).toEqual([
+			'invitationUsed',
+			'invitationUnknown',
+			'invitationUnknown',
+		]);
+		chat.time = linkValidForMs + 1;
+		expect(chat.add('thief', 'late')).toBe('invitationExpired');
+		expect(chat.state.members.devicesOf(bob)).toHaveLength(2);
+	});
+
+	test('of another person are refused, and leave the link unused', () => {
+		const chat = createChat(kind);
+		chat.link('desk', 'of ann');
+		expect([chat.add('laptop', 'of ann'), chat.add('phone', 'of ann')]).toEqual([
+			'deviceTaken',
+			'deviceTaken',
+		]);
+		expect(chat.add('tablet', 'of ann')).toBeUndefined();
+	});
+
+	test('are not added by opening a session with a link, as an IRC password would', () => {
+		const chat = createChat(kind);
+		chat.link('laptop', 'second');
+		expect(chat.open('derived', 'eve', {word: 'second'}).denial).toBe('invitationIsLink');
+		expect(chat.add('tablet', 'second')).toBeUndefined();
+	});
+
+	test.each([
+		['laptop', 'phone'],
+		['phone', 'laptop'],
+	])('never act again once removed, even with the secret: %s', (removed, kept) => {
+		const chat = createChat(kind);
+		const session = chat.open(removed, 'bob', {hasSecret: true});
+		chat.link(removed, 'void');
+		chat.link(kept, 'valid');
+		expect(chat.remove(kept, removed)).toBeUndefined();
+		expect(session.say()).toBeUndefined();
+		expect([
+			chat.open(removed, 'bob', {hasSecret: true}).denial,
+			chat.link(removed, 'again'),
+			chat.add(removed, 'valid'),
+			chat.remove(removed, kept),
+			chat.state.members.readDenial(idOf(removed), idOf('valid'), 0),
+		]).toEqual(Array(5).fill('deviceRemoved'));
+		expect([chat.add('thief', 'void'), chat.add('tablet', 'valid')]).toEqual([
+			'invitationUnknown',
+			undefined,
+		]);
+		expect(chat.open(kept, 'bob').say()?.author).toBe(bob);
+	});
+
+	test('cannot remove the last device, or that of another person', () => {
+		const chat = createChat(kind);
+		expect([chat.remove('desk', 'desk'), chat.remove('desk', 'phone')]).toEqual([
+			'lastDevice',
+			'deviceUnknown',
+		]);
+	});
+
+	test('all end with a revocation, which does not revive a removed first device', () => {
+		const chat = createChat(kind);
+		const session = chat.open('phone', 'bob');
+		chat.remove('phone', 'laptop');
+		chat.link('phone', 'second');
+		chat.change('operator', {type: 'revoke'}, {hasSecret: true}, 'bob');
+		expect(session.say()).toBeUndefined();
+		expect(chat.add('tablet', 'second')).toBe('invitationUnknown');
+		chat.invite('bob', 'again');
+		expect(chat.open('laptop', 'bob', {word: 'again'}).denial).toBe('deviceRemoved');
+		expect(chat.open('phone', 'bob', {word: 'again'}).say()?.author).toBe(idOf('phone'));
+	});
+
+	test('are all removed when an operator lets their person back in', () => {
+		const chat = createChat(kind);
+		chat.link('phone', 'stolen');
+		expect([chat.invite('nobody', 'x', 'recovery'), chat.invite('bob', 'back', 'recovery')]).toEqual([
+			'nameUnknown',
+			undefined,
+		]);
+		expect(['laptop', 'phone'].map(each => chat.open(each, 'bob').denial)).toEqual([
+			'deviceRemoved',
+			'deviceRemoved',
+		]);
+		expect([chat.add('thief', 'stolen'), chat.add('new', 'back')]).toEqual(['invitationUnknown', undefined]);
+		expect(chat.open('new', 'bob').say()?.author).toBe(bob);
+	});
+
+	test('are limited to eight, and a flood of links evicts only links of the same person', () => {
+		const chat = createChat(kind);
+		chat.link('desk', 'of ann');
+		chat.invite('eve', 'for eve');
+		for (let index = 0; index < 50; index++) chat.link('phone', `flood ${index}`);
+		expect(chat.state.members.state().devices.people.map(({links}) => links.length)).toEqual([4, 1]);
+		expect([chat.link('phone', 'of ann'), chat.link('phone', 'for eve')]).toEqual([
+			'invitationUsed',
+			'invitationUsed',
+		]);
+		expect(chat.add('tablet', 'of ann')).toBeUndefined();
+		const added = Array.from(
+			{length: 6},
+			(_, index) =>
+				chat.link('phone', `w${index}`) ??
+				chat.link('phone', `spare ${index}`) ??
+				chat.add(`d${index}`, `w${index}`),
+		);
+		expect(added).toEqual(Array(6).fill(undefined));
+		expect([chat.link('phone', 'ninth'), chat.add('ninth', 'spare 5')]).toEqual([
+			'tooManyDevices',
+			'tooManyDevices',
+		]);
+	});
+}
+
+describe('devices in an open chat', () => testDevices('open'));
+describe('devices in a closed chat', () => testDevices('closed'));
+
+describe('links', () => {
+	test('cannot be made by readers, gateways or devices without a name', () => {
+		const chat = createChat('closed');
+		chat.invite('guests', 'reading', 'read');
+		chat.invite('irc', 'serving', 'gateway');
+		chat.open('gateway', 'irc', {word: 'serving'});
+		expect([chat.link('guest', 'a', {word: 'reading'}), chat.link('gateway', 'b')]).toEqual([
+			'notMember',
+			'linkForbidden',
+		]);
+		expect(new Chat('open').link('stranger', 'c')).toBe('noName');
+	});
+
+	test('of an operator admit a device without the secret, but those of a stranger confer no membership', () => {
+		const closed = new Chat('closed');
+		closed.open('server', 'root', {hasSecret: true});
+		closed.link('server', 'word', {hasSecret: true});
+		closed.add('laptop', 'word');
+		expect(closed.open('laptop', 'root').say()?.author).toBe(idOf('server'));
+		const {members} = createChat('open').state;
+		expect(members.readDenial(idOf('phone'), idOf('first'), 0)).toBe('notMember');
+	});
+});
+
+test('a removed first device stays removed after its person has been evicted', () => {
+	const chat = createChat('open');
+	chat.remove('phone', 'laptop');
+	const {members} = chat.state;
+	for (let index = 0; index < 5000; index++) {
+		const opener = {device: idOf(`${index}`), nameKey: `${index}`, claimsName: true, isTrusted: true};
+		members.open({...opener, invitation: null}, `${index}`, 0);
+	}
+
+	expect(members.ownerOf(nameKeyOf('bob'))).toBeUndefined();
+	expect(['laptop', 'phone'].map(each => members.personOf(idOf(each)))).toEqual(['', idOf('phone')]);
+});
+
+describe('nicks', () => {
+	test('change only by a rename, and the former nick still reaches the person', () => {
+		const chat = createChat('closed');
+		chat.open('laptop', 'bot');
+		expect(chat.state.members.renamedPeople()).toEqual([]);
+		chat.open('phone', 'robert', {intent: 'rename'});
+		chat.open('laptop', 'bob');
+		const names = {person: bob, nick: 'robert', formerNicks: ['bob'], aliases: ['bot']};
+		expect(chat.state.members.renamedPeople()).toEqual([names]);
+		expect(chat.open('desk', 'ann').say('@bob')?.target?.readers).toEqual([ann, bob]);
+	});
+
+	test('are never released to make room for aliases', () => {
+		const chat = createChat('closed');
+		for (const alias of ['a', 'b', 'c', 'd', 'e']) chat.open('laptop', alias);
+		expect(chat.state.members.namesOf(bob)).toMatchObject({nick: 'bob', aliases: ['c', 'd', 'e']});
+	});
+
+	test('that must be the own name are refused to a person with another, but only in an open chat', () => {
+		const open = (chat: Chat, nick: string) => chat.open('laptop', nick, {intent: 'ownName'}).denial;
+		expect([open(createChat('open'), 'bob'), open(createChat('open'), 'carl')]).toEqual([
+			undefined,
+			'otherName',
+		]);
+		expect(open(createChat('closed'), 'carl')).toBeUndefined();
+	});
+});
