@@ -1044,8 +1044,8 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'an older copy of storage is accepted',
 			'test replication/journal/journal-lengths detects an older copy',
-			'durableRecords + 1 >= this.of(storageId);',
-			'durableRecords + this.of(storageId) >= 0;',
+			'durableRecords + 1 >= (known.get(storageId) ?? 0);',
+			'durableRecords + (known.get(storageId) ?? 0) >= 0;',
 		],
 		[
 			'journal lengths are not synced',

@@ -207,6 +207,7 @@ export class RunningChatReplica {
 	}
 
 	#onLogLine(line: string): void {
+		this.#simulation.onLogLine(this.#machine.id, line);
 		if (line.includes('torn write')) this.#simulation.cover('a torn write was discarded');
 		else if (/damaged|differs|cannot be used/.test(line))
 			this.#simulation.checker.noFalseAlarm(this.#machine.id, line);

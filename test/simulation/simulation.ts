@@ -52,6 +52,8 @@ const segmentBytes = 2048;
 export class Simulation extends World {
 	/** Called when a run of a replica starts; the observer sees every step of its core. */
 	createObserver: CoreTracer<Request> | undefined;
+	/** Called with every line that a replica logs. */
+	onLogLine: (id: ReplicaId, line: string) => void = () => {};
 	readonly checker: InvariantChecker;
 	readonly replicas: number;
 	readonly founders: number;

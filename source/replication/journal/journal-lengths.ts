@@ -15,6 +15,9 @@ const saveMs = 1000;
 
 type JournalLength = Omit<StorageClaim, 'run'>;
 
+/** The number of records that each storage is known to have had, by storage id. */
+export type KnownLengths = ReadonlyMap<string, number>;
+
 type JournalLengthsOptions = {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
 	readonly path: string;
@@ -87,10 +90,15 @@ export class JournalLengths {
 
 	/**
 	 * Returns false if the reported length shows that the storage is an older copy. Tolerates one missing
-	 * record, because recovery may discard the last one.
+	 * record, because recovery may discard the last one. `known` is an earlier `snapshot` to compare with.
 	 */
-	isCurrent({storageId, durableRecords}: JournalLength): boolean {
-		return durableRecords + 1 >= this.of(storageId);
+	isCurrent({storageId, durableRecords}: JournalLength, known: KnownLengths = this.#lengths): boolean {
+		return durableRecords + 1 >= (known.get(storageId) ?? 0);
+	}
+
+	/** Returns the lengths that are known now. */
+	snapshot(): KnownLengths {
+		return new Map(this.#lengths);
 	}
 
 	/** Records the length that a peer has reported. */

@@ -49,7 +49,7 @@ export type ConnectionOptions<Message> = {
 	logVersion(): LogVersion;
 	founding(): Founding;
 	readonly packets: PacketCodec<Message>;
-	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'update'>;
+	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'snapshot' | 'update'>;
 	onMessages(from: ReplicaId, messages: readonly Message[]): void;
 	onReport(peer: ReplicaId, report: PeerReport): void;
 	/**
@@ -88,6 +88,8 @@ export class PeerConnection<Message> {
 	problem = noAnswer;
 	/** The peer's storage and protocol version; undefined until the peer is authenticated. */
 	sender: Sender | undefined;
+	/** The peer's process at the last successful handshake. It is kept when the connection closes. */
+	lastRun: string | undefined;
 	/** The state machine version that the peer has reported on this connection; undefined until it has. */
 	supportedVersion: number | undefined;
 
@@ -273,6 +275,7 @@ export class PeerConnection<Message> {
 			this.#cancelTimer?.();
 			journalLengths.update(storage);
 			this.sender = {...storage, version: handshake.version};
+			this.lastRun = storage.run;
 			this.#connectedAtMs = this.#clock.now();
 			this.#heardAtMs = this.#connectedAtMs;
 			this.#link.onChange();

@@ -2,6 +2,7 @@ import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Cancel} from '../environment.ts';
 import {randomId} from '../environment.ts';
+import type {KnownLengths} from '../journal/journal-lengths.ts';
 import type {Membership} from '../state-machine.ts';
 import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
@@ -297,8 +298,9 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	/** Runs the server's side of the handshake; see peer-events.ts. */
 	#accept(connection: IncomingConnection): ConnectionListener {
-		const {cluster, environment, id, onRefused, version} = this.#options;
+		const {cluster, environment, id, journalLengths, onRefused, version} = this.#options;
 		const nonce = randomId(environment);
+		const lengthsAtChallenge = journalLengths.snapshot();
 		const cancelDeadline = this.#schedule(() => {
 			onRefused?.(connection.remoteAddress, helloTimedOut(handshakeTimeoutMs));
 			connection.destroy();
@@ -318,7 +320,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 				if ('kind' in result) {
 					onRefused?.(connection.remoteAddress, result);
 					connection.send('refused', result.text);
-				} else peer = this.#answerHello(result, connection);
+				} else peer = this.#answerHello(result, connection, lengthsAtChallenge);
 				cancelDeadline();
 				if (peer === undefined) connection.close();
 			},
@@ -361,6 +363,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	#answerHello(
 		{hello, handshake}: AuthenticatedHello,
 		connection: IncomingConnection,
+		lengthsAtChallenge: KnownLengths,
 	): Peer<Message> | undefined {
 		const {id: self, secret, journalLengths} = this.#options;
 		const {id, host, port, storageId, run} = hello;
@@ -376,7 +379,10 @@ export class PeerTransport<Message> implements Transport<Message> {
 		// An unknown dialer must have joined while this replica was down, and may be the only one that still has
 		// the log.
 		const peer = this.#peers.get(id) ?? this.#addPeer({...this.#ownAddress, id, host, port});
-		if (!journalLengths.isCurrent(hello)) {
+		// The dialer's reports travel on the other connection, and may have overtaken its hello. So what the same
+		// process has reported since the challenge is no evidence against it.
+		const known = peer.connection.lastRun === run ? lengthsAtChallenge : undefined;
+		if (!journalLengths.isCurrent(hello, known)) {
 			answer('storageLost', 'witness', {storageId, durableRecords: journalLengths.of(storageId), run});
 			this.#reportProblem(peer, olderCopy(id));
 			return undefined;

@@ -115,8 +115,9 @@ export class TestPeer {
 			timings: () => ({stamp: 0, echoes: [], slowSync: null}),
 			journalLengths: {
 				of: storageId => this.durableRecords.get(storageId) ?? 0,
-				isCurrent: ({storageId, durableRecords}) =>
-					durableRecords + 1 >= (this.durableRecords.get(storageId) ?? 0),
+				isCurrent: ({storageId, durableRecords}, known = this.durableRecords) =>
+					durableRecords + 1 >= (known.get(storageId) ?? 0),
+				snapshot: () => new Map(this.durableRecords),
 				update: ({storageId, durableRecords}) => this.durableRecords.set(storageId, durableRecords),
 			},
 			secret: otherSecret ?? secret,

@@ -694,6 +694,15 @@ describe('PeerTransport: a replica with an older copy of its storage', () => {
 		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'storageLost']);
 	});
 
+	test('is refused if another process has reported a longer journal since the challenge', async () => {
+		const zero = await openAlone();
+		const {peer, challenge} = await RawPeer.connect(zero.port);
+		zero.durableRecords.set(storageIdOf(1), 7);
+		peer.send('hello', helloTo(challenge, 1));
+		await peer.closed();
+		expect(peer.events.map(([name]) => name)).toEqual(['challenge', 'storageLost']);
+	});
+
 	test('ignores the claim without a valid proof', async () => {
 		const server = await rawServer(socket =>
 			answerHello(socket, (send, dialed) => {
