@@ -12,7 +12,7 @@ import type {ChatMessage} from '../chat/state/types.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
-import {peopleIn} from './panes/participants.ts';
+import {peopleIn} from './presence.ts';
 import type {Reader, UiState} from './state.ts';
 
 /**

@@ -3,12 +3,13 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
+import {peopleIn} from '../presence.ts';
 import type {Conversation, UiState} from '../state.ts';
 import {type Row, rowWidth, selectedRow, span, truncate} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {windowOf} from './lists.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
-import {participantsText, peopleIn} from './participants.ts';
+import {participantsText} from './participants.ts';
 
 const minCaptionWidth = 15;
 

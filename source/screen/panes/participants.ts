@@ -1,10 +1,11 @@
 import type {ClientSnapshot} from '../../chat/client/client-store.ts';
 import type {Presence} from '../../chat/protocol/events.ts';
 import {annotatedText} from '../../chat/state/amendments.ts';
-import {mainRoom, toRoomName} from '../../chat/state/rooms.ts';
+import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatTime} from '../cluster-view.ts';
+import {peopleIn} from '../presence.ts';
 import type {Reader} from '../state.ts';
 
 /** People beyond this limit are counted rather than listed by name. */
@@ -38,22 +39,9 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 }
 
 /**
- * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
+ * Summarizes in one line who joined, left, changed their nick, went away or came back between two lists;
+ * empty if no change.
  */
-export const peopleIn = (
-	conversation: string,
-	{connection, people}: Pick<ClientSnapshot, 'connection' | 'people'>,
-): readonly Presence[] | null =>
-	people === null || ['connecting', 'offline'].includes(connection.state)
-		? null
-		: people.filter(isIn(conversation));
-
-export const isIn =
-	(conversation: string) =>
-	({nick, rooms}: Presence): boolean =>
-		conversation.startsWith('@') ? `@${toRoomName(nick)}` === conversation : rooms.includes(conversation);
-
-/** Summarizes in one line who joined, left, changed their nick, went away or came back between two lists; empty if no change. */
 export function describeChanges(
 	earlierList: readonly Presence[],
 	after: readonly Presence[],
