@@ -195,7 +195,7 @@ export class ClientEndpoint {
 	);
 	/**
 	 * Handles the soft state that replicas exchange outside consensus: presence and read marks. See
-	 * `OtherEvents`.
+	 * `SideChannel`.
 	 */
 	readonly peerEvents = {
 		greeting: () =>

@@ -13,7 +13,7 @@ const maxRecentEvents = 100;
 type PublisherOptions = {
 	readonly server: ClientServer;
 	readonly connections: ReadonlyMap<unknown, ClientConnection>;
-	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
+	/** Returns the replicated state. Do not keep its parts: applying a slot may replace them. */
 	readonly chat: () => Pick<ReplicatedState, 'redacted' | 'rooms'>;
 	readonly status: () => Status;
 };

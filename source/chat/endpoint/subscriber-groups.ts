@@ -52,8 +52,7 @@ export class SubscriberGroups {
 		}
 
 		if (this.#waiting.size === 0) return;
-		// A state transfer leaves a gap in the published messages. Groups must then read from disk, so restart
-		// the buffer.
+		// The buffer holds consecutive messages. A waiting group reads those that it no longer holds from disk.
 		const isNext = this.#messages.at(-1)?.position === messages[0]!.position - 1;
 		this.#messages = isNext ? [...this.#messages, ...messages].slice(-maxKeptMessages) : messages;
 	}

@@ -100,8 +100,8 @@ export class Subscriptions {
 		const newMessages =
 			messages[0]!.position < next ? messages.filter(({position}) => position >= next) : messages;
 		if (newMessages.length === 0) return;
-		// After a state transfer the log contains messages that were never published. Live subscribers read
-		// them from disk.
+		// A group that has waited too long for its turn has missed messages (see `SubscriberGroups`). Its live
+		// subscribers read them from disk.
 		if (newMessages[0]!.position > next || this.#subscribers.size === 0)
 			this.#skipTo(newMessages.at(-1)!.position);
 		else
