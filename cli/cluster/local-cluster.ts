@@ -11,6 +11,8 @@ export type StartOptions = {
 	readonly cluster: ClusterConfig;
 	readonly dataDirectory: string;
 	readonly ids: readonly ReplicaId[];
+	/** See `Supervisor.launch`. */
+	readonly owner?: number | null;
 	readonly log: Logger;
 };
 
@@ -25,6 +27,7 @@ export async function startReplicas({
 	cluster,
 	dataDirectory,
 	ids,
+	owner,
 	log,
 }: StartOptions): Promise<readonly ReplicaId[]> {
 	// Without the lock, concurrent commands would each start some of the replicas.
@@ -33,7 +36,7 @@ export async function startReplicas({
 	try {
 		const running = (await runningReplicas(dataDirectory)).map(({id}) => id);
 		const down = ids.filter(id => !running.includes(id));
-		const starts = await Promise.allSettled(down.map(id => supervisor.launch(id)));
+		const starts = await Promise.allSettled(down.map(id => supervisor.launch(id, owner)));
 		const failures = starts.flatMap(start => (start.status === 'rejected' ? [start.reason as unknown] : []));
 		const isWrongUsage = failures.some(failure => failure instanceof UserError && failure.exitCode === 2);
 		const needed = Math.min(majorityOf(cluster.replicas.length) - running.length, down.length);

@@ -38,6 +38,8 @@ export class LocalReplicas {
 	#isLeftRunning: boolean;
 	#supervisor: Supervisor;
 	#hasStarted = false;
+	/** The result of the last `checkOwner`. */
+	#isOwner = false;
 	#onChange: () => void = () => {};
 
 	constructor(cluster: ClusterConfig, flags: Flags) {
@@ -54,15 +56,15 @@ export class LocalReplicas {
 
 	/** Whether this process will stop the replicas when `end` is called. */
 	get stopAtEnd(): boolean {
-		return !this.#isLeftRunning && this.#supervisor.isOwner;
+		return !this.#isLeftRunning && this.#isOwner;
 	}
 
 	/**
-	 * Rechecks whether this process still owns the replicas. Once they have all exited, `paxos-chat cluster`
+	 * Updates `stopAtEnd` from the process files, which tell who owns the replicas. Once they have all exited, `paxos-chat cluster`
 	 * may restart them and take ownership.
 	 */
 	async checkOwner(): Promise<void> {
-		await this.#supervisor.checkOwner();
+		this.#isOwner = await this.#supervisor.isOwner();
 		this.#onChange();
 	}
 
@@ -166,7 +168,9 @@ export class LocalReplicas {
 
 	/** Starts or restarts a replica without requiring existing storage. Resolves with its process id. */
 	async startNew(id: ReplicaId, owner?: number | null): Promise<number> {
-		return this.#keepWithOthers(() => this.#supervisor.restart(id), owner);
+		const pid = await this.#supervisor.restart(id, owner === undefined ? await this.#findOwner() : owner);
+		await this.checkOwner();
+		return pid;
 	}
 
 	leaveRunning(): void {
@@ -190,37 +194,29 @@ export class LocalReplicas {
 	async #launch(ids: readonly ReplicaId[], logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
 		const supervisor = this.#supervisor;
 		const {data: dataDirectory} = this.#flags;
-		const cluster = this.#cluster;
-		const start = () => startReplicas({supervisor, cluster, dataDirectory, ids, log: logLine});
-		try {
-			const started = await Promise.race([this.#keepWithOthers(start), untilShutdown().then(() => [])]);
-			this.#hasStarted ||= supervisor.isRunning;
-			return started;
-		} catch (error) {
-			this.#supervisor = this.#newSupervisor();
-			throw error;
-		}
+		const owner = await this.#findOwner();
+		const starting = startReplicas({
+			supervisor,
+			cluster: this.#cluster,
+			dataDirectory,
+			ids,
+			owner,
+			log: logLine,
+		});
+		const started = await Promise.race([starting, untilShutdown().then(() => [])]);
+		this.#hasStarted ||= supervisor.isRunning;
+		await this.checkOwner();
+		return started;
 	}
 
 	/**
-	 * Returns the process that owns the replicas (see `ownerOf`), or undefined if `end` is going to stop them.
+	 * Returns the owner for a replica that is about to start. All replicas in DATA have the same one: the process
+	 * that started the first of them, or none if that left them running.
 	 */
-	async #findOwner(): Promise<number | null | undefined> {
-		if (this.#supervisor.isOwner) return undefined;
+	async #findOwner(): Promise<number | null> {
 		const owner = await ownerOf(this.#flags.data);
-		return owner === process.pid && !this.#isLeftRunning ? undefined : owner;
-	}
-
-	/**
-	 * Runs `start`, ensuring that all replicas in DATA have the same owner: the process that started the first
-	 * one.
-	 */
-	async #keepWithOthers<Result>(start: () => Promise<Result>, known?: number | null): Promise<Result> {
-		const owner = known === undefined ? await this.#findOwner() : known;
-		this.#supervisor.otherOwner = this.#isLeftRunning ? (owner ?? null) : owner;
-		const result = await start();
-		this.#onChange();
-		return result;
+		if (owner !== undefined) return owner;
+		return this.#isLeftRunning ? null : process.pid;
 	}
 
 	#newSupervisor(): Supervisor {
@@ -231,7 +227,6 @@ export class LocalReplicas {
 			secretFile,
 			output: {path: this.#logPath},
 			extraArguments: noFaults ? [] : ['--faults'],
-			onExit: () => this.#onChange(),
 		});
 	}
 }

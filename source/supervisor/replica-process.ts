@@ -46,6 +46,8 @@ export class ReplicaProcess {
 	readonly exited: Promise<string>;
 	/** The reason for exiting that the replica reported, if any. */
 	failure: string | undefined;
+	/** The owner that the replica was started with. Its process file has the current one. */
+	readonly firstOwner: number | null;
 	readonly #process: ChildProcess;
 
 	constructor({
@@ -56,7 +58,7 @@ export class ReplicaProcess {
 		extraArguments = [],
 		environment,
 		output,
-		owner,
+		owner = process.pid,
 		script,
 	}: ReplicaProcessOptions) {
 		const paths = ['--config', resolve(configPath), '--data', resolve(dataDirectory)];
@@ -64,15 +66,15 @@ export class ReplicaProcess {
 		const args = ['replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
 		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
-		const ownership = owner === undefined ? {} : {[ownerVariable]: String(owner ?? '')};
 		const options: SpawnOptions = {
 			stdio: ['ignore', target, target, 'ipc'],
 			detached: true,
-			env: {...process.env, NODE_ENV: 'production', ...environment, ...ownership},
+			env: {...process.env, NODE_ENV: 'production', ...environment, [ownerVariable]: String(owner ?? '')},
 		};
 		const child = spawn(...ownCommand(args, {limitsHeap: true, script}), options);
 		if (file !== undefined) closeSync(file);
 		this.#process = child;
+		this.firstOwner = owner;
 		this.exited = new Promise(resolveExited => {
 			child.once('error', error => resolveExited(error.message));
 			child.once('close', (code, signal) => resolveExited(signal ?? `exit code ${code}`));

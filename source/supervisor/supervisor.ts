@@ -1,5 +1,5 @@
 import {replicaPath} from '../chat/directory/paths.ts';
-import {readProcessFile, removeOwner, runningReplicas} from '../chat/directory/process-file.ts';
+import {ownerOf, readProcessFile, removeOwner, runningReplicas} from '../chat/directory/process-file.ts';
 import {storageLostCode, UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
@@ -30,31 +30,19 @@ export class Supervisor {
 	readonly #options: SupervisorOptions;
 	readonly #replicas = new Map<ReplicaId, ReplicaProcess>();
 	readonly #restarts = new Map<ReplicaId, Promise<number>>();
-	/** The child processes that must stop when this process exits. */
-	readonly #owned = new Set<ReplicaProcess>();
-	/** The owner pid for replicas started from now on; null for no owner, and undefined for this process. */
-	otherOwner: number | null | undefined;
-	#isOwner = false;
+	#hasLaunched = false;
 	#stopping: Promise<void> | undefined;
 
 	constructor(options: SupervisorOptions) {
 		this.#options = options;
 	}
 
-	/**
-	 * True if the directory's replicas stop with this process, including those that other processes add or
-	 * restart.
-	 */
-	get isOwner(): boolean {
-		return this.#isOwner;
-	}
-
-	/** Clears `isOwner` if all replicas have exited and another process has restarted them as its own. */
-	async checkOwner(): Promise<void> {
-		if (!this.#isOwner || this.isRunning) return;
-		const running = await runningReplicas(this.#options.dataDirectory);
-		const areOthers = running.length > 0 && running.every(({owner}) => owner !== process.pid);
-		if (areOthers && !this.isRunning) this.#isOwner = false;
+	/** Resolves with whether the directory's replicas stop with this process, even if all are down now. */
+	async isOwner(): Promise<boolean> {
+		if (!this.#hasLaunched) return false;
+		return (
+			(await this.#ownChildren()).size > 0 || (await ownerOf(this.#options.dataDirectory)) === process.pid
+		);
 	}
 
 	/** True if any replica started by this supervisor is running. */
@@ -69,13 +57,16 @@ export class Supervisor {
 
 	/**
 	 * Starts a replica, and resolves with its pid once it is listening. Rejects with a UserError if it fails to
-	 * start.
+	 * start. `owner` is the process whose exit stops it, by default this one, or null for none.
 	 */
-	async launch(id: ReplicaId, extraArguments = this.#options.extraArguments): Promise<number> {
+	async launch(
+		id: ReplicaId,
+		owner?: number | null,
+		extraArguments = this.#options.extraArguments,
+	): Promise<number> {
 		if (this.#stopping) throw new UserError(`r${id}: the replicas are being stopped`);
 		if (this.#replicas.has(id)) throw new UserError(`r${id}: is already running`);
 		const {output, onExit, ...options} = this.#options;
-		const owner = this.otherOwner;
 		const replica = new ReplicaProcess({
 			...options,
 			id,
@@ -84,14 +75,9 @@ export class Supervisor {
 			output: typeof output === 'function' ? line => output(id, line) : output,
 		});
 		this.#replicas.set(id, replica);
-		if (owner === undefined) {
-			this.#owned.add(replica);
-			this.#isOwner = true;
-		}
-
+		this.#hasLaunched = true;
 		void replica.exited.then(how => {
 			this.#replicas.delete(id);
-			this.#owned.delete(replica);
 			onExit?.(id, how, replica.exitCode);
 		});
 		if (await replica.ready) return replica.pid!;
@@ -111,16 +97,17 @@ export class Supervisor {
 
 	/**
 	 * Restarts a replica with its previous `--faults` setting, whichever process started it, killing it first
-	 * if it is running. Resolves with its new pid.
+	 * if it is running. Resolves with its new pid. See `launch` for `owner`.
 	 */
-	restart(id: ReplicaId): Promise<number> {
+	restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		// Concurrent calls share one restart.
-		const restarting = this.#restarts.get(id) ?? this.#restart(id).finally(() => this.#restarts.delete(id));
+		const restarting =
+			this.#restarts.get(id) ?? this.#restart(id, owner).finally(() => this.#restarts.delete(id));
 		this.#restarts.set(id, restarting);
 		return restarting;
 	}
 
-	async #restart(id: ReplicaId): Promise<number> {
+	async #restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		const {dataDirectory} = this.#options;
 		const running = (await runningReplicas(dataDirectory)).find(each => each.id === id);
 		if (running?.isOurs === false)
@@ -129,7 +116,7 @@ export class Supervisor {
 		await killReplica(dataDirectory, id);
 		// A replica that has never run inherits the `--faults` setting of a running one.
 		const before = (await readProcessFile(dataDirectory, id)) ?? (await runningReplicas(dataDirectory))[0];
-		return this.launch(id, before && (before.acceptsFaults ? ['--faults'] : []));
+		return this.launch(id, owner, before && (before.acceptsFaults ? ['--faults'] : []));
 	}
 
 	/**
@@ -143,13 +130,11 @@ export class Supervisor {
 		await Promise.all(Array.from(this.#replicas.values(), ({ready}) => ready));
 		for (const replica of await runningReplicas(dataDirectory))
 			if (replica.owner === process.pid) await removeOwner(dataDirectory, replica);
-		for (const [id, replica] of this.#replicas)
-			if (this.#owned.has(replica) && (await readProcessFile(dataDirectory, id))?.pid !== replica.pid)
-				throw new UserError(
-					`r${id} cannot be left running: it could not write to ${replicaPath(dataDirectory, id)}; free some disk space, then restart it`,
-				);
-		this.#owned.clear();
-		this.#isOwner = false;
+		const [id] = (await this.#ownChildren()).keys();
+		if (id !== undefined)
+			throw new UserError(
+				`r${id} cannot be left running: it could not write to ${replicaPath(dataDirectory, id)}; free some disk space, then restart it`,
+			);
 	}
 
 	/** Stops the replicas that this process owns, whichever process started them. See `stopReplicas`. */
@@ -159,14 +144,21 @@ export class Supervisor {
 	}
 
 	async #stop(quietMs: number): Promise<void> {
-		const {dataDirectory} = this.#options;
-		// Kill the children directly too: `stopReplicas` cannot find those that have not opened their storage
-		// yet.
-		const replicas = [...this.#owned];
-		if (this.#isOwner) {
-			await stopReplicas(dataDirectory, quietMs, ({owner}) => owner === process.pid);
+		if (!this.#hasLaunched) return;
+		const children = await this.#ownChildren();
+		await stopReplicas(this.#options.dataDirectory, quietMs, ({owner}) => owner === process.pid);
+		// `stopReplicas` cannot find a child that has not written its process file.
+		await Promise.all(Array.from(children.values(), replica => replica.kill('SIGTERM')));
+	}
+
+	/** Returns the child processes that this process owns, including those without a process file. */
+	async #ownChildren(): Promise<ReadonlyMap<ReplicaId, ReplicaProcess>> {
+		const children = new Map(this.#replicas);
+		for (const [id, {pid, firstOwner}] of children) {
+			const file = await readProcessFile(this.#options.dataDirectory, id);
+			if ((file?.pid === pid ? file.owner : firstOwner) !== process.pid) children.delete(id);
 		}
 
-		await Promise.all(replicas.map(replica => replica.kill('SIGTERM')));
+		return children;
 	}
 }

@@ -20,7 +20,7 @@ if (has('broken')) {
 const directory = replicaPath(data!, Number(id));
 mkdirSync(directory, {recursive: true});
 if (!(await lockDirectory(directory))) throw new Error('is locked');
-await writeProcessFile(directory);
+await writeProcessFile(directory, {acceptsFaults: has('--faults')});
 const logPath = join(directory, 'chat.log');
 appendFileSync(logPath, has('slow') ? '12' : '12345');
 process.on('SIGURG', async () => {

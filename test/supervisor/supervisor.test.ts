@@ -87,14 +87,11 @@ describe('Supervisor', () => {
 
 	test("restarts another supervisor's replicas with their original flags and owner", async () => {
 		const owner = createSupervisor();
-		await Promise.all([owner.launch(0), owner.launch(1, ['--faults'])]);
+		await Promise.all([owner.launch(0), owner.launch(1, process.pid, ['--faults'])]);
 		const helper = createSupervisor({extraArguments: ['--faults']});
-		helper.otherOwner = process.pid;
 		lines = [];
 		for (const id of ids) await helper.restart(id);
 		expect(lines).toEqual(['r0 starts with ', 'r1 starts with --faults', 'r2 starts with ']);
-		await helper.stop();
-		expect(await runningIds()).toEqual(ids);
 		// The helper has restarted every replica, but they still belong to the original owner.
 		expect(owner.isRunning).toBe(false);
 		await owner.stop();
@@ -104,11 +101,13 @@ describe('Supervisor', () => {
 	test("records a replica's owner from the start, even if that is another process", async () => {
 		await createSupervisor().launch(0);
 		expect(await ownerOf(data)).toBe(process.pid);
-		const helper = createSupervisor();
 		for (const owner of [process.ppid, null]) {
-			helper.otherOwner = owner;
-			await helper.restart(0);
+			const helper = createSupervisor();
+			await helper.restart(0, owner);
 			expect(await ownerOf(data)).toBe(owner);
+			expect(await helper.isOwner()).toBe(false);
+			await helper.stop();
+			expect(await runningIds()).toEqual([0]);
 		}
 	});
 
@@ -142,7 +141,7 @@ describe('Supervisor', () => {
 
 	test('stops replicas once their logs have converged', async () => {
 		const supervisor = createSupervisor();
-		await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? ['slow'] : [])));
+		await Promise.all(ids.map(id => supervisor.launch(id, process.pid, id === 1 ? ['slow'] : [])));
 		await supervisor.stop(10_000);
 		expect(exits.toSorted()).toEqual(ids.map(id => `r${id} exit code 0`));
 		expect(logOf(1)).toBe('12345');
@@ -152,7 +151,7 @@ describe('Supervisor', () => {
 	test('stops replicas that stay behind or ignore SIGTERM', async () => {
 		const supervisor = createSupervisor();
 		const arguments1 = ['slow', 'stuck', 'ignores-sigterm'];
-		await Promise.all(ids.map(id => supervisor.launch(id, id === 1 ? arguments1 : [])));
+		await Promise.all(ids.map(id => supervisor.launch(id, process.pid, id === 1 ? arguments1 : [])));
 		expect(await stopReplicas(data, 100)).toEqual(ids);
 		expect(logOf(1)).toBe('12');
 		expect(await runningIds()).toEqual([]);

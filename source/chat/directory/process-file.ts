@@ -26,29 +26,23 @@ const fileSchema = v.object({
 	acceptsFaults: v.boolean(),
 });
 
-/**
- * Environment variable that overrides a replica's owner: the PID whose exit stops the replica, or empty for
- * none.
- */
+/** The environment variable in which paxos-chat tells a replica its owner: a PID, or empty for none. */
 export const ownerVariable = 'PAXOS_CHAT_OWNER';
 
-/**
- * PID of this process's owner at startup. Null if it has none, or if the owning parent has already exited.
- */
-export const firstOwner: number | null =
-	Number(process.env[ownerVariable] ?? (process.connected && process.ppid)) || null;
+/** PID of this process's owner at startup, which `writeProcessFile` records; null if it has none. */
+export const firstOwner: number | null = Number(process.env[ownerVariable]) || null;
 
 /**
  * Records this process in a replica directory, whose lock the caller must hold. Disk errors are ignored, so
  * that a replica can start on a full disk.
  */
-export async function writeProcessFile(directory: string): Promise<void> {
+export async function writeProcessFile(directory: string, {acceptsFaults = false} = {}): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
 		place: ownPlace(),
-		isOurs: process.send !== undefined && process.env.NOTIFY_SOCKET === undefined,
+		isOurs: process.env[ownerVariable] !== undefined && process.env.NOTIFY_SOCKET === undefined,
 		owner: firstOwner,
-		acceptsFaults: process.argv.includes('--faults'),
+		acceptsFaults,
 	};
 	await write(directory, file).catch(ignoreUnlessSpecial);
 }

@@ -69,7 +69,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 		secretFile,
 		id,
 		log,
-		onLocked: writeProcessFile,
+		onLocked: path => writeProcessFile(path, {acceptsFaults: options.hasFaultInjection}),
 	});
 	const readMarks = await loadReadMarks(directory.readMarks).catch(async (error: unknown) => {
 		await directory.unlock();
