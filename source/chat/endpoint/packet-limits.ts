@@ -1,3 +1,5 @@
+import * as ws from 'ws';
+import {UserError} from '../../common/errors.ts';
 import {networksOf} from '../../common/local-address.ts';
 import {maxPartsOf} from '../../common/sockets/socket-server.ts';
 import type {ClientConnection, EngineConnection} from './client-connection.ts';
@@ -24,6 +26,26 @@ type Receiver = {
 	_maxBufferedChunks: number;
 	_write(data: Buffer, encoding: string, onHandled: (error?: Error | null) => void): void;
 };
+
+/** The exports of `ws` that `checkPrivateMembers` inspects. Its type declarations leave them out. */
+type WsExports = {
+	readonly Receiver: new (options: {maxPayload: number; maxBufferedChunks: number}) => Partial<Receiver>;
+	readonly WebSocket: new (address: null) => object;
+};
+
+/**
+ * Throws a UserError if the installed `ws` lacks the private members that this module relies on. Without the
+ * check, another version could turn the limits off unnoticed. See docs/dependencies.md.
+ */
+export function checkPrivateMembers({Receiver, WebSocket} = ws as unknown as WsExports): void {
+	const receiver = new Receiver({maxPayload: 1, maxBufferedChunks: 2});
+	const hasLimits = receiver._maxPayload === 1 && receiver._maxBufferedChunks === 2;
+	if (hasLimits && Object.hasOwn(Receiver.prototype, '_write') && '_receiver' in new WebSocket(null)) return;
+	throw new UserError(
+		'the installed version of the package ws does not let a replica limit what strangers send; reinstall paxos-chat with the version of ws that its package.json names',
+		2,
+	);
+}
 
 /**
  * Makes a new connection reject oversized, binary or deeply nested packets before they are buffered or

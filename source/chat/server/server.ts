@@ -14,6 +14,7 @@ import {loadReadMarks} from '../directory/read-marks-file.ts';
 import {openReplicaDirectory} from '../directory/replica-directory.ts';
 import {chooseConnectionLimits} from '../endpoint/connection-limits.ts';
 import {createReplicaHttpServer} from '../endpoint/http-server.ts';
+import {checkPrivateMembers} from '../endpoint/packet-limits.ts';
 import {ChatClients} from './chat-clients.ts';
 import type {RunningChat} from './chat-replica.ts';
 import {startChatReplica} from './chat-replica.ts';
@@ -41,6 +42,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	const {cluster, id, dataDirectory, secretFile, log, recorder} = options;
 	const address = addressOf(cluster, id);
 	if (!address) throw new UserError(`there is no replica ${id} in this cluster`, 2);
+	checkPrivateMembers();
 	const connectionLimits = chooseConnectionLimits(cluster, log);
 	const location = {data: dataDirectory, secretFile};
 	refuseForeignData(cluster, dataDirectory, id);
