@@ -24,7 +24,7 @@ const maxDenials = 100;
 /** Once this many first devices are removed, which are never forgotten, only members can make links. */
 const maxRetiredDevices = 10_000;
 /** How many renamed people are listed for clients. Members come first, then the most recently renamed. */
-export const maxRenamed = 1000;
+const maxRenamed = 1000;
 
 /**
  * The name key of `system`, the nick for the user interface's own messages. No one can claim it or its

@@ -408,8 +408,7 @@ describe('Subscriptions with real connections', () => {
 		client.socket.emit('subscribe', {after: 0});
 		const {messages, isLive} = await client.next('messages');
 		expect(isLive).toBe(false);
-		expect(messages.length).toBeGreaterThan(50);
-		expect(JSON.stringify(messages).length).toBeLessThan(270_000);
+		expect(messages).toHaveLength((256 * 1024) / 4096);
 	});
 
 	test('makes a subscriber that is ahead of this replica live immediately', async () => {
