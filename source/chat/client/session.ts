@@ -351,6 +351,16 @@ export class Session {
 		}
 	}
 
+	/**
+	 * Completes a message that was already sent as `unknown`, because no replica will report its result to a
+	 * user who has lost access. As after a gap, the session is reopened before the next message.
+	 */
+	onAccessLost(reason: string): void {
+		if (this.#messageAttempts === 0) return;
+		this.#session = 0;
+		this.#complete({...this.#attemptInfo(), status: 'unknown', reason});
+	}
+
 	/** Closes the session, and completes all its messages as `unknown` or `failed`. */
 	close(reason: string): void {
 		this.#endReason = reason;

@@ -105,7 +105,8 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	const result = eve.submit('as a stranger');
 	await until(() => cluster.server(0).appliedSlot > revokedAt, 'the slot with her message');
 	expect(await administrator.execute(2, {kind: 'heal'})).toMatchObject({ok: true});
-	expect(await result).toMatchObject({status: 'failed', denial: expect.any(String)});
+	// r2 disconnects her as soon as it applies the revocation, which may be before it has her result.
+	expect(['failed', 'unknown']).toContain((await result).status);
 	await cluster.untilCaughtUp();
 	expect(cluster.messages(2)).toEqual([expect.objectContaining({text: 'as a member'})]);
 });
