@@ -16,6 +16,8 @@ import type {Simulation} from './simulation.ts';
 
 /** The name for which clients compete; see `SimulatedClient.competesForName`. */
 const contestedName = 'everybody';
+/** The pause before a request is repeated after its first `busy` result. */
+const busyRetryUnits = 20;
 
 /**
  * A user who writes through a production `Session`, one message at a time. This class replaces only the
@@ -161,6 +163,9 @@ export class SimulatedClient implements SessionClient {
 		const {request} = session;
 		const sent = this.#withText(request);
 		session.onResult({...result, sessionIndex: 0});
+		// Like the real client, repeat a request soon if it only came too early.
+		if (result.status === 'busy' && session.request === request && session.busyCount === 1)
+			this.#simulation.eventQueue.schedule(busyRetryUnits, () => this.#send(session, request));
 		if (session.request === request) return;
 		this.#simulation.cover(`a client received the status ${result.status}`);
 		if (session === this.#move?.session) this.#continueMove(request, result);
@@ -180,19 +185,23 @@ export class SimulatedClient implements SessionClient {
 	onSessionIdChanged(): void {}
 
 	sendRequest(session: Session): void {
-		const simulation = this.#simulation;
+		const {checker, eventQueue, random} = this.#simulation;
 		const request = session.request!;
-		const sent = this.#withText(request);
-		simulation.checker.onSubmitted(sent);
-		const send = () => {
-			if (session.request !== request) return;
-			const replica = this.chooseReplica();
-			this.#isConnected = true;
-			simulation.submit(replica, sent, this);
-			session.onSent(replica);
-			simulation.eventQueue.schedule(simulation.random.between(200, 400), send);
+		checker.onSubmitted(this.#withText(request));
+		const repeat = () => {
+			if (this.#send(session, request)) eventQueue.schedule(random.between(200, 400), repeat);
 		};
-		send();
+		repeat();
+	}
+
+	/** Sends a request, unless it has been answered. Returns whether it was sent. */
+	#send(session: Session, request: ClientRequest): boolean {
+		if (session.request !== request) return false;
+		const replica = this.chooseReplica();
+		this.#isConnected = true;
+		this.#simulation.submit(replica, this.#withText(request), this);
+		session.onSent(replica);
+		return true;
 	}
 
 	#createSession(secret: string): Session {
