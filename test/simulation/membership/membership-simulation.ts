@@ -378,7 +378,11 @@ export class MembershipSimulation extends World {
 			.finally(() => this.#reads.delete(read));
 	}
 
-	/** Cuts one member off while the others decide large commands. Returns that member. */
+	/**
+	 * Cuts one member off while the others decide large commands. Returns that member, or undefined if the
+	 * others have no majority without it. It then has to vote on a full batch instead of catching up, which
+	 * `backlogBandwidth` is too low for; see "Guarantees and limitations" in docs/protocol.md.
+	 */
 	async #buildBacklog(): Promise<MemberHost | undefined> {
 		const {links, members, random} = this;
 		const [laggard, writer] = random.chance(0.5) ? members : members.toReversed();
@@ -386,12 +390,13 @@ export class MembershipSimulation extends World {
 		this.#endFaults();
 		links.isolate(laggard.id);
 		await this.advance(200);
-		const lastLength = this.history.commands.length + backlogCommands;
+		const firstLength = this.history.commands.length;
+		const lastLength = firstLength + backlogCommands;
 		for (let count = 0; count < backlogCommands; count++)
 			if (writer.status) void this.#submit(writer, this.#newCommand(writer, true));
 		const end = this.eventQueue.now + healingUnits / 10;
 		while (this.history.commands.length < lastLength && this.eventQueue.now < end) await this.advance(20);
-		return laggard;
+		return this.history.commands.length > firstLength ? laggard : undefined;
 	}
 
 	#endFaults(): void {
