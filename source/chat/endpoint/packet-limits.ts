@@ -30,7 +30,7 @@ type Receiver = {
 /** The exports of `ws` that `checkPrivateMembers` inspects. Its type declarations leave them out. */
 type WsExports = {
 	readonly Receiver: new (options: {maxPayload: number; maxBufferedChunks: number}) => Partial<Receiver>;
-	readonly WebSocket: new (address: null) => object;
+	readonly WebSocket: new (address: null, protocols: undefined, options: object) => object;
 };
 
 /**
@@ -40,7 +40,9 @@ type WsExports = {
 export function checkPrivateMembers({Receiver, WebSocket} = ws as unknown as WsExports): void {
 	const receiver = new Receiver({maxPayload: 1, maxBufferedChunks: 2});
 	const hasLimits = receiver._maxPayload === 1 && receiver._maxBufferedChunks === 2;
-	if (hasLimits && Object.hasOwn(Receiver.prototype, '_write') && '_receiver' in new WebSocket(null)) return;
+	// Without an address, this is a server's socket, which connects to nothing.
+	const socket = new WebSocket(null, undefined, {});
+	if (hasLimits && Object.hasOwn(Receiver.prototype, '_write') && '_receiver' in socket) return;
 	throw new UserError(
 		'the installed version of the package ws does not let a replica limit what strangers send; reinstall paxos-chat with the version of ws that its package.json names',
 		2,
