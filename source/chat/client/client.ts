@@ -661,7 +661,7 @@ export class Client implements SessionClient {
 		this.#connectionStatus = connection;
 		this.store.setConnection(connection);
 		if (!isSame) this.#options.onConnectionStatus?.(connection);
-		if (connection.isDenied)
-			for (const session of this.#sessions.values()) session.onAccessLost(connection.description);
+		if (connection.isDenied && this.#wasReached)
+			for (const session of [...this.#sessions.values()]) session.onAccessLost(connection.description);
 	}
 }

@@ -352,13 +352,17 @@ export class Session {
 	}
 
 	/**
-	 * Completes a message that was already sent as `unknown`, because no replica will report its result to a
-	 * user who has lost access. As after a gap, the session is reopened before the next message.
+	 * Completes the waiting messages, because no replica will answer a user who has lost access. One that is in
+	 * flight becomes `unknown`. As after a gap, the session is reopened before the next message.
 	 */
 	onAccessLost(reason: string): void {
-		if (this.#messageAttempts === 0) return;
-		this.#session = 0;
-		this.#complete({...this.#attemptInfo(), status: 'unknown', reason});
+		// Count them first, because a callback may submit another message.
+		for (let left = 1 + this.#queue.length - this.#nextIndex; left > 0; left--) {
+			if (this.#current === null || this.#current.text === null) return;
+			const attempt = this.#attemptInfo();
+			this.#session = 0;
+			this.#complete({...attempt, status: attempt.sequence === null ? 'failed' : 'unknown', reason});
+		}
 	}
 
 	/** Closes the session, and completes all its messages as `unknown` or `failed`. */
