@@ -1,7 +1,7 @@
 import {constants, setPriority} from 'node:os';
 
 /** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. docs/performance.md describes each benchmark. */
-const benchmarks = ['throughput', 'screen', 'irc', 'strangers', 'crowd', 'long-chat'];
+const benchmarks = ['throughput', 'screen', 'irc', 'strangers', 'crowd', 'long-chat', 'wide-area'];
 
 const first = process.argv[2];
 // The name is removed, so that each benchmark sees only its own arguments.

@@ -14,6 +14,8 @@ export type LinkDirection = readonly [sender: ReplicaId, receiver: ReplicaId];
 type TcpProxy = {
 	readonly server: Server;
 	readonly sockets: Set<Socket>;
+	/** The time that data spends on the link, in each direction of the connection. */
+	readonly delayMs: number;
 	isCut: boolean;
 	/** The rate limit for each direction of the connection; null if unlimited. */
 	bytesPerSecond: number | null;
@@ -34,8 +36,14 @@ const maxForwardIntervalMs = 50;
  */
 export class TcpProxies implements Proxies {
 	readonly #proxies = new Map<string, TcpProxy>();
+	readonly #delayMs: number;
 	#forwardTimer: NodeJS.Timeout | undefined;
 	#lastForwardedAt = monotonicMs();
+
+	/** `delayMs` is the one-way delay of every link, as between distant sites. */
+	constructor({delayMs = 0} = {}) {
+		this.#delayMs = delayMs;
+	}
 
 	/** Starts the proxies. May be called again after `close`. */
 	async open(replicas: readonly ReplicaAddress[]): Promise<void> {
@@ -78,7 +86,13 @@ export class TcpProxies implements Proxies {
 
 	async #open(sender: ReplicaId, receiver: ReplicaId, host: string, port: number): Promise<void> {
 		const server = createServer({pauseOnConnect: true, noDelay: true});
-		const proxy: TcpProxy = {server, sockets: new Set(), isCut: false, bytesPerSecond: null};
+		const proxy: TcpProxy = {
+			server,
+			sockets: new Set(),
+			delayMs: this.#delayMs,
+			isCut: false,
+			bytesPerSecond: null,
+		};
 		this.#proxies.set(`${sender} ${receiver}`, proxy);
 		server.on('connection', incoming => {
 			const outgoing = connect({host, port, noDelay: true});
@@ -113,9 +127,14 @@ function updateFlow(proxy: TcpProxy): void {
 
 function forward(proxy: TcpProxy, from: Socket, to: Socket): void {
 	proxy.sockets.add(from);
-	from.on('data', data => {
-		if (!to.write(data)) from.pause();
-	});
+	// Timers of equal duration fire in the order of their creation, so delayed data stays in order.
+	const afterDelay = (action: () => void) =>
+		proxy.delayMs > 0 ? setTimeout(action, proxy.delayMs) : action();
+	from.on('data', data =>
+		afterDelay(() => {
+			if (!to.write(data)) from.pause();
+		}),
+	);
 	to.on('drain', () => {
 		if (isUnrestricted(proxy)) from.resume();
 	});
@@ -123,7 +142,7 @@ function forward(proxy: TcpProxy, from: Socket, to: Socket): void {
 	from.on('error', () => {});
 	from.on('close', () => {
 		proxy.sockets.delete(from);
-		to.end();
+		afterDelay(() => to.end());
 	});
 	if (isUnrestricted(proxy)) from.resume();
 	else from.pause();
