@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
-import {runInterruptedHandOver} from '../simulation/membership/interrupted-hand-over.ts';
+import {runInterruptedHandOver} from '../simulation/reconfiguration/interrupted-hand-over.ts';
 import {type ProfileName, simulate, type Variant} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 

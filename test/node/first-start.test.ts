@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {storagePath} from '../../source/node/node-directory.ts';
-import {MembershipSimulation} from '../simulation/membership/membership-simulation.ts';
+import {MembershipSimulation} from '../simulation/reconfiguration/reconfiguration-simulation.ts';
 import {defaultSettings} from '../simulation/simulation.ts';
 
 test('a node makes its storage durable if the process that created it died before the last sync', async () => {

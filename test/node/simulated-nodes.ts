@@ -3,7 +3,7 @@ import type {NodeOptions} from '../../source/node/options.ts';
 import type {RunningNode} from '../../source/node/running-node.ts';
 import {noFaults} from '../simulation/fault-kinds.ts';
 import {hostOf} from '../simulation/faulty-links.ts';
-import {JoinNetwork} from '../simulation/membership/join-channel.ts';
+import {JoinNetwork} from '../simulation/reconfiguration/join-channel.ts';
 import {SimulatedMachine} from '../simulation/simulated-machine.ts';
 import {defaultSettings, toLibrarySettings} from '../simulation/simulation.ts';
 import {msPerUnit, World} from '../simulation/world.ts';

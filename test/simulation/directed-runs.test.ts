@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {directedRuns, runDirected} from './directed-runs.ts';
-import {runInterruptedHandOver} from './membership/interrupted-hand-over.ts';
+import {runInterruptedHandOver} from './reconfiguration/interrupted-hand-over.ts';
 
 /** Set `RUN_SEEDS=10` to try more seeds, for example after a change to the core. */
 const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);

@@ -8,7 +8,7 @@ import {diskFaultChances} from './disk-faults.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
-import {MembershipSimulation} from './membership/membership-simulation.ts';
+import {MembershipSimulation} from './reconfiguration/reconfiguration-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';

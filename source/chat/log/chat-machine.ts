@@ -13,11 +13,11 @@ import type {RedactedSlot} from '../state/redaction.ts';
 import type {ApplyResult, ReplicatedState, StateSnapshot} from '../state/replicated-state.ts';
 import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from '../state/types.ts';
 import type {LogPart} from './chat-log.ts';
-import type {ChatMembers} from './chat-members.ts';
-import {membersOf} from './chat-members.ts';
 import {ErasureSchedule} from './erasure-schedule.ts';
 import type {FetchedSlot} from './log-fetcher.ts';
 import {LogFetcher} from './log-fetcher.ts';
+import type {ChatMembers} from './replica-set.ts';
+import {membersOf} from './replica-set.ts';
 
 /** A slot as it is written to the chat log. */
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};

@@ -1,6 +1,6 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
-import {membersOf} from '../../../source/chat/log/chat-members.ts';
+import {membersOf} from '../../../source/chat/log/replica-set.ts';
 import {ChatVoters} from '../../../source/chat/server/chat-voters.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import type {Request} from '../../../source/chat/state/types.ts';

@@ -1,7 +1,7 @@
 import type {Image} from '../../../source/simulation/simulated-disk.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
-import type {MembershipSimulation} from './membership-simulation.ts';
+import type {MembershipSimulation} from './reconfiguration-simulation.ts';
 
 /** The status that a running application reports. */
 export type HostStatus = {

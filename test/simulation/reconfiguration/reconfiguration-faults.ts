@@ -1,7 +1,7 @@
 import type {Configuration} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
-import type {MemberHost} from './member-host.ts';
-import type {MembershipSimulation} from './membership-simulation.ts';
+import type {MembershipSimulation} from './reconfiguration-simulation.ts';
+import type {MemberHost} from './replica-host.ts';
 
 /** Probability of a sudden fault per event. */
 const faultChance = 0.004;

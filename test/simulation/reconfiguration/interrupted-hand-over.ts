@@ -1,5 +1,5 @@
 import {defaultSettings} from '../simulation.ts';
-import {MembershipSimulation} from './membership-simulation.ts';
+import {MembershipSimulation} from './reconfiguration-simulation.ts';
 
 /**
  * Runs `MembershipSimulation.runInterruptedHandOver` on a chat with this many members. Resolves with the

@@ -10,9 +10,9 @@ import {CatchUpTraffic} from './catch-up-traffic.ts';
 import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
 import {History, titleOf} from './history.ts';
 import {JoinNetwork} from './join-channel.ts';
-import type {MemberHost, Move} from './member-host.ts';
-import {MembershipFaults, nextConfigurationIn} from './membership-faults.ts';
 import {NodeHost} from './node-host.ts';
+import {MembershipFaults, nextConfigurationIn} from './reconfiguration-faults.ts';
+import type {MemberHost, Move} from './replica-host.ts';
 
 const faults: FaultProfile = {
 	...noFaults,

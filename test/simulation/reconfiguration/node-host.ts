@@ -6,7 +6,7 @@ import {hostOf} from '../faulty-links.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import type {Crash} from '../simulated-machine.ts';
 import {titleOf} from './history.ts';
-import {type HostStatus, MemberHost, type Move} from './member-host.ts';
+import {type HostStatus, MemberHost, type Move} from './replica-host.ts';
 
 /** The probability that a start deploys version 2, and that a later one rolls back to version 1. */
 const upgradeChance = 0.5;

@@ -17,8 +17,8 @@ import {isReleasedError, randomId} from '../../../source/replication/index.ts';
 import {hostOf} from '../faulty-links.ts';
 import {dataDirectory, initialFiles} from '../founding.ts';
 import type {Crash} from '../simulated-machine.ts';
-import {type HostStatus, MemberHost, type Move} from './member-host.ts';
-import type {MembershipSimulation} from './membership-simulation.ts';
+import type {MembershipSimulation} from './reconfiguration-simulation.ts';
+import {type HostStatus, MemberHost, type Move} from './replica-host.ts';
 
 /** Interval at which a request is resubmitted until it has a result. */
 const pollMs = 50;
