@@ -58,7 +58,7 @@ function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, dat
 }
 
 /**
- * Applies the last replica list this machine saw, since membership may have changed after cluster.json was
+ * Applies the last replica list this machine saw, since the replicas may have changed after cluster.json was
  * written.
  */
 function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig {

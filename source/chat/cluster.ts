@@ -22,7 +22,7 @@ export type ClusterConfig = {
 	/** The number of replica failures that the cluster tolerates. */
 	readonly f: number;
 	/**
-	 * The 2f + 1 replicas, sorted by id. After a membership change, ids are not array indexes: use `addressOf`.
+	 * The 2f + 1 replicas, sorted by id. After a reconfiguration, ids are not array indexes: use `addressOf`.
 	 */
 	readonly replicas: readonly ReplicaAddress[];
 	/** The replicas listed in the file, if `replicas` was replaced with the list from the log. */
@@ -124,7 +124,7 @@ export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplica
 }
 
 /**
- * Returns the replica list of a cluster that has had no membership change, for clients with an outdated
+ * Returns the replica list of a cluster that has had no reconfiguration, for clients with an outdated
  * cluster.json.
  */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({

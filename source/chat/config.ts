@@ -193,7 +193,7 @@ function findContradiction(
 	const indexByAddress = new Map<string, number>();
 	const indexById = new Map<ReplicaId, number>();
 	for (const [index, {id, host, port}] of replicas.entries()) {
-		// An invitation lists the replicas at the time it was issued, so after membership changes their ids can
+		// An invitation lists the replicas at the time it was issued, so after reconfigurations their ids can
 		// exceed the replica count.
 		if (id >= count && !settings.invitation)
 			return [`replicas[${index}].id`, `must be from 0 to ${count - 1}, got ${id}`];

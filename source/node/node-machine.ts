@@ -7,9 +7,9 @@ import type {
 	LogPoint,
 	LogVersion,
 	MachineContext,
-	Membership,
 	PeerAddress,
 	ReplicaIdentity,
+	ReplicaSet,
 	StateMachine,
 } from '../replication/index.ts';
 import {type CommandListener, maxStateBytes, NodeState} from './node-state.ts';
@@ -55,7 +55,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	readonly #context: MachineContext<SnapshotTransfer>;
 	readonly #snapshots: SnapshotFiles;
 	readonly #fetcher: SnapshotFetcher;
-	#membership: (Membership & {readonly members: readonly Member[]}) | undefined;
+	#replicaSet: (ReplicaSet & {readonly members: readonly Member[]}) | undefined;
 	/** A snapshot that was fetched from a peer, until it is written to this node's disk. */
 	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
 	/** The slot of the last failed snapshot, and the earliest time to retry. */
@@ -107,10 +107,10 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		return this.state.logVersion;
 	}
 
-	get membership(): Membership {
+	get replicaSet(): ReplicaSet {
 		const {members} = this.state;
-		if (members !== this.#membership?.members) this.#membership = {...this.#membershipOf(members), members};
-		return this.#membership;
+		if (members !== this.#replicaSet?.members) this.#replicaSet = {...this.#replicaSetOf(members), members};
+		return this.#replicaSet;
 	}
 
 	apply(decisions: readonly Decision<NodeRequest>[]): void {
@@ -204,7 +204,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	/** Warns, once per voter, that a leaving voter has to stay because only two voters would remain. */
 	#reportNeededLeavers(): void {
 		const {members, configuration} = this.state;
-		const {wantedVoters} = this.membership;
+		const {wantedVoters} = this.replicaSet;
 		const hasVote = (id: ReplicaId) => configuration.voters.some(voter => voter.id === id);
 		if (wantedVoters.length !== 2 || !wantedVoters.every(hasVote)) return;
 		for (const {id, address, isLeaving} of members) {
@@ -247,7 +247,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		onChange();
 	}
 
-	#membershipOf(members: readonly Member[]): Membership {
+	#replicaSetOf(members: readonly Member[]): ReplicaSet {
 		const wantedVoters = members.flatMap(({id, isLeaving}) => (isLeaving ? [] : [id]));
 		return {
 			peers: members.map(member => peerAddressOf(member, this.#options.application)),

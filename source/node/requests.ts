@@ -30,7 +30,7 @@ export type Join = Pick<Member, 'address' | 'storageId'> & {
 /** A serialized application command, with the id that is used to deduplicate its retries. */
 export type IdentifiedCommand = {readonly command: string; readonly id: string};
 
-/** The payload of a request: a serialized command, a membership change, or null for a no-op. */
+/** The payload of a request: a serialized command, a change of members, or null for a no-op. */
 export type Change = string | IdentifiedCommand | null | {readonly join: Join} | {readonly remove: string};
 
 /** Returns the approximate encoded size of a request with this payload, in bytes. */

@@ -99,7 +99,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			protocol,
 			versioning: {
 				supportedVersion: versionsOf(application).latest,
-				waitsFor: 'members',
+				waitsFor: 'replicas',
 				isProtocolVersion: false,
 				createRequest: version => ({version, nextId: replica.machine.state.nextId}),
 				describeRaise: version =>

@@ -47,7 +47,7 @@ export {defaultSettings, type Settings} from './settings.ts';
 export type {
 	Checkpoint,
 	MachineContext,
-	Membership,
+	ReplicaSet,
 	StateMachine,
 	TransferChannel,
 } from './state-machine.ts';

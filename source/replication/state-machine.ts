@@ -17,8 +17,8 @@ export type StateMachine<Command, Transfer> = {
 	 * The voters that decide the slot after `appliedSlot`, taken from the last value with `next` (rule R12).
 	 */
 	readonly configuration: Configuration;
-	/** The members as of `appliedSlot`. Return the same object until they change. */
-	readonly membership: Membership;
+	/** The replicas as of `appliedSlot`. Return the same object until they change. */
+	readonly replicaSet: ReplicaSet;
 	/** The version of the state machine that is in effect. The leader raises it; see `Versioning`. */
 	readonly logVersion: LogVersion;
 	/**
@@ -76,14 +76,14 @@ export type Checkpoint = {
 };
 
 /** The replicas of the cluster. The library connects to them, and moves the voters toward `wantedVoters`. */
-export type Membership = {
+export type ReplicaSet = {
 	/**
-	 * All members, including this replica. A leaving member stays listed until it is released; see `releases`.
+	 * All replicas, including this one. A leaving replica stays listed until it is released; see `releases`.
 	 */
 	readonly peers: readonly PeerAddress[];
 	/** The lowest id that the log has never used. A lower id that is not in `peers` has been released. */
 	readonly nextId: ReplicaId;
-	/** The members that should be voters. Any other voter is demoted as soon as that is safe. */
+	/** The replicas that should be voters. Any other voter is demoted as soon as that is safe. */
 	readonly wantedVoters: readonly ReplicaId[];
 	/**
 	 * Returns whether the next epoch may have this many voters. `isRemoving` is true if the change demotes any.

@@ -153,7 +153,7 @@ test('replace starts the replica when run on the new machine, and can be rerun',
 	);
 });
 
-test('a non-member is told that access is denied, and a member keeps custom addresses after a membership change', async () => {
+test('a non-member is told that access is denied, and a member keeps custom addresses after a reconfiguration', async () => {
 	await startCluster();
 	await invite('bob');
 	cpSync(pathOn('ant', 'cluster.json'), pathOn('eve', 'cluster.json'));
@@ -194,7 +194,7 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 	expect(third!.from).toBeGreaterThanOrEqual(second!.until);
 });
 
-test('a cluster with no membership changes can be restored from its log alone, and then accept a new machine', async () => {
+test('a cluster with no reconfigurations can be restored from its log alone, and then accept a new machine', async () => {
 	await startCluster();
 	await succeed('ant', '', 'one\n');
 	for (const machine of founders) await succeed(machine, 'stop');

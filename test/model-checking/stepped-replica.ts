@@ -69,7 +69,7 @@ export const nameOf = ({id, storageId}: {readonly id: ReplicaId; readonly storag
 /** The session limit, which is higher than the number of clients so that none is evicted. */
 const sessions = 10;
 /**
- * A placeholder configuration. It supplies only the membership and the checkpoint interval, which no step
+ * A placeholder configuration. It supplies only the replica set and the checkpoint interval, which no step
  * uses.
  */
 const cluster: ClusterConfig = {...defaults, f: 1, open: true, replicas: []};

@@ -714,10 +714,10 @@ const replicaMutants: readonly Mutant[] = [
 		'releases(next, next, id)',
 	]),
 	...mutantsOf('source/replication/peers/peer-transport.ts', [
-		'a replica replaying an old membership refuses current members',
+		'a replica replaying an old replica set refuses current replicas',
 		'simulation nodeMoves',
 		'if (this.isReleased(peer.id)) this.#removePeer(peer);',
-		'if (members.nextId > 0 && !members.peers.some(({id}) => id === peer.id)) this.#removePeer(peer);',
+		'if (replicas.nextId > 0 && !replicas.peers.some(({id}) => id === peer.id)) this.#removePeer(peer);',
 		'if (hello.id === options.id) return',
 		'if (hello.id === options.id || (!this.#peers.has(hello.id) && !this.isReleased(hello.id))) return',
 	]),
@@ -794,7 +794,7 @@ const replicaMutants: readonly Mutant[] = [
 			'if (voters.active.length < core.voters.ids.length) return;',
 		],
 		[
-			'the log version is raised while a member is silent',
+			'the log version is raised while a replica is silent',
 			'test replication/replica/version-policy',
 			'voters.livePeers.has(id) ? reportedBy(id) : undefined',
 			'reportedBy(id)',

@@ -13,7 +13,7 @@ import {runScript} from '../simulation/script-runner.ts';
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over MEMBERS`, or `scope
+ * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over REPLICAS`, or `scope
  * NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
@@ -65,7 +65,7 @@ const checks: Record<string, (name: string) => Promise<string | undefined>> = {
 	script: name => failureOf(readFileSync(join(scriptDirectory, `${name}.txt`), 'utf8').split('\n---\n')[0]!),
 	simulation: checkSimulation,
 	directed: checkDirectedRun,
-	'hand-over': members => runInterruptedHandOver(Number(members), 1),
+	'hand-over': replicas => runInterruptedHandOver(Number(replicas), 1),
 	scope: checkScope,
 };
 

@@ -1,13 +1,13 @@
 import {expect, test} from '@jest/globals';
 import {storagePath} from '../../source/node/node-directory.ts';
-import {MembershipSimulation} from '../simulation/reconfiguration/reconfiguration-simulation.ts';
+import {ReconfigurationSimulation} from '../simulation/reconfiguration/reconfiguration-simulation.ts';
 import {defaultSettings} from '../simulation/simulation.ts';
 
 test('a node makes its storage durable if the process that created it died before the last sync', async () => {
-	const simulation = new MembershipSimulation(1, {
+	const simulation = new ReconfigurationSimulation(1, {
 		application: 'node',
 		settings: defaultSettings,
-		members: 1,
+		replicas: 1,
 		moves: [],
 	});
 	// Every sync takes longer than one step of the loop below, so that none is missed.

@@ -18,9 +18,9 @@ describe('directed runs', () => {
 		}, 60_000);
 	}
 
-	for (const members of [1, 3, 5]) {
-		test(`the chat recovers from a crash after its leavers have ended their epoch alone, n=${members}`, async () => {
-			for (const seed of seeds) expect(await runInterruptedHandOver(members, seed)).toBeUndefined();
+	for (const replicas of [1, 3, 5]) {
+		test(`the chat recovers from a crash after its leavers have ended their epoch alone, n=${replicas}`, async () => {
+			for (const seed of seeds) expect(await runInterruptedHandOver(replicas, seed)).toBeUndefined();
 		}, 60_000);
 	}
 });

@@ -8,7 +8,7 @@ import {diskFaultChances} from './disk-faults.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
-import {MembershipSimulation} from './reconfiguration/reconfiguration-simulation.ts';
+import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';
@@ -155,18 +155,18 @@ const profiles = {
 } as const satisfies Record<string, FaultProfile>;
 type ChatProfile = keyof typeof profiles;
 
-/** Profiles for `MembershipSimulation`: the application to run, and whether machines are replaced. */
-const membershipProfiles = {
+/** Profiles for `ReconfigurationSimulation`: the application to run, and whether machines are replaced. */
+const reconfigurationProfiles = {
 	node: {application: 'node', hasMoves: false},
 	nodeMoves: {application: 'node', hasMoves: true},
 	chatMoves: {application: 'chat', hasMoves: true},
 } as const;
-type MembershipProfile = keyof typeof membershipProfiles;
+type ReconfigurationProfile = keyof typeof reconfigurationProfiles;
 
-export type ProfileName = ChatProfile | MembershipProfile;
-export const profileNames = Object.keys({...profiles, ...membershipProfiles}) as ProfileName[];
-export const isMembershipProfile = (name: ProfileName): name is MembershipProfile =>
-	name in membershipProfiles;
+export type ProfileName = ChatProfile | ReconfigurationProfile;
+export const profileNames = Object.keys({...profiles, ...reconfigurationProfiles}) as ProfileName[];
+export const isReconfigurationProfile = (name: ProfileName): name is ReconfigurationProfile =>
+	name in reconfigurationProfiles;
 
 /** Settings that differ from the defaults. */
 const variants = {
@@ -213,7 +213,7 @@ export type RunReport = {
 	readonly slots: number;
 	readonly lines: number;
 	/**
-	 * The number of view changes during and after recovery. Membership runs do not count views, messages or
+	 * The number of view changes during and after recovery. Reconfiguration runs do not count views, messages or
 	 * slots.
 	 */
 	readonly views: {readonly healing: number; readonly later: number};
@@ -244,32 +244,32 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	const profile = config.profile ?? profileNames[seed % profileNames.length]!;
 	const random = new Random(seed * 7919 + 1);
 	const variant = random.pick(variantNames);
-	// A majority must have three members to report three different views for one slot.
+	// A majority must have three replicas to report three different views for one slot.
 	const hasElections = profile === 'elections';
 	const replicas = random.pick(hasElections ? [5, 7] : [1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
 	const hasOneFounder = random.chance(0.15) && !hasElections;
 	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
-	if (isMembershipProfile(profile)) return simulateMembership({...resolved, profile}, random);
+	if (isReconfigurationProfile(profile)) return simulateReconfiguration({...resolved, profile}, random);
 	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
 }
 
-async function simulateMembership(
-	config: ResolvedRunConfig<MembershipProfile>,
+async function simulateReconfiguration(
+	config: ResolvedRunConfig<ReconfigurationProfile>,
 	random: Random,
 ): Promise<RunReport> {
 	const {seed, profile, variant} = config;
-	const {application, hasMoves} = membershipProfiles[profile];
+	const {application, hasMoves} = reconfigurationProfiles[profile];
 	// A move may double the number of machines, and the message count grows quadratically.
-	const members = hasMoves ? Math.min(config.replicas, 5) : config.replicas;
-	const moves = hasMoves ? [random.pick([1, majorityOf(members), members]), 1] : [];
+	const replicas = hasMoves ? Math.min(config.replicas, 5) : config.replicas;
+	const moves = hasMoves ? [random.pick([1, majorityOf(replicas), replicas]), 1] : [];
 	const settings = {...defaultSettings, ...variants[variant]};
-	const simulation = new MembershipSimulation(seed, {application, settings, members, moves});
+	const simulation = new ReconfigurationSimulation(seed, {application, settings, replicas, moves});
 	const events = maxEvents(simulation.hosts.length);
-	const outcome = await observe(simulation, {...config, replicas: members}, () => simulation.run(events));
+	const outcome = await observe(simulation, {...config, replicas}, () => simulation.run(events));
 	return {
 		...outcome,
-		healthyReplicas: simulation.members.map(({id}) => id),
+		healthyReplicas: simulation.replicas.map(({id}) => id),
 		permanentFaults: [],
 		messages: 0,
 		slots: 0,

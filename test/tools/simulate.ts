@@ -6,7 +6,7 @@ import {InputRecorder} from '../../source/chat/server/monitoring/input-recording
 import {countOf} from '../../source/common/count-of.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
-import {isMembershipProfile, type RunReport, simulate} from '../simulation/run.ts';
+import {isReconfigurationProfile, type RunReport, simulate} from '../simulation/run.ts';
 import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 
 const tool = {
@@ -92,8 +92,8 @@ async function recordInputs(failedSeed: number) {
 		createObserver: (options, ...state) => recorderOf(options.id).startRun(options, ...state),
 	});
 	for (const recorder of recorders.values()) recorder.close();
-	if (isMembershipProfile(profile))
-		log(`seed ${failedSeed} is a membership run, which records no traces; use --verbose`);
+	if (isReconfigurationProfile(profile))
+		log(`seed ${failedSeed} is a reconfiguration run, which records no traces; use --verbose`);
 	else log(`traces of ${recorders.size} replicas: ${directory}; see paxos-chat replay`);
 }
 
@@ -108,7 +108,7 @@ function formatProfile(report: ProfileReport): string[] {
 		countOf(runs, 'run'),
 		`${failed} failed`,
 		`${Math.round(events / runs)} events per run`,
-		...(isMembershipProfile(profile) ? [] : chatFigures),
+		...(isReconfigurationProfile(profile) ? [] : chatFigures),
 		`slowest result ${slowestTicks.toFixed(1)} ticks`,
 	];
 	return [
@@ -119,7 +119,9 @@ function formatProfile(report: ProfileReport): string[] {
 
 function formatRun(report: RunReport): string[] {
 	const {profile, variant, replicas, events, slots, lines, hash, failure} = report;
-	const progress = isMembershipProfile(profile) ? `${lines} commands` : `${slots} slots, ${lines} messages`;
+	const progress = isReconfigurationProfile(profile)
+		? `${lines} commands`
+		: `${slots} slots, ${lines} messages`;
 	const healthy = report.healthyReplicas.map(id => `r${id}`).join(' ');
 	const faults = report.permanentFaults.join(', ') || 'none';
 	return [

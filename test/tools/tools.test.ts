@@ -38,11 +38,11 @@ test('model-check reports each scope', async () => {
 });
 
 describe('simulate', () => {
-	test('reports no slot count and no traces for a membership run', async () => {
+	test('reports no slot count and no traces for a reconfiguration run', async () => {
 		const {code, stdout, stderr} = await runTool('simulate', '--seed', '8', '--trace', 'traces');
 		expect(code).toBe(0);
 		expect(stdout).toMatch(/^seed 8: node, .* events, \d+ commands$/m);
-		expect(stderr).toBe('seed 8 is a membership run, which records no traces; use --verbose\n');
+		expect(stderr).toBe('seed 8 is a reconfiguration run, which records no traces; use --verbose\n');
 	}, 60_000);
 
 	test('records the inputs of a run that fails', async () => {

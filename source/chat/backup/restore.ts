@@ -115,7 +115,7 @@ function chooseReplicaList(
 	{cluster, isBackup, asConfigured}: RestoreOptions,
 ): ReplicaListState {
 	const voters = configuration.voters.map(({id}) => id);
-	// Discard an unfinished membership change, because the machines that it adds may not exist.
+	// Discard an unfinished reconfiguration, because the machines that it adds may not exist.
 	const cancelled = isChangePending(logged, voters) ? cancelChange(logged, voters, []) : undefined;
 	const places = (cancelled ?? logged.places).filter(({isLeaving}) => !isLeaving);
 	const configured = cluster.replicas.map(formatAddress);

@@ -27,7 +27,7 @@ type Receiver = {
 	_write(data: Buffer, encoding: string, onHandled: (error?: Error | null) => void): void;
 };
 
-/** The exports of `ws` that `checkPrivateMembers` inspects. Its type declarations leave them out. */
+/** The exports of `ws` that `checkWsInternals` inspects. Its type declarations leave them out. */
 type WsExports = {
 	readonly Receiver: new (options: {maxPayload: number; maxBufferedChunks: number}) => Partial<Receiver>;
 	readonly WebSocket: new (address: null, protocols: undefined, options: object) => object;
@@ -37,7 +37,7 @@ type WsExports = {
  * Throws a UserError if the installed `ws` lacks the private members that this module relies on. Without the
  * check, another version could turn the limits off unnoticed. See docs/dependencies.md.
  */
-export function checkPrivateMembers({Receiver, WebSocket} = ws as unknown as WsExports): void {
+export function checkWsInternals({Receiver, WebSocket} = ws as unknown as WsExports): void {
 	const receiver = new Receiver({maxPayload: 1, maxBufferedChunks: 2});
 	const hasLimits = receiver._maxPayload === 1 && receiver._maxBufferedChunks === 2;
 	// Without an address, this is a server's socket, which connects to nothing.

@@ -16,8 +16,8 @@ import type {LogPart} from './chat-log.ts';
 import {ErasureSchedule} from './erasure-schedule.ts';
 import type {FetchedSlot} from './log-fetcher.ts';
 import {LogFetcher} from './log-fetcher.ts';
-import type {ChatMembers} from './replica-set.ts';
-import {membersOf} from './replica-set.ts';
+import type {ChatReplicaSet} from './replica-set.ts';
+import {replicaSetOf} from './replica-set.ts';
 
 /** A slot as it is written to the chat log. */
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};
@@ -84,7 +84,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	founding: string | undefined;
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;
-	#members: ChatMembers;
+	#replicaSet: ChatReplicaSet;
 	/** The highest `restoredAt` reported by a peer that this replica has fetched the log from. */
 	#restoredAt: Slot = 0;
 	/** The length of the chat log at the last checkpoint. */
@@ -99,7 +99,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		this.storage = storage;
 		this.founding = options.founding;
 		this.#options = options;
-		this.#members = membersOf(cluster, state.replicas.state);
+		this.#replicaSet = replicaSetOf(cluster, state.replicas.state);
 		this.#checkpointBytes = state.end.bytes;
 		this.#erasure = new ErasureSchedule(clock.now);
 		this.#fetcher = new LogFetcher({
@@ -112,7 +112,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 					done({
 						data: bytes.toString('latin1'),
 						hash,
-						restoredAt: this.membership.replicas.restoredAt ?? 0,
+						restoredAt: this.replicaSet.replicas.restoredAt ?? 0,
 						...rest,
 					}),
 				),
@@ -131,11 +131,11 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 		return this.state.logVersion;
 	}
 
-	get membership(): ChatMembers {
+	get replicaSet(): ChatReplicaSet {
 		const {state: replicas} = this.state.replicas;
-		if (replicas !== this.#members.replicas && !this.#isBeforeRestore)
-			this.#members = membersOf(this.#options.cluster, replicas);
-		return this.#members;
+		if (replicas !== this.#replicaSet.replicas && !this.#isBeforeRestore)
+			this.#replicaSet = replicaSetOf(this.#options.cluster, replicas);
+		return this.#replicaSet;
 	}
 
 	apply(decisions: readonly ChatDecision[]): void {
@@ -214,7 +214,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	/**
-	 * True while this replica replays slots from before the cluster was restored. The old cluster's members and
+	 * True while this replica replays slots from before the cluster was restored. The old cluster's replicas and
 	 * epochs must not reach the transport or the core, because it may have removed a replica with this id.
 	 */
 	get #isBeforeRestore(): boolean {

@@ -1,10 +1,10 @@
-import type {Membership} from '../../replication/index.ts';
+import type {ReplicaSet} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {withReplicas} from '../cluster.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 
-/** The chat's replica membership, in the forms that the replication library and the server need. */
-export type ChatMembers = Membership & {
+/** The chat's replica set, in the forms that the replication library and the server need. */
+export type ChatReplicaSet = ReplicaSet & {
 	/** The replica list from the log. Its slot is 0 if it has never changed. */
 	readonly replicas: ReplicaListState;
 	/** The cluster configuration, with the replica list from the log applied. */
@@ -12,7 +12,7 @@ export type ChatMembers = Membership & {
 };
 
 /** Combines cluster.json with the log, which supersedes it once a replica has been added or removed. */
-export function membersOf(configured: ClusterConfig, replicas: ReplicaListState): ChatMembers {
+export function replicaSetOf(configured: ClusterConfig, replicas: ReplicaListState): ChatReplicaSet {
 	const cluster = withReplicas(configured, replicas);
 	const wantedVoters = cluster.replicas.flatMap(({id, isLeaving}) => (isLeaving ? [] : [id]));
 	return {

@@ -92,7 +92,7 @@ export class ChatClients {
 		});
 		replica.observe({
 			onRejected: requests => this.#intake.reject(requests, `the queue of r${this.#options.id} is full`),
-			onMembership: () => this.#publishReplicas(),
+			onReplicaSet: () => this.#publishReplicas(),
 			wakeInMs: () => (this.#intake.isWaiting ? 0 : Number.POSITIVE_INFINITY),
 			onWake: () => {
 				this.#intake.submitSoon();
@@ -104,7 +104,7 @@ export class ChatClients {
 
 	#publishReplicas(): void {
 		const {chat, directory} = this.#parts;
-		const {cluster, replicas} = chat.replica.machine.membership;
+		const {cluster, replicas} = chat.replica.machine.replicaSet;
 		// Publish the replica list only if clients' configuration may be out of date. That includes a restored
 		// cluster, whose clients may remember the old replicas.
 		if (replicas.slot === 0 && !cluster.listed && replicas.restoredAt === undefined) return;

@@ -10,7 +10,7 @@ import type {Request} from '../state/types.ts';
 
 /** The parts of a replica that `ChatVoters` uses. */
 type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'voters'> & {
-	readonly machine: Pick<ChatMachine, 'membership'>;
+	readonly machine: Pick<ChatMachine, 'replicaSet'>;
 };
 
 /**
@@ -83,7 +83,7 @@ export class ChatVoters {
 	}
 
 	get #cluster(): ClusterConfig {
-		return this.#replica.machine.membership.cluster;
+		return this.#replica.machine.replicaSet.cluster;
 	}
 
 	/**
@@ -93,7 +93,7 @@ export class ChatVoters {
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;
-		const {slot, restoredAt = 0} = machine.membership.replicas;
+		const {slot, restoredAt = 0} = machine.replicaSet.replicas;
 		return ids.length > 0 && (slot > restoredAt || majority > this.#cluster.f);
 	}
 

@@ -66,7 +66,7 @@ export class OperatorCommands {
 	 */
 	#found(): CommandResult {
 		const {core, machine, voters} = this.#replica;
-		const [first, ...others] = machine.membership.peers.map(({id}) => id);
+		const [first, ...others] = machine.replicaSet.peers.map(({id}) => id);
 		const {livePeers} = voters;
 		const hasLog = [...livePeers.values(), core.learner].some(({deliveredSlot}) => deliveredSlot > 0);
 		if (hasLog || machine.appliedSlot > 0) return {ok: false, reason: 'the cluster has already been founded'};

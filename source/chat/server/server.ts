@@ -14,7 +14,7 @@ import {loadReadMarks} from '../directory/read-marks-file.ts';
 import {openReplicaDirectory} from '../directory/replica-directory.ts';
 import {chooseConnectionLimits} from '../endpoint/connection-limits.ts';
 import {createReplicaHttpServer} from '../endpoint/http-server.ts';
-import {checkPrivateMembers} from '../endpoint/packet-limits.ts';
+import {checkWsInternals} from '../endpoint/packet-limits.ts';
 import {ChatClients} from './chat-clients.ts';
 import type {RunningChat} from './chat-replica.ts';
 import {startChatReplica} from './chat-replica.ts';
@@ -42,7 +42,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	const {cluster, id, dataDirectory, secretFile, log, recorder} = options;
 	const address = addressOf(cluster, id);
 	if (!address) throw new UserError(`there is no replica ${id} in this cluster`, 2);
-	checkPrivateMembers();
+	checkWsInternals();
 	const connectionLimits = chooseConnectionLimits(cluster, log);
 	const location = {data: dataDirectory, secretFile};
 	refuseForeignData(cluster, dataDirectory, id);
@@ -102,7 +102,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	clients = new ChatClients(options, {chat, directory, httpServer, quota, accessLog, readMarks});
 	// Accept errors such as EMFILE are not fatal; the client will retry.
 	httpServer.on('error', error => log(`cannot accept a connection: ${error.message}`, 'warn'));
-	rememberMembers(replica, dataDirectory, directory.clusterId);
+	rememberReplicas(replica, dataDirectory, directory.clusterId);
 	void replica.failure.then(error =>
 		options.onFatal(isSystemError(error) ? toUserError(directory.path, error) : error),
 	);
@@ -122,11 +122,11 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 }
 
 /** Keeps the log's replica list saved in the data directory, so that local commands can find the replicas. */
-function rememberMembers(replica: RunningChat, dataDirectory: string, cluster: string): void {
+function rememberReplicas(replica: RunningChat, dataDirectory: string, cluster: string): void {
 	const write = () => {
-		const {replicas} = replica.machine.membership;
+		const {replicas} = replica.machine.replicaSet;
 		if (replicas.slot > 0) writeKnownReplicas(knownReplicasPath(dataDirectory), {...replicas, cluster});
 	};
 	write();
-	replica.observe({onMembership: write});
+	replica.observe({onReplicaSet: write});
 }

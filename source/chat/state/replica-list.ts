@@ -46,7 +46,7 @@ export function cancelChange(
 }
 
 /**
- * The part of the replicated state that lists the replicas after membership changes. The leader adjusts the
+ * The part of the replicated state that lists the replicas after reconfigurations. The leader adjusts the
  * voters to match it (rule R12), and clients and peers learn the addresses from it.
  */
 export class ReplicaList {
@@ -56,7 +56,7 @@ export class ReplicaList {
 		this.state = from;
 	}
 
-	/** Applies a membership change, or returns the reason for denying it. */
+	/** Applies a reconfiguration, or returns the reason for denying it. */
 	change({places, after}: ChangeReplicas, slot: Slot, voters: Configuration['voters']): Denial | undefined {
 		const known = this.state;
 		if (after !== known.slot) return 'replicasChanged';

@@ -41,7 +41,7 @@ export abstract class ScenarioCluster {
 		this.#wasMachineBusy = watchProcessors();
 	}
 
-	/** The initial number of replicas. Membership changes do not update it. */
+	/** The initial number of replicas. Reconfigurations do not update it. */
 	abstract readonly replicaCount: number;
 	/** The running replicas, sorted by id. */
 	abstract get alive(): readonly ReplicaId[];

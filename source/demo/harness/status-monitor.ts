@@ -30,7 +30,7 @@ export class StatusMonitor {
 		this.#unsubscribe = this.store.subscribe(() => this.#readStatuses());
 	}
 
-	/** The cluster configuration with the current membership. */
+	/** The cluster configuration with the current replica set. */
 	get cluster(): ClusterConfig {
 		return this.#monitor.cluster;
 	}

@@ -67,7 +67,7 @@ const stableStatusMs = 250;
 /** A `ScenarioCluster` whose replicas and clients are real processes. */
 export class TestCluster extends ScenarioCluster {
 	readonly title: string;
-	/** The initial number of replicas. Membership changes do not update it. */
+	/** The initial number of replicas. Reconfigurations do not update it. */
 	readonly replicaCount: number;
 	readonly files: ClusterFiles;
 	readonly context: TestClusterContext;
@@ -76,7 +76,7 @@ export class TestCluster extends ScenarioCluster {
 	readonly #statusMonitor: StatusMonitor;
 	/** The most recent process of each replica, with its output. */
 	readonly #replicas = new Map<ReplicaId, {readonly process: ReplicaProcess; readonly lines: string[]}>();
-	/** The replicas that a membership change releases, which exit by themselves. */
+	/** The replicas that a reconfiguration releases, which exit by themselves. */
 	readonly #leaving = new Set<ReplicaId>();
 	/** The replicas that are listening and have neither been killed nor exited. */
 	readonly #alive = new Set<ReplicaId>();
@@ -116,7 +116,7 @@ export class TestCluster extends ScenarioCluster {
 
 	// Observations
 
-	/** The cluster configuration with the current membership. */
+	/** The cluster configuration with the current replica set. */
 	get cluster(): ClusterConfig {
 		return this.#statusMonitor.cluster;
 	}
@@ -215,7 +215,7 @@ export class TestCluster extends ScenarioCluster {
 		await this.waitUntil(`replica ${id} reports its status`, () => this.status(id));
 	}
 
-	/** Changes the membership by running `paxos-chat add`, `remove` or `replace`, as an operator would. */
+	/** Changes the replica set by running `paxos-chat add`, `remove` or `replace`, as an operator would. */
 	async changeMachines(command: 'add' | 'remove' | 'replace', ...args: readonly string[]): Promise<void> {
 		this.log(`paxos-chat ${command} ${args.join(' ')}`);
 		await this.programs.startCommand([command, ...args], {onLine: line => this.log(line)}).expectExit(0);
@@ -226,7 +226,7 @@ export class TestCluster extends ScenarioCluster {
 		await Promise.all(ids.map(id => this.restart(id)));
 	}
 
-	/** Runs a membership change that releases the running replicas `ids`, and waits until they exit. */
+	/** Runs a reconfiguration that releases the running replicas `ids`, and waits until they exit. */
 	async release(ids: readonly ReplicaId[], ...change: Parameters<typeof this.changeMachines>): Promise<void> {
 		const exits: string[] = [];
 		for (const id of ids) {

@@ -6,7 +6,7 @@ import {singleClusterScenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
 
 /**
- * Scenarios that change the membership under load. The log determines the voters, so clients need no update.
+ * Scenarios that change the replica set under load. The log determines the voters, so clients need no update.
  */
 
 export const replaceMachine = singleClusterScenario({

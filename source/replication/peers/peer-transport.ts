@@ -3,7 +3,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {Cancel} from '../environment.ts';
 import {randomId} from '../environment.ts';
 import type {KnownLengths} from '../journal/journal-lengths.ts';
-import type {Membership} from '../state-machine.ts';
+import type {ReplicaSet} from '../state-machine.ts';
 import type {Handshake, Prover} from '../wire/authentication.ts';
 import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {ConnectionListener, IncomingConnection, PeerAddress} from '../wire/network.ts';
@@ -57,7 +57,7 @@ type Peer<Message> = {
 
 type AuthenticatedHello = {readonly hello: PeerHello; readonly handshake: Handshake};
 
-type Members = Pick<Membership, 'peers' | 'nextId'>;
+type Replicas = Pick<ReplicaSet, 'peers' | 'nextId'>;
 
 /** Events that an application exchanges between replicas without replicating them. */
 export type SideChannel = {
@@ -108,7 +108,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	readonly #allTried = Promise.withResolvers<void>();
 	readonly #run: string;
 	readonly #ownAddress: PeerAddress;
-	#members: Members = {peers: [], nextId: 0};
+	#replicas: Replicas = {peers: [], nextId: 0};
 	#freeReserves = 0;
 	/** The founding that all connected peers have been told. */
 	#reportedFounding: Founding = null;
@@ -162,12 +162,12 @@ export class PeerTransport<Message> implements Transport<Message> {
 	}
 
 	/**
-	 * Connects to the members that the log names, and disconnects from those that it has released. Peers that
+	 * Connects to the replicas that the log names, and disconnects from those that it has released. Peers that
 	 * are not in the log yet are kept, because a replica with an outdated log needs them to catch up.
 	 */
-	setMembers(members: Members): void {
-		this.#members = members;
-		for (const address of members.peers) {
+	setReplicas(replicas: Replicas): void {
+		this.#replicas = replicas;
+		for (const address of replicas.peers) {
 			const known = this.#peers.get(address.id);
 			if (address.id === this.#options.id || known?.name === nameOf(address)) continue;
 			if (known) this.#removePeer(known);
@@ -187,7 +187,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	/** Returns true if the log has released this replica. That is permanent, because ids are never reused. */
 	isReleased(id: ReplicaId): boolean {
-		const {peers, nextId} = this.#members;
+		const {peers, nextId} = this.#replicas;
 		return id < nextId && !peers.some(peer => peer.id === id);
 	}
 

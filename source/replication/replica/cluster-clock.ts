@@ -48,7 +48,7 @@ export class ClusterClock {
 		this.#peerOffsets.set(peer, time - this.#steadyMs(this.#options.wallClock()));
 	}
 
-	/** Forgets the clocks of all peers but these, so that former members do not outvote the current ones. */
+	/** Forgets the clocks of all peers but these, so that former replicas do not outvote the current ones. */
 	retainPeers(peers: readonly ReplicaId[]): void {
 		for (const peer of this.#peerOffsets.keys()) if (!peers.includes(peer)) this.#peerOffsets.delete(peer);
 	}

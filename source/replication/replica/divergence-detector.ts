@@ -24,7 +24,7 @@ type DivergenceDetectorOptions = {
 /**
  * Detects diverging replicas by comparing hash chains. The log determines the state, so equal hashes imply
  * equal states. A replica has diverged once so many voters contradict it that no majority of the voters can
- * agree with it. Silent voters, and members without a vote, never count against it.
+ * agree with it. Silent voters, and replicas without a vote, never count against it.
  */
 export class DivergenceDetector {
 	readonly #options: DivergenceDetectorOptions;

@@ -1,26 +1,27 @@
 import type {Configuration, Message, ReplicaId} from '../../consensus/index.ts';
 import {epochOf} from '../../consensus/index.ts';
 import type {Transport} from '../peers/transport.ts';
-import type {Membership, StateMachine} from '../state-machine.ts';
+import type {ReplicaSet, StateMachine} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
 
 /**
  * Rule R13: returns true if the slot that changes the voters from `ending` to `next` releases a leaving
- * member. The state machine then drops it from its membership.
+ * replica. The state machine then drops it from its replica set.
  *
- * The member must not be a voter in either epoch. A majority of `ending` has decided this slot, and each of
+ * The replica must not be a voter in either epoch. A majority of `ending` has decided this slot, and each of
  * those voters had the log up to the start of `ending` on disk before it voted, so nothing depends on earlier
  * voters any more.
  */
 export const releases = (ending: Configuration, next: Configuration, leaver: ReplicaId): boolean =>
 	!hasVote(ending, leaver) && !hasVote(next, leaver);
 
-const hasVote = ({voters}: Configuration, member: ReplicaId): boolean => voters.some(({id}) => id === member);
+const hasVote = ({voters}: Configuration, replica: ReplicaId): boolean =>
+	voters.some(({id}) => id === replica);
 
-type Machine = Pick<StateMachine<never, never>, 'configuration' | 'membership'>;
+type Machine = Pick<StateMachine<never, never>, 'configuration' | 'replicaSet'>;
 
 /**
- * Tracks the members that are leaving and no longer have a vote, and withholds later slots from them. They
+ * Tracks the replicas that are leaving and no longer have a vote, and withholds later slots from them. They
  * stay connected until they are released, so that the new voters can fetch the log from them.
  */
 export class HandOver<Sent extends Tagged> implements Transport<Sent> {
@@ -35,11 +36,11 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 		this.#peers = peers;
 	}
 
-	/** The leaving members that have lost their vote and are waiting to be released. */
+	/** The leaving replicas that have lost their vote and are waiting to be released. */
 	get departed(): readonly ReplicaId[] {
-		const {configuration, membership} = this.#machine;
-		if (this.#cache?.configuration !== configuration || this.#cache.membership !== membership)
-			this.#cache = {configuration, membership, departed: departedMembers(membership, configuration)};
+		const {configuration, replicaSet} = this.#machine;
+		if (this.#cache?.configuration !== configuration || this.#cache.replicaSet !== replicaSet)
+			this.#cache = {configuration, replicaSet, departed: departedReplicas(replicaSet, configuration)};
 		return this.#cache.departed;
 	}
 
@@ -56,7 +57,7 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 	#isWithheld(sent: Tagged): boolean {
 		const message = sent as Message<unknown>;
 		switch (message.type) {
-			// Let proposals of earlier epochs through: batching may have delayed the one that removed the member's
+			// Let proposals of earlier epochs through: batching may have delayed the one that removed the replica's
 			// vote.
 			case 'accept':
 				return epochOf(message.view) >= this.#machine.configuration.epoch;
@@ -70,5 +71,5 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 	}
 }
 
-const departedMembers = ({peers, wantedVoters}: Membership, configuration: Configuration) =>
+const departedReplicas = ({peers, wantedVoters}: ReplicaSet, configuration: Configuration) =>
 	peers.flatMap(({id}) => (wantedVoters.includes(id) || hasVote(configuration, id) ? [] : [id]));

@@ -27,7 +27,7 @@ export type ReplicaSetup<Command, Transfer> = {
 	 */
 	readonly directory: LockedDirectory;
 	readonly identity: ReplicaIdentity;
-	/** This replica's address, and the peers to try first. The state machine's membership supersedes them. */
+	/** This replica's address, and the peers to try first. The state machine's replica set supersedes them. */
 	readonly peers: readonly PeerAddress[];
 	/** The key with which the replicas of the cluster authenticate each other. */
 	readonly secret: Buffer;

@@ -23,7 +23,7 @@ import {NetworkFaults} from '../peers/network-faults.ts';
 import {PeerTransport} from '../peers/peer-transport.ts';
 import {RetransmissionLimiter} from '../peers/retransmission-limiter.ts';
 import {toCoreOptions} from '../settings.ts';
-import type {Guard, Membership, StateMachine, TransferChannel} from '../state-machine.ts';
+import type {Guard, ReplicaSet, StateMachine, TransferChannel} from '../state-machine.ts';
 import type {LibraryMessage, LogHash, PeerMessage, Probe, Tagged} from '../wire/messages.ts';
 import {isLibraryMessage} from '../wire/messages.ts';
 import {createPacketCodec} from '../wire/packet-codec.ts';
@@ -59,8 +59,8 @@ export type ReplicaObserver<Command> = {
 	onClockDifference?(differenceMs: number): void;
 	/** Called when this replica's disk has become slow or much slower, and with null when that has ended. */
 	onSlowSync?(sync: SlowSync | null): void;
-	/** Called when the state machine's membership has changed. */
-	onMembership?(): void;
+	/** Called when the state machine's replica set has changed. */
+	onReplicaSet?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
 	onReport?(): void;
 	/**
@@ -140,7 +140,7 @@ export class RunningReplica<
 	 * Events emitted during recovery, buffered until observers have been added. Undefined once the loop runs.
 	 */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
-	#membership: Membership | undefined;
+	#replicaSet: ReplicaSet | undefined;
 	/** The pending write of the release marker; set when the cluster releases this replica. Never rejects. */
 	#releasing: Promise<void> | undefined;
 	#stopping: Promise<void> | undefined;
@@ -190,7 +190,7 @@ export class RunningReplica<
 			core,
 			clock,
 			electionTimeoutMs: settings.electionTimeoutMs,
-			membership: () => machine.membership,
+			replicaSet: () => machine.replicaSet,
 			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
 			changeVoters: next => this.changeVoters(next),
 		});
@@ -389,7 +389,7 @@ export class RunningReplica<
 	/** Listens for peers, and starts the loop on the next turn. Only `startReplica` calls this. */
 	async connect(): Promise<void> {
 		this.#results?.onJournaled(this.core.learner.deliveredSlot);
-		this.#updateMembership();
+		this.#updateReplicaSet();
 		await this.peers.listen();
 		this.#setup.environment.clock.defer(
 			this.guard(() => {
@@ -518,18 +518,18 @@ export class RunningReplica<
 	}
 
 	#onStateChanged(): void {
-		// During journal replay, skip the intermediate memberships; only the last one matters.
-		if (this.#membership) this.#updateMembership();
+		// During journal replay, skip the intermediate replica sets; only the last one matters.
+		if (this.#replicaSet) this.#updateReplicaSet();
 		this.#reads.check();
 	}
 
-	#updateMembership(): void {
-		const {membership} = this.machine;
-		if (membership === this.#membership) return;
-		this.#membership = membership;
-		this.peers.setMembers(membership);
-		this.clusterClock.retainPeers(membership.peers.map(({id}) => id));
-		for (const observer of this.#observers) observer.onMembership?.();
+	#updateReplicaSet(): void {
+		const {replicaSet} = this.machine;
+		if (replicaSet === this.#replicaSet) return;
+		this.#replicaSet = replicaSet;
+		this.peers.setReplicas(replicaSet);
+		this.clusterClock.retainPeers(replicaSet.peers.map(({id}) => id));
+		for (const observer of this.#observers) observer.onReplicaSet?.();
 		if (this.peers.isReleased(this.core.options.id)) this.#release();
 	}
 
@@ -548,7 +548,7 @@ export class RunningReplica<
 	 */
 	get #twoPeers(): readonly ReplicaId[] | undefined {
 		const {voters} = this.core.voters.configuration;
-		if (voters.length !== 3 || this.machine.membership.peers.length !== 3) return undefined;
+		if (voters.length !== 3 || this.machine.replicaSet.peers.length !== 3) return undefined;
 		if (voters.some(({id, storageId}) => (this.peers.senderOf(id)?.storageId ?? storageId) !== storageId))
 			return undefined;
 		return voters.map(({id}) => id).filter(id => id !== this.core.options.id);
@@ -564,7 +564,7 @@ export class RunningReplica<
 	}
 
 	#onWake(): void {
-		this.#updateMembership();
+		this.#updateReplicaSet();
 		this.#reportSlowSync();
 		for (const observer of this.#observers) observer.onWake?.();
 		if (this.#handOver.departed.length > 0) this.voters.confirmHandOver();

@@ -8,7 +8,7 @@ export type Versioning<Command> = {
 	/** The highest version of the state machine that this program implements. */
 	readonly supportedVersion: number;
 	/** The replicas that must all be up and support a version before the leader raises the log to it. */
-	readonly waitsFor: 'voters' | 'members';
+	readonly waitsFor: 'voters' | 'replicas';
 	/**
 	 * True if the log's versions are those of the wire protocol. A peer that speaks an older one than the log
 	 * is then refused in the handshake.
@@ -23,7 +23,7 @@ export type Versioning<Command> = {
 type VersionPolicyOptions<Command> = {
 	readonly versioning: Versioning<Command>;
 	readonly core: Replica<Command>;
-	readonly machine: Pick<StateMachine<Command, never>, 'logVersion' | 'membership'>;
+	readonly machine: Pick<StateMachine<Command, never>, 'logVersion' | 'replicaSet'>;
 	readonly voters: Pick<VoterPolicy<Command>, 'active' | 'isPaused' | 'livePeers'>;
 	/** Returns the version that a peer has reported on its current connection; undefined if there is none. */
 	reportedBy(peer: ReplicaId): number | undefined;
@@ -77,7 +77,7 @@ export class VersionPolicy<Command> {
 	get #requiredVersions(): ReadonlyMap<ReplicaId, number> {
 		const {core, machine, versioning} = this.#options;
 		const ids =
-			versioning.waitsFor === 'voters' ? core.voters.ids : machine.membership.peers.map(({id}) => id);
+			versioning.waitsFor === 'voters' ? core.voters.ids : machine.replicaSet.peers.map(({id}) => id);
 		return new Map(ids.map(id => [id, this.supportedBy(id) ?? 0]));
 	}
 }

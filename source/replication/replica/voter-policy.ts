@@ -1,7 +1,7 @@
 import type {Configuration, Replica, ReplicaId, Slot, Voter} from '../../consensus/index.ts';
 import {majorityOf} from '../../consensus/index.ts';
 import type {Clock} from '../environment.ts';
-import type {Membership} from '../state-machine.ts';
+import type {ReplicaSet} from '../state-machine.ts';
 
 /** The peers with a recent heartbeat, each with its storage id and its last delivered slot. */
 export type LivePeers = ReadonlyMap<ReplicaId, {readonly storageId: string; readonly deliveredSlot: Slot}>;
@@ -18,15 +18,15 @@ type VoterPolicyOptions<Command> = {
 	readonly clock: Pick<Clock, 'now'>;
 	/** How long a heartbeat counts as a sign of life. */
 	readonly electionTimeoutMs: number;
-	membership(): Pick<Membership, 'wantedVoters' | 'allowsVoters'>;
+	replicaSet(): Pick<ReplicaSet, 'wantedVoters' | 'allowsVoters'>;
 	/** Returns the storage id of a connected peer; undefined if the peer is not connected. */
 	storageIdOf(peer: ReplicaId): string | undefined;
 	changeVoters(next: Configuration): void;
 };
 
 /**
- * Tracks which peers are alive, and on the leader moves the voters toward the state machine's membership
- * (rule R12). A member gets its vote once it has caught up. New storage of an existing voter gets one only
+ * Tracks which peers are alive, and on the leader moves the voters toward the state machine's replica set
+ * (rule R12). A replica gets its vote once it has caught up. New storage of an existing voter gets one only
  * through `replace`, because the old storage may merely be unreachable.
  */
 export class VoterPolicy<Command> {
@@ -36,7 +36,7 @@ export class VoterPolicy<Command> {
 		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
 	>();
 	/**
-	 * The current catch-up round of each non-voting member, with the leader's delivered slot at the start of
+	 * The current catch-up round of each non-voting replica, with the leader's delivered slot at the start of
 	 * the round (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Rounds are timed because lag
 	 * in slots is misleading: a few slots may hold megabytes.
 	 */
@@ -89,10 +89,10 @@ export class VoterPolicy<Command> {
 		return this.hasQuorum && !failureDetector.isSuspecting ? leader : null;
 	}
 
-	/** The members that should be voters, but are not in the current configuration. */
+	/** The replicas that should be voters, but are not in the current configuration. */
 	get missing(): readonly ReplicaId[] {
-		const {core, membership} = this.#options;
-		return membership().wantedVoters.filter(id => !core.voters.has(id));
+		const {core, replicaSet} = this.#options;
+		return replicaSet().wantedVoters.filter(id => !core.voters.has(id));
 	}
 
 	/** Returns the slot that a peer had delivered at its last heartbeat, however old that is. */
@@ -112,7 +112,7 @@ export class VoterPolicy<Command> {
 
 	/**
 	 * On the leader, proposes another epoch with the same voters. Deciding it confirms that they have taken
-	 * over, and so releases the members that have left (rule R13).
+	 * over, and so releases the replicas that have left (rule R13).
 	 */
 	confirmHandOver(): void {
 		const {core, changeVoters} = this.#options;
@@ -176,8 +176,8 @@ export class VoterPolicy<Command> {
 	}
 
 	#adjust(): void {
-		const {core, changeVoters, membership} = this.#options;
-		const {wantedVoters, allowsVoters} = membership();
+		const {core, changeVoters, replicaSet} = this.#options;
+		const {wantedVoters, allowsVoters} = replicaSet();
 		const {ids} = core.voters;
 		const {missing} = this;
 		const leaving = ids.filter(id => !wantedVoters.includes(id));

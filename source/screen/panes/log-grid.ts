@@ -329,7 +329,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	invite: 'an invitation',
 	revoke: 'a member was removed',
 	redact: 'the text of a message was removed',
-	changeReplicas: 'a membership change',
+	changeReplicas: 'a reconfiguration',
 	link: 'an invitation for a device',
 	addDevice: 'a new device',
 	removeDevice: 'the removal of a device',

@@ -112,7 +112,7 @@ test('expires the old sessions, and clients keep their sequence numbers', async 
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 /**
- * Creates an invited user's request to open a session or, given `change`, an operator's membership request.
+ * Creates an invited user's request to open a session or, given `change`, an operator's reconfiguration.
  */
 function opening(nameKey: string, change?: AdminChange): Request {
 	const head = {nonce: `nonce for ${nameKey}`, nick: nameKey};

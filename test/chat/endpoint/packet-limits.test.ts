@@ -1,12 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import * as ws from 'ws';
-import {checkPrivateMembers} from '../../../source/chat/endpoint/packet-limits.ts';
+import {checkWsInternals} from '../../../source/chat/endpoint/packet-limits.ts';
 
-const installed = ws as unknown as NonNullable<Parameters<typeof checkPrivateMembers>[0]>;
+const installed = ws as unknown as NonNullable<Parameters<typeof checkWsInternals>[0]>;
 
-describe('checkPrivateMembers', () => {
+describe('checkWsInternals', () => {
 	test('accepts the installed version of ws', () => {
-		expect(() => checkPrivateMembers()).not.toThrow();
+		expect(() => checkWsInternals()).not.toThrow();
 	});
 
 	class WithoutLimits {
@@ -22,7 +22,7 @@ describe('checkPrivateMembers', () => {
 		['the write method', {Receiver: WithoutWrite}],
 		['the receiver', {WebSocket: class {}}],
 	])('refuses a version that has renamed %s', (_, changes) => {
-		expect(() => checkPrivateMembers({...installed, ...changes})).toThrow(
+		expect(() => checkWsInternals({...installed, ...changes})).toThrow(
 			'the installed version of the package ws',
 		);
 	});

@@ -1,6 +1,6 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
-import {membersOf} from '../../../source/chat/log/replica-set.ts';
+import {replicaSetOf} from '../../../source/chat/log/replica-set.ts';
 import {ChatVoters} from '../../../source/chat/server/chat-voters.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import type {Request} from '../../../source/chat/state/types.ts';
@@ -124,7 +124,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		const current = new Proxy({}, {get: (_, key) => core[key as keyof Core]}) as Replica<Request>;
 		create = f => {
 			const replicas = Array.from({length: 2 * f + 1}, (_, id) => ({id, host: 'h', port: 1, bind: 'h'}));
-			const membership = membersOf(
+			const replicaSet = replicaSetOf(
 				{...defaults, f, open: true, replicas},
 				new ReplicatedState({sessions: 1}).replicas.state,
 			);
@@ -132,11 +132,11 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 				core: current,
 				clock: {now: () => now},
 				electionTimeoutMs: 1000,
-				membership: () => membership,
+				replicaSet: () => replicaSet,
 				storageIdOf: peer => storages[peer],
 				changeVoters: next => proposed.push(next),
 			});
-			return new ChatVoters({core: current, voters: policy, machine: {membership}}, line =>
+			return new ChatVoters({core: current, voters: policy, machine: {replicaSet}}, line =>
 				logged.push(line),
 			);
 		};

@@ -30,7 +30,7 @@ async function replicas(): Promise<readonly ReplicaRow[]> {
 const voterIds = async () =>
 	(await replicas()).flatMap(({id, state, role}) => (state === 'up' && role !== 'nonVoting' ? [id] : []));
 
-test('refuses unsafe or invalid membership changes', async () => {
+test('refuses unsafe or invalid reconfigurations', async () => {
 	// The commands run concurrently, and each one probes its address by listening on it.
 	const [address = '', other = ''] = await newAddresses(2);
 	const stranger = createServer().listen(0, '127.0.0.1');

@@ -127,7 +127,7 @@ describe('PeerTransport: separate foundings', () => {
 		zero.founding = 'first';
 		one.founding = 'second';
 		const addresses = addressesOf([zero, one]);
-		zero.open(addresses).transport.setMembers({peers: addressesOf([zero]), nextId: 2});
+		zero.open(addresses).transport.setReplicas({peers: addressesOf([zero]), nextId: 2});
 		one.open(addresses);
 		await Promise.all([zero, one].map(untilRefused));
 		expect(one.logLines).toEqual([
@@ -344,7 +344,7 @@ describe('PeerTransport: refused handshakes', () => {
 	test('admits a replica that its log does not know yet, and notifies a released one', async () => {
 		const [one, two, three] = [await listen(1), await listen(2), await listen(3)];
 		two.open(addressesOf([two]));
-		two.transport.setMembers({peers: addressesOf([{id: 0, port: 1}, two]), nextId: 3});
+		two.transport.setReplicas({peers: addressesOf([{id: 0, port: 1}, two]), nextId: 3});
 		three.open(addressesOf([two, three]));
 		await until(() => two.connectedPeers.includes(3) && three.connectedPeers.includes(2));
 		one.open(addressesOf([one, two]));
@@ -353,11 +353,11 @@ describe('PeerTransport: refused handshakes', () => {
 		expect(two.connectedPeers).toEqual([3]);
 	});
 
-	test('keeps the current members while it replays a log that names only former ones', async () => {
+	test('keeps the current replicas while it replays a log that names only former ones', async () => {
 		const [zero, one, two] = await connectPeers(3);
-		two.transport.setMembers({peers: addressesOf([zero]), nextId: 1});
+		two.transport.setReplicas({peers: addressesOf([zero]), nextId: 1});
 		expect(two.connectedPeers).toEqual([0, 1]);
-		two.transport.setMembers({peers: addressesOf([one, two]), nextId: 3});
+		two.transport.setReplicas({peers: addressesOf([one, two]), nextId: 3});
 		expect(two.connectedPeers).toEqual([1]);
 	});
 

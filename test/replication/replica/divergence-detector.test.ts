@@ -45,7 +45,7 @@ describe('DivergenceDetector', () => {
 	});
 
 	test.each([
-		['members without a vote', createDetector(3), [1, 3, 4, 5]],
+		['replicas without a vote', createDetector(3), [1, 3, 4, 5]],
 		["a voter's new storage", createDetector(3, peer => (peer === 2 ? 'new' : `storage ${peer}`)), [1, 2]],
 		['anyone before the log names its voters', createDetector(0), [1, 2]],
 	])('does not count %s', (_name, {receive, divergences}, peers) => {

@@ -1,11 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
 import type {Replica, ReplicaId} from '../../../source/consensus/index.ts';
 import {type Versioning, VersionPolicy} from '../../../source/replication/replica/version-policy.ts';
-import type {Membership} from '../../../source/replication/state-machine.ts';
+import type {ReplicaSet} from '../../../source/replication/state-machine.ts';
 
 /** What replica 0 knows. Replicas 0 to 2 vote, replica 3 does not, and the log has version 1. */
 const allUpgraded = {
-	waitsFor: 'members' as Versioning<number>['waitsFor'],
+	waitsFor: 'replicas' as Versioning<number>['waitsFor'],
 	phase: 'leading',
 	isPaused: false,
 	/** The supported versions, by replica. */
@@ -29,7 +29,7 @@ function check(changes: Partial<typeof allUpgraded>) {
 		core: {options: {id: 0}, proposer: {phase}, voters: {ids: [0, 1, 2]}} as unknown as Replica<number>,
 		machine: {
 			logVersion: {version: 1, slot: 1},
-			membership: {peers: [0, 1, 2, 3].map(id => ({id}))} as unknown as Membership,
+			replicaSet: {peers: [0, 1, 2, 3].map(id => ({id}))} as unknown as ReplicaSet,
 		},
 		voters: {active, isPaused, livePeers: new Map(live.map(id => [id, {storageId: '', deliveredSlot: 1}]))},
 		reportedBy: (peer: ReplicaId) => versions[peer],
@@ -41,7 +41,7 @@ function check(changes: Partial<typeof allUpgraded>) {
 }
 
 describe('VersionPolicy', () => {
-	test('raises the version to the highest one that all members support', () => {
+	test('raises the version to the highest one that all replicas support', () => {
 		expect(check({versions: [3, 3, 2, 3]})).toEqual({
 			proposed: [2],
 			logged: ['raising to 2'],
@@ -50,12 +50,12 @@ describe('VersionPolicy', () => {
 	});
 
 	test.each([
-		['no member supports a later version', {versions: [1, 1, 1, 1]}, []],
+		['no replica supports a later version', {versions: [1, 1, 1, 1]}, []],
 		['the leader is too old', {versions: [1, 3, 3, 3]}, [0]],
 		['a voter is too old', {versions: [3, 1, 3, 3]}, [1]],
-		['a member without a vote is too old', {versions: [3, 3, 3, 1]}, [3]],
-		['a member has not reported on its current connection', {versions: [3, 3, 3, undefined]}, [3]],
-		['a member is silent', {live: [1, 2]}, [3]],
+		['a replica without a vote is too old', {versions: [3, 3, 3, 1]}, [3]],
+		['a replica has not reported on its current connection', {versions: [3, 3, 3, undefined]}, [3]],
+		['a replica is silent', {live: [1, 2]}, [3]],
 		['a voter runs with other storage', {active: [0, 1]}, []],
 		['this replica does not lead', {phase: 'idle'}, []],
 		['the cluster is shutting down', {isPaused: true}, []],
@@ -63,7 +63,7 @@ describe('VersionPolicy', () => {
 		expect(check(changes)).toEqual({proposed: [], logged: [], holdingBack});
 	});
 
-	test('ignores members without a vote if it waits only for voters', () => {
+	test('ignores replicas without a vote if it waits only for voters', () => {
 		expect(check({waitsFor: 'voters', versions: [3, 3, 3, 1]}).proposed).toEqual([3]);
 		expect(check({waitsFor: 'voters', versions: [3, 1, 3, 3]}).proposed).toEqual([]);
 	});

@@ -17,8 +17,8 @@ import {isReleasedError, randomId} from '../../../source/replication/index.ts';
 import {hostOf} from '../faulty-links.ts';
 import {dataDirectory, initialFiles} from '../founding.ts';
 import type {Crash} from '../simulated-machine.ts';
-import type {MembershipSimulation} from './reconfiguration-simulation.ts';
-import {type HostStatus, MemberHost, type Move} from './replica-host.ts';
+import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
+import {type HostStatus, type Move, ReplicaHost} from './replica-host.ts';
 
 /** Interval at which a request is resubmitted until it has a result. */
 const pollMs = 50;
@@ -29,7 +29,7 @@ export type KnownReplicasFile = {list: ReplicaListState};
 export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange});
 
 /** A machine that runs a chat replica, and also plays the role of its clients and of the CLI. */
-export class ChatHost extends MemberHost {
+export class ChatHost extends ReplicaHost {
 	readonly largeCommandLength = 3000;
 	readonly hasRetries = false;
 	readonly learnsOfRelease: boolean;
@@ -40,7 +40,7 @@ export class ChatHost extends MemberHost {
 	 * `shared` models a data directory used by all replicas, as on a single computer. By default each has its
 	 * own.
 	 */
-	constructor(simulation: MembershipSimulation, id: number, shared?: KnownReplicasFile) {
+	constructor(simulation: ReconfigurationSimulation, id: number, shared?: KnownReplicasFile) {
 		const {founders} = simulation;
 		super(simulation, id, initialFiles(id, id < founders && !simulation.startsEmpty ? founders : 0));
 		this.#known = shared ?? createKnownReplicasFile();
@@ -51,8 +51,8 @@ export class ChatHost extends MemberHost {
 	get status(): HostStatus | undefined {
 		if (!this.#chat) return undefined;
 		const {state, replica} = this.#chat;
-		const members = replica.machine.membership.peers.length;
-		return {length: state.position, members, voters: state.configuration.voters.length};
+		const replicas = replica.machine.replicaSet.peers.length;
+		return {length: state.position, replicas, voters: state.configuration.voters.length};
 	}
 
 	/** Opens a session and sends one message in it. */
@@ -85,7 +85,7 @@ export class ChatHost extends MemberHost {
 	 * replicas.
 	 */
 	async move({newcomers, leavers, isCancelled}: Move): Promise<boolean> {
-		const {cluster, replicas} = this.#chat!.replica.machine.membership;
+		const {cluster, replicas} = this.#chat!.replica.machine.replicaSet;
 		if (newcomers.every(({id}) => id < replicas.nextId)) {
 			if (isCancelled) return this.#cancel();
 			for (const host of newcomers) if (#known in host) host.#remember(replicas);
@@ -107,7 +107,7 @@ export class ChatHost extends MemberHost {
 	/** Mimics `paxos-chat cancel`. Resolves with true if there is nothing left to cancel. */
 	async #cancel(): Promise<boolean> {
 		const {replica} = this.#chat!;
-		const {replicas} = replica.machine.membership;
+		const {replicas} = replica.machine.replicaSet;
 		const voters = replica.core.voters.ids;
 		if (!isChangePending(replicas, voters)) return true;
 		const places = cancelChange(replicas, voters, []);
@@ -144,9 +144,9 @@ export class ChatHost extends MemberHost {
 			},
 		});
 		if (!process.isAlive) return;
-		const remember = () => this.#remember(chat.replica.machine.membership.replicas);
+		const remember = () => this.#remember(chat.replica.machine.replicaSet.replicas);
 		remember();
-		chat.replica.observe({onMembership: remember});
+		chat.replica.observe({onReplicaSet: remember});
 		void chat.replica.failure.then(onStop);
 		this.#chat = chat;
 	}

@@ -1,13 +1,13 @@
 import {defaultSettings} from '../simulation.ts';
-import {MembershipSimulation} from './reconfiguration-simulation.ts';
+import {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
 
 /**
- * Runs `MembershipSimulation.runInterruptedHandOver` on a chat with this many members. Resolves with the
+ * Runs `ReconfigurationSimulation.runInterruptedHandOver` on a chat with this many replicas. Resolves with the
  * failure, or with undefined if the cluster recovers.
  */
-export function runInterruptedHandOver(members: number, seed: number): Promise<string | undefined> {
-	const options = {application: 'chat', settings: defaultSettings, members, moves: [members]} as const;
-	return new MembershipSimulation(seed, options).runInterruptedHandOver().then(
+export function runInterruptedHandOver(replicas: number, seed: number): Promise<string | undefined> {
+	const options = {application: 'chat', settings: defaultSettings, replicas, moves: [replicas]} as const;
+	return new ReconfigurationSimulation(seed, options).runInterruptedHandOver().then(
 		() => undefined,
 		(error: Error) => error.message,
 	);

@@ -6,7 +6,7 @@ import {hostOf} from '../faulty-links.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import type {Crash} from '../simulated-machine.ts';
 import {titleOf} from './history.ts';
-import {type HostStatus, MemberHost, type Move} from './replica-host.ts';
+import {type HostStatus, type Move, ReplicaHost} from './replica-host.ts';
 
 /** The probability that a start deploys version 2, and that a later one rolls back to version 1. */
 const upgradeChance = 0.5;
@@ -26,7 +26,7 @@ const unlessTooOld = (error: Error): Promise<never> =>
  * cluster at version 1. Any later start may deploy version 2, whose snapshots have another shape, or roll
  * back.
  */
-export class NodeHost extends MemberHost {
+export class NodeHost extends ReplicaHost {
 	/** Large enough to trigger the limit on retransmissions. */
 	readonly largeCommandLength = 10_000;
 	readonly hasRetries = true;
@@ -47,7 +47,7 @@ export class NodeHost extends MemberHost {
 	get status(): HostStatus | undefined {
 		const members = this.#node?.status().members;
 		const voters = members?.filter(({isVoting}) => isVoting).length ?? 0;
-		return members && {length: this.#list.length, members: members.length, voters};
+		return members && {length: this.#list.length, replicas: members.length, voters};
 	}
 
 	submit(command: string, signal?: AbortSignal): Promise<unknown> {
@@ -135,7 +135,7 @@ export class NodeHost extends MemberHost {
 		if (!simulation.isHealed) simulation.cover('the version was raised amid faults');
 		simulation.history.onUpgraded(this.id, this.#list.length);
 		const members = this.#node?.status().members ?? [];
-		const isTooOld = (host: MemberHost) =>
+		const isTooOld = (host: ReplicaHost) =>
 			#hasRunVersionTwo in host &&
 			!host.#hasRunVersionTwo &&
 			members.some(({address}) => address === addressOfMachine(host.id));

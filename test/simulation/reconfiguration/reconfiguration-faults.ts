@@ -1,20 +1,20 @@
 import type {Configuration} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
-import type {MembershipSimulation} from './reconfiguration-simulation.ts';
-import type {MemberHost} from './replica-host.ts';
+import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
+import type {ReplicaHost} from './replica-host.ts';
 
 /** Probability of a sudden fault per event. */
 const faultChance = 0.004;
 /** Probability that a change of voters, a join request or a read triggers a targeted fault. */
 const aimedChance = 0.3;
 
-/** Injects the sudden faults of a `MembershipSimulation`. All of them end when the cluster is healed. */
-export class MembershipFaults {
-	readonly #simulation: MembershipSimulation;
+/** Injects the sudden faults of a `ReconfigurationSimulation`. All of them end when the cluster is healed. */
+export class ReconfigurationFaults {
+	readonly #simulation: ReconfigurationSimulation;
 	/** The epochs whose first slot has been seen on the wire. */
 	readonly #seenEpochs = new Set<number>();
 
-	constructor(simulation: MembershipSimulation) {
+	constructor(simulation: ReconfigurationSimulation) {
 		this.#simulation = simulation;
 		simulation.joinNetwork.onJoin = sender => this.#onJoin(simulation.hosts[Number(sender)]!);
 	}
@@ -51,7 +51,7 @@ export class MembershipFaults {
 		if (isHealed || epoch === undefined || this.#seenEpochs.has(epoch)) return;
 		this.#seenEpochs.add(epoch);
 		if (!random.chance(aimedChance)) return;
-		const staying = hosts.filter(({role}) => role === 'member');
+		const staying = hosts.filter(({role}) => role === 'stayer');
 		this.#injectOneOf({
 			'blackout during a hand-over': () =>
 				eventQueue.schedule(
@@ -66,7 +66,7 @@ export class MembershipFaults {
 	}
 
 	/** Sometimes delays what a reader receives, so that others acknowledge commands while its query is open. */
-	onRead({id}: MemberHost): void {
+	onRead({id}: ReplicaHost): void {
 		const {ids, isHealed, links, random} = this.#simulation;
 		if (isHealed || !random.chance(aimedChance)) return;
 		this.#simulation.cover('fault: slow link');
@@ -86,7 +86,7 @@ export class MembershipFaults {
 	/**
 	 * Sometimes delays a join request until after its sender has crashed. Returns true if it is delivered now.
 	 */
-	#onJoin(sender: MemberHost): boolean {
+	#onJoin(sender: ReplicaHost): boolean {
 		const {eventQueue, isHealed, joinNetwork, random} = this.#simulation;
 		if (isHealed || !random.chance(aimedChance)) return true;
 		this.#simulation.cover('fault: late join');
@@ -100,7 +100,7 @@ export class MembershipFaults {
 		eventQueue.schedule(random.between(20, 600), () => this.#simulation.isHealed || run());
 	}
 
-	#crash(host: MemberHost | undefined): void {
+	#crash(host: ReplicaHost | undefined): void {
 		const {random, isHealed} = this.#simulation;
 		if (!host?.process || isHealed) return;
 		host.crash({isNoticed: random.chance(0.5), isPowerCut: random.chance(0.5)});
@@ -111,14 +111,14 @@ export class MembershipFaults {
 		for (const host of this.#simulation.hosts) this.#crash(host);
 	}
 
-	#isolate({id}: MemberHost): void {
+	#isolate({id}: ReplicaHost): void {
 		const {links} = this.#simulation;
 		links.isolate(id);
 		this.#later(() => links.rejoin(id));
 	}
 
 	/** Crashes a machine soon after it has synced its next snapshot, while it replaces the older one. */
-	#crashAfterSnapshot(host: MemberHost): void {
+	#crashAfterSnapshot(host: ReplicaHost): void {
 		const {eventQueue, random} = this.#simulation;
 		host.disk.onSynced = path => {
 			if (path.includes('snapshot'))

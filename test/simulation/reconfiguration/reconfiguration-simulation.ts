@@ -11,8 +11,8 @@ import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
 import {History, titleOf} from './history.ts';
 import {JoinNetwork} from './join-channel.ts';
 import {NodeHost} from './node-host.ts';
-import {MembershipFaults, nextConfigurationIn} from './reconfiguration-faults.ts';
-import type {MemberHost, Move} from './replica-host.ts';
+import {nextConfigurationIn, ReconfigurationFaults} from './reconfiguration-faults.ts';
+import type {Move, ReplicaHost} from './replica-host.ts';
 
 const faults: FaultProfile = {
 	...noFaults,
@@ -27,27 +27,27 @@ const faults: FaultProfile = {
  * retries.
  */
 const healingUnits = 12_000;
-/** The number of large commands that one member misses before the cluster is healed. */
+/** The number of large commands that one replica misses before the cluster is healed. */
 const backlogCommands = 24;
-/** The bandwidth over which the lagging member must catch up, in bytes per time unit (20 KB/s). */
+/** The bandwidth over which the lagging replica must catch up, in bytes per time unit (20 KB/s). */
 const backlogBandwidth = 100;
 /** Duration of the isolation in an interrupted hand-over: enough for several elections and reconnections. */
 const isolationUnits = 2000;
 /** The probability that a read or a command has a signal that aborts. */
 const abortChance = 0.2;
 
-export type MembershipOptions = {
+export type ReconfigurationOptions = {
 	readonly application: 'node' | 'chat';
 	readonly settings: Settings;
-	/** The number of members, before and after each move. */
-	readonly members: number;
-	/** For each move, the number of members that new machines replace. */
+	/** The number of replicas, before and after each move. */
+	readonly replicas: number;
+	/** For each move, the number of replicas that new machines replace. */
 	readonly moves: readonly number[];
 };
 
 /** A call of `submit` whose outcome is not known. */
 type Call = {
-	readonly host: MemberHost;
+	readonly host: ReplicaHost;
 	readonly process: unknown;
 	readonly observedLength: number;
 	readonly isAborted: boolean;
@@ -56,12 +56,12 @@ type Call = {
 const isInProgress = ({host, process, isAborted}: Call) => host.process === process && !isAborted;
 
 /**
- * A deterministic simulation of a cluster whose members are replaced under faults. Like TigerBeetle's
+ * A deterministic simulation of a cluster whose replicas are replaced under faults. Like TigerBeetle's
  * simulator, it then checks liveness: it heals the network and starts every machine that was not released.
  * Within a time limit, every request must be answered, every move must complete, and all states must
  * converge.
  */
-export class MembershipSimulation extends World {
+export class ReconfigurationSimulation extends World {
 	readonly history = new History();
 	readonly joinNetwork = new JoinNetwork();
 	readonly settings: LibrarySettings;
@@ -72,12 +72,12 @@ export class MembershipSimulation extends World {
 	 * found` throughout the run.
 	 */
 	readonly startsEmpty: boolean;
-	readonly hosts: readonly MemberHost[];
+	readonly hosts: readonly ReplicaHost[];
 	isHealed = false;
 	/** The longest wait for a result after recovery, in ticks. */
 	slowestTicks = 0;
-	readonly #options: MembershipOptions;
-	readonly #faults: MembershipFaults;
+	readonly #options: ReconfigurationOptions;
+	readonly #faults: ReconfigurationFaults;
 	readonly #traffic = new CatchUpTraffic();
 	/** The outstanding calls by command, in order of submission. */
 	readonly #calls = new Map<string, Call>();
@@ -95,11 +95,11 @@ export class MembershipSimulation extends World {
 	 */
 	#isRedundant = false;
 
-	constructor(seed: number, options: MembershipOptions) {
-		const {application, members, moves, settings} = options;
+	constructor(seed: number, options: ReconfigurationOptions) {
+		const {application, replicas, moves, settings} = options;
 		super(
 			seed,
-			moves.reduce((sum, count) => sum + count, members),
+			moves.reduce((sum, count) => sum + count, replicas),
 			faults,
 		);
 		const {random} = this;
@@ -107,32 +107,32 @@ export class MembershipSimulation extends World {
 		// A replica that is behind catches up either from the log of its peers or from a snapshot.
 		this.settings = toLibrarySettings({...settings, retainBytes: random.pick([settings.retainBytes, 1e6])});
 		this.checkpointBytes = random.pick([600, 2000, 5000]);
-		this.founders = members;
+		this.founders = replicas;
 		this.startsEmpty = application === 'chat' && random.chance(0.3);
 		const sharedFile = random.chance(0.5) ? createKnownReplicasFile() : undefined;
 		this.hosts = this.ids.map(id =>
 			application === 'node' ? new NodeHost(this, id) : new ChatHost(this, id, sharedFile),
 		);
-		this.#faults = new MembershipFaults(this);
+		this.#faults = new ReconfigurationFaults(this);
 		this.links.onArrival = (from, to, packet) => {
 			this.#faults.onPacket(packet);
 			this.#traffic.onPacket(from, to, packet);
 		};
 	}
 
-	get members(): readonly MemberHost[] {
-		return this.hosts.filter(({role}) => role === 'member');
+	get replicas(): readonly ReplicaHost[] {
+		return this.hosts.filter(({role}) => role === 'stayer');
 	}
 
 	/** Runs a phase with faults until `events` have happened, heals everything, and requires progress. */
 	async run(events: number): Promise<void> {
-		const {members, moves} = this.#options;
-		for (const host of this.hosts.slice(0, members)) host.install();
+		const {replicas, moves} = this.#options;
+		for (const host of this.hosts.slice(0, replicas)) host.install();
 		for (let client = 0; client < 3; client++) this.#callForever();
 		this.#operateForever();
 		const phaseEvents = events / (moves.length + 1);
 		await this.#injectFaults(phaseEvents);
-		let firstId = members;
+		let firstId = replicas;
 		for (const count of moves) {
 			this.#pendingMoves.push({firstId, count});
 			firstId += count;
@@ -147,7 +147,7 @@ export class MembershipSimulation extends World {
 	}
 
 	/**
-	 * Directed run for rule R13. Replaces all members, and isolates the newcomers as soon as the leavers
+	 * Directed run for rule R13. Replaces all replicas, and isolates the newcomers as soon as the leavers
 	 * propose the slot that ends their epoch. The leavers decide that slot alone, and then every machine
 	 * crashes. The cluster recovers only if the leavers have not been released, because no other machine has
 	 * the decision.
@@ -191,7 +191,7 @@ export class MembershipSimulation extends World {
 	}
 
 	/** Limits the links to a machine to this many bytes per unit of time. */
-	narrowLinksTo({id}: MemberHost, bandwidth: number): void {
+	narrowLinksTo({id}: ReplicaHost, bandwidth: number): void {
 		for (const peer of this.ids) this.links.bandwidths.set(`${peer}>${id}`, bandwidth);
 	}
 
@@ -217,28 +217,28 @@ export class MembershipSimulation extends World {
 
 	#planMove(firstId: number, count: number): Move {
 		const {founders, random} = this;
-		const candidates = [...this.members];
+		const candidates = [...this.replicas];
 		const leavers = Array.from(
 			{length: count},
 			() => candidates.splice(random.below(candidates.length), 1)[0]!,
 		);
 		const newcomers = this.hosts.slice(firstId, firstId + count);
 		// Cancel only in a settled cluster, because `cancel` would also revert an unfinished earlier move.
-		const isSettled = this.members.every(
-			({status}) => status?.members === founders && status.voters === founders,
+		const isSettled = this.replicas.every(
+			({status}) => status?.replicas === founders && status.voters === founders,
 		);
 		if (this.#options.application === 'chat' && isSettled && random.chance(0.5)) {
-			this.cover('a membership change was cancelled');
+			this.cover('a reconfiguration was cancelled');
 			return {newcomers, leavers, isCancelled: true};
 		}
 
 		const isFirst = firstId === founders;
 		for (const host of leavers) host.role = 'leaver';
 		this.trace.add('replica', () => `the operator replaces ${leavers.map(({id}) => `n${id}`).join(' ')}`);
-		if (count === founders) this.cover('all members were replaced at once');
+		if (count === founders) this.cover('all replicas were replaced at once');
 		else if (count >= majorityOf(founders)) this.cover('a majority was replaced at once');
 		else if (isFirst && this.#isRedundant && random.chance(0.5)) {
-			this.cover('a dead member was replaced');
+			this.cover('a dead replica was replaced');
 			leavers[0]!.switchOff();
 		}
 
@@ -246,7 +246,7 @@ export class MembershipSimulation extends World {
 	}
 
 	/** Runs `call` in the process of a random machine, unless that machine has not started. */
-	#onAnyHost(call: (host: MemberHost) => void): void {
+	#onAnyHost(call: (host: ReplicaHost) => void): void {
 		const host = this.random.pick(this.hosts.filter(({role}) => role !== 'off'));
 		host?.process?.dispatch(() => host.status && call(host));
 	}
@@ -268,7 +268,7 @@ export class MembershipSimulation extends World {
 	}
 
 	/** Returns a signal for some calls. It aborts before the call has left its machine, or at any later stage. */
-	#abortSometimes({process}: MemberHost): AbortSignal | undefined {
+	#abortSometimes({process}: ReplicaHost): AbortSignal | undefined {
 		const {eventQueue, random} = this;
 		if (!random.chance(abortChance)) return undefined;
 		const controller = new AbortController();
@@ -278,7 +278,7 @@ export class MembershipSimulation extends World {
 		return controller.signal;
 	}
 
-	#newCommand({largeCommandLength}: MemberHost, isLarge = false): string {
+	#newCommand({largeCommandLength}: ReplicaHost, isLarge = false): string {
 		const command = `command ${++this.#commandCount}`.padEnd(isLarge ? largeCommandLength : 0, '.');
 		this.history.onSubmitted(command);
 		return command;
@@ -288,7 +288,7 @@ export class MembershipSimulation extends World {
 	 * Retries a command whose call was aborted, or whose process has crashed. Returns false if there is none, or
 	 * if the host cannot retry.
 	 */
-	#retry(host: MemberHost): boolean {
+	#retry(host: ReplicaHost): boolean {
 		const [command, call] = [...this.#calls].find(([, each]) => !isInProgress(each)) ?? [];
 		if (!host.hasRetries || command === undefined) return false;
 		this.cover('a command was retried with its id');
@@ -302,7 +302,7 @@ export class MembershipSimulation extends World {
 	 * `signal`, because `not applied` would say nothing about the earlier attempts.
 	 */
 	#submit(
-		host: MemberHost,
+		host: ReplicaHost,
 		command: string,
 		signal?: AbortSignal,
 		observedLength = this.history.observedLength,
@@ -342,8 +342,8 @@ export class MembershipSimulation extends World {
 		);
 	}
 
-	#onCallFailed(host: MemberHost, error: Error): void {
-		if (host.role === 'member') this.fail(error);
+	#onCallFailed(host: ReplicaHost, error: Error): void {
+		if (host.role === 'stayer') this.fail(error);
 	}
 
 	/**
@@ -359,7 +359,7 @@ export class MembershipSimulation extends World {
 		});
 	}
 
-	#read(host: MemberHost): void {
+	#read(host: ReplicaHost): void {
 		const {history} = this;
 		const {observedLength} = history;
 		const read = {process: host.process, observedLength};
@@ -379,13 +379,13 @@ export class MembershipSimulation extends World {
 	}
 
 	/**
-	 * Cuts one member off while the others decide large commands. Returns that member, or undefined if the
+	 * Cuts one replica off while the others decide large commands. Returns that replica, or undefined if the
 	 * others have no majority without it. It then has to vote on a full batch instead of catching up, which
 	 * `backlogBandwidth` is too low for; see "Guarantees and limitations" in docs/protocol.md.
 	 */
-	async #buildBacklog(): Promise<MemberHost | undefined> {
-		const {links, members, random} = this;
-		const [laggard, writer] = random.chance(0.5) ? members : members.toReversed();
+	async #buildBacklog(): Promise<ReplicaHost | undefined> {
+		const {links, replicas, random} = this;
+		const [laggard, writer] = random.chance(0.5) ? replicas : replicas.toReversed();
 		if (!laggard || !writer) return undefined;
 		this.#endFaults();
 		links.isolate(laggard.id);
@@ -419,28 +419,29 @@ export class MembershipSimulation extends World {
 			'cannot be replaced',
 			() => this.#pendingMoves[0] && hosts[this.#pendingMoves[0].firstId],
 		);
-		const {members} = this;
-		await this.#waitUntilNone('does not start', () => members.find(({status}) => !status));
+		const {replicas} = this;
+		await this.#waitUntilNone('does not start', () => replicas.find(({status}) => !status));
 		const startedAt = this.eventQueue.now;
-		for (const host of members) void this.#submit(host, this.#newCommand(host));
-		const isWaiting = (call: Call) => call.host.role === 'member' && isInProgress(call);
+		for (const host of replicas) void this.#submit(host, this.#newCommand(host));
+		const isWaiting = (call: Call) => call.host.role === 'stayer' && isInProgress(call);
 		await this.#waitUntilNone('has no result', () => [...this.#calls.values()].find(isWaiting)?.host);
 		this.slowestTicks = (this.eventQueue.now - startedAt) / unitsPerTick;
 		await this.#waitUntilNone('does not see the hand-over end', () =>
-			members.find(({status}) => status?.members !== founders || status.voters !== founders),
+			replicas.find(({status}) => status?.replicas !== founders || status.voters !== founders),
 		);
 		await this.#waitUntilNone('is not released', () =>
 			hosts.find(({role, learnsOfRelease}) => role === 'leaver' && learnsOfRelease),
 		);
 		await this.#waitUntilNone('does not catch up', () =>
-			members.find(({status}) => status?.length !== history.commands.length),
+			replicas.find(({status}) => status?.length !== history.commands.length),
 		);
-		if (this.#traffic.check(hosts.length - 1) > 50_000) this.cover('a member caught up with a large backlog');
+		if (this.#traffic.check(hosts.length - 1) > 50_000)
+			this.cover('a replica caught up with a large backlog');
 	}
 
 	/** Deploys version 2 on the nodes that still lack it, one at a time, and waits until it is in effect. */
 	async #requireUpgrade(): Promise<void> {
-		const nodes = this.members.filter(host => host instanceof NodeHost);
+		const nodes = this.replicas.filter(host => host instanceof NodeHost);
 		for (const host of nodes) {
 			host.upgrade();
 			await this.#waitUntilNone('does not start', () => (host.status ? undefined : host));
@@ -449,7 +450,7 @@ export class MembershipSimulation extends World {
 		await this.#waitUntilNone('does not reach version 2', () => nodes.find(({isUpgraded}) => !isUpgraded));
 	}
 
-	async #waitUntilNone(problem: string, find: () => MemberHost | undefined): Promise<void> {
+	async #waitUntilNone(problem: string, find: () => ReplicaHost | undefined): Promise<void> {
 		const end = this.eventQueue.now + healingUnits;
 		while (find() && this.eventQueue.now < end) await this.advance(20);
 		const host = find();

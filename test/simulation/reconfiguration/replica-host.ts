@@ -1,20 +1,20 @@
 import type {Image} from '../../../source/simulation/simulated-disk.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
-import type {MembershipSimulation} from './reconfiguration-simulation.ts';
+import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
 
 /** The status that a running application reports. */
 export type HostStatus = {
 	/** The number of commands that the application has applied. */
 	readonly length: number;
-	readonly members: number;
+	readonly replicas: number;
 	readonly voters: number;
 };
 
-/** A membership change in which `newcomers` replace `leavers`. */
+/** A reconfiguration in which `newcomers` replace `leavers`. */
 export type Move = {
-	readonly newcomers: readonly MemberHost[];
-	readonly leavers: readonly MemberHost[];
+	readonly newcomers: readonly ReplicaHost[];
+	readonly leavers: readonly ReplicaHost[];
 	/**
 	 * If set, the newcomers are never started, as after a mistyped address, and the operator cancels the
 	 * change.
@@ -23,14 +23,14 @@ export type Move = {
 };
 
 /**
- * A machine in a `MembershipSimulation`. Each subclass runs one application through its real startup code.
+ * A machine in a `ReconfigurationSimulation`. Each subclass runs one application through its real startup code.
  */
-export abstract class MemberHost extends SimulatedMachine {
+export abstract class ReplicaHost extends SimulatedMachine {
 	/** The role that the operator has assigned to this machine. A machine that is `off` is never started. */
-	role: 'off' | 'member' | 'leaver' = 'off';
-	protected readonly simulation: MembershipSimulation;
+	role: 'off' | 'stayer' | 'leaver' = 'off';
+	protected readonly simulation: ReconfigurationSimulation;
 
-	constructor(simulation: MembershipSimulation, id: number, files?: Image) {
+	constructor(simulation: ReconfigurationSimulation, id: number, files?: Image) {
 		super(simulation, id, files);
 		this.simulation = simulation;
 	}
@@ -62,7 +62,7 @@ export abstract class MemberHost extends SimulatedMachine {
 
 	/** Puts this machine into service and starts it. */
 	install(): void {
-		if (this.role === 'off') this.role = 'member';
+		if (this.role === 'off') this.role = 'stayer';
 		this.start();
 	}
 
@@ -92,7 +92,7 @@ export abstract class MemberHost extends SimulatedMachine {
 		simulation.trace.add('replica', () => `n${this.id} stops: ${error.message}`);
 		if (this.role !== 'leaver' || !this.isRelease(error))
 			simulation.fail(new InvariantViolation('no false alarm', `n${this.id} stops: ${error.message}`));
-		simulation.cover('a released member stopped');
+		simulation.cover('a released replica stopped');
 		this.switchOff();
 	}
 }

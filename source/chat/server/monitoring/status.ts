@@ -249,7 +249,7 @@ export class StatusReporter {
 		const {chat, cluster} = this.#sources;
 		const {core, machine, voters} = chat.replica;
 		const report = {...this.serviceState(), isSuspecting: core.failureDetector.isSuspecting};
-		const facts = machine.membership.peers.map(({id}): ReplicaFacts => {
+		const facts = machine.replicaSet.peers.map(({id}): ReplicaFacts => {
 			if (id === core.options.id) return {id, contact: 'reporting', report};
 			const isVoteless = voters.livePeers.has(id) && !report.activeVoters.includes(id);
 			return {id, contact: isVoteless ? 'voteless' : 'unknown'};
