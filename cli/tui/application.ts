@@ -188,7 +188,7 @@ export class Application {
 					...this.#conversationFile.read(),
 					nick: this.#session.nick,
 					view: initialView === 'chat' ? chatView : initialView,
-					theme: hasColor ? (saved.theme ?? 'dark') : 'mono',
+					theme: hasColor ? (saved.theme ?? 'auto') : 'mono',
 				}),
 				chatView,
 				hasNotices: saved.hasNotices ?? true,

@@ -8,14 +8,14 @@ import type {Key} from '../../source/screen/key-names.ts';
 import type {ScreenContent} from '../../source/screen/screen-content.ts';
 import {type Screen, ScreenController} from '../../source/screen/screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from '../../source/screen/state.ts';
-import type {ThemeName} from '../../source/screen/theme.ts';
+import type {ThemeChoice} from '../../source/screen/theme.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';
 import {TerminalSession} from './terminal/terminal-session.tsx';
 
 export type DemoScreenOptions = {
 	readonly input: TerminalInput;
-	readonly theme: ThemeName;
+	readonly theme: ThemeChoice;
 	readonly isAscii: boolean;
 	/** Called when the user quits the demo. */
 	readonly onQuit: () => void;
@@ -83,6 +83,7 @@ export class DemoScreen implements Presenter, Screen {
 			},
 			initialState: {
 				...initialUiState({nick: '', view: 'monitor', theme, inputHistory: []}),
+				background: this.#controller?.state.background ?? 'dark',
 				selectedReplica: -1,
 				followsLeader: false,
 			},
@@ -141,6 +142,7 @@ export class DemoScreen implements Presenter, Screen {
 
 	dispatch(event: UiEvent): void {
 		if (event.type === 'key') this.#onKey(event.key);
+		else if (event.type === 'background') this.#controller?.dispatch(event);
 	}
 
 	/** Does nothing, because the demo has no dialogs. */

@@ -20,7 +20,7 @@ export async function openDemoScreen(
 	const {DemoScreen} = await withLeanInk(() => import('./demo-screen.ts'));
 	const {isAscii, hasColor} = displayOf(flags);
 	const record = flags.record === undefined ? undefined : createRecording(flags.record);
-	return new DemoScreen({record, input, theme: hasColor ? 'dark' : 'mono', isAscii, ...options});
+	return new DemoScreen({record, input, theme: hasColor ? 'auto' : 'mono', isAscii, ...options});
 }
 
 /** Runs the TUI and resolves with the exit code. Ink is imported lazily because it is slow to load. */

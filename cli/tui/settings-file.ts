@@ -3,10 +3,14 @@ import {dirname, join} from 'node:path';
 import * as v from 'valibot';
 import {userDirectory} from '../../source/common/user-directory.ts';
 import type {Screen} from '../../source/screen/screen-controller.ts';
-import {themeNames} from '../../source/screen/theme.ts';
+import {themeChoices} from '../../source/screen/theme.ts';
 
 const schema = v.partial(
-	v.object({chatView: v.picklist(['chat', 'split']), theme: v.picklist(themeNames), hasNotices: v.boolean()}),
+	v.object({
+		chatView: v.picklist(['chat', 'split']),
+		theme: v.picklist(themeChoices),
+		hasNotices: v.boolean(),
+	}),
 );
 type SavedSettings = v.InferOutput<typeof schema>;
 const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;

@@ -64,10 +64,14 @@ async function captureMember(): Promise<void> {
 	const own = {...environment, XDG_CONFIG_HOME: cwd, XDG_DATA_HOME: cwd};
 	const {stdout: invitation} = await runCommand(['invite', 'carol'], {cwd: home});
 	await runCommand(['join'], {cwd, input: invitation, environment: own});
-	const carol = new TestTerminal([], {cwd, columns: 100, rows: 24, environment: own});
+	const carol = new TestTerminal([], {
+		cwd,
+		columns: 100,
+		rows: 24,
+		environment: own,
+		background: 'rgb:ff/ff/ff',
+	});
 	await carol.waitUntil(/● online[\s\S]*hey, is everyone/);
-	await carol.type('/set theme light\r');
-	await carol.waitUntil(/theme: light/);
 	for (const room of ['#ops', '#main']) {
 		await carol.type(`/join ${room}\r`);
 		await carol.waitUntil(new RegExp(`▸ ${room} `));

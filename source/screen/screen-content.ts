@@ -36,10 +36,13 @@ export type ScreenContent = {
 };
 
 /** Returns a blank frame. */
-export const emptyScreen = ({theme}: UiState, {columns, rows, info}: ScreenInput): ScreenContent => ({
+export const emptyScreen = (
+	{theme, background}: UiState,
+	{columns, rows, info}: ScreenInput,
+): ScreenContent => ({
 	columns,
 	rows,
-	theme,
+	theme: theme === 'auto' ? background : theme,
 	isAscii: info.isAscii,
 	header: null,
 	banner: [],

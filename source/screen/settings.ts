@@ -1,5 +1,5 @@
 import type {UiState} from './state.ts';
-import {type ThemeName, themeNames} from './theme.ts';
+import {type ThemeChoice, themeChoices} from './theme.ts';
 
 /** A setting that `/set` changes. `SettingsFile` saves the theme and the notices. */
 export type Setting = {
@@ -16,10 +16,10 @@ const switchText = (isOn: boolean) => (isOn ? 'on' : 'off');
 /** All settings: `/set`, its completion and docs/keys.md are derived from this table. */
 const settings = {
 	theme: {
-		description: 'colours',
-		values: themeNames,
+		description: 'colours; auto follows the background of the terminal',
+		values: themeChoices,
 		get: ({theme}) => theme,
-		set: (_, value) => ({theme: value as ThemeName}),
+		set: (_, value) => ({theme: value as ThemeChoice}),
 	},
 	notices: {
 		description: 'show replica events, joins and leaves in the chat',

@@ -14,7 +14,7 @@ import type {Key} from './key-names.ts';
 import {emptyLine, type Line} from './line-editor.ts';
 import type {HistorySearch} from './message-search.ts';
 import type {ScreenView} from './screen-size.ts';
-import type {NickTones, ThemeName} from './theme.ts';
+import type {Background, NickTones, ThemeChoice} from './theme.ts';
 
 /** A local line in the chat pane, such as an error or a command's output. It is never sent to the cluster. */
 export type Notice = {
@@ -255,7 +255,9 @@ export type UiState = {
 	readonly events: {readonly filter: string; readonly offset: number};
 	readonly paused: {readonly monitor: MonitorSnapshot; readonly at: number} | null;
 	readonly load: LoadState | null;
-	readonly theme: ThemeName;
+	readonly theme: ThemeChoice;
+	/** The terminal's background, as far as it is known. */
+	readonly background: Background;
 	readonly nickTones: NickTones;
 	readonly toast: {readonly text: string; readonly isError: boolean; readonly expiresAt: number} | null;
 	/** A second Ctrl+C quits until this time, in Unix milliseconds. */
@@ -315,6 +317,8 @@ export type UiEvent =
 	| {readonly type: 'found'; readonly position: number | null}
 	/** The terminal gained or lost focus. */
 	| {readonly type: 'focusChange'; readonly hasFocus: boolean}
+	/** The terminal's background was detected. */
+	| {readonly type: 'background'; readonly background: Background}
 	/** The draft as saved by the external editor. */
 	| {readonly type: 'edited'; readonly text: string};
 
@@ -441,6 +445,7 @@ export const initialUiState = ({
 	ownNicks: [given.nick],
 	renames: new Renames(),
 	roomChanges: new Map(),
+	background: 'dark',
 	nickTones: new Map(),
 	away: null,
 	people: null,

@@ -31,11 +31,15 @@ type TextStyle = {
 	readonly underline?: boolean;
 };
 export type Theme = Readonly<Record<Tone, TextStyle>>;
-export const themeNames = ['dark', 'light', 'contrast', 'mono'] as const;
-export type ThemeName = (typeof themeNames)[number];
+/** The values of the theme setting. `auto` follows the terminal's background. */
+export const themeChoices = ['auto', 'dark', 'light', 'contrast', 'mono'] as const;
+export type ThemeChoice = (typeof themeChoices)[number];
+export type ThemeName = Exclude<ThemeChoice, 'auto'>;
+export type Background = Extract<ThemeName, 'dark' | 'light'>;
 
 /**
- * The default theme. It uses the terminal's own 16-colour palette, except for nicks, which need more hues.
+ * The theme for dark backgrounds. It uses the terminal's own 16-colour palette, except for nicks, which need
+ * more hues.
  */
 const dark: Theme = {
 	plain: {},
@@ -68,6 +72,8 @@ const light: Theme = {
 	link: {color: 'blue', underline: true},
 	accent: {color: 'blue', bold: true},
 	warn: {color: 'magenta', bold: true},
+	// Many light palettes turn their bright white into a grey.
+	selected: {color: '#ffffff', backgroundColor: 'blue', bold: true},
 	nick0: {color: '#005fd7'},
 	nick1: {color: '#d70087'},
 	nick2: {color: '#008787'},

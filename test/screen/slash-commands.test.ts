@@ -91,7 +91,7 @@ describe('slash commands', () => {
 		['/connect r7', expect.stringContaining('r0 to r4')],
 		['/save', expect.stringContaining('file is missing')],
 		['/set themes dark', 'unknown setting themes; did you mean theme?; /set lists them'],
-		['/set theme pink', 'theme is dark, light, contrast or mono'],
+		['/set theme pink', 'theme is auto, dark, light, contrast or mono'],
 		['/set __proto__ 1', 'unknown setting __proto__; /set lists them'],
 		['/cancel 5', '5 was sent to r1: it can no longer be cancelled'],
 		['/cancel 9', 'no pending or failed message has the id 9'],
@@ -262,7 +262,7 @@ describe('/set', () => {
 			/^theme dark, notices on, bell on, mouse off;/,
 		);
 		expect(enterAsTyped('/set theme').state.notices.at(-1)?.text).toBe(
-			'theme dark (dark, light, contrast, mono): colours',
+			'theme dark (auto, dark, light, contrast, mono): colours; auto follows the background of the terminal',
 		);
 		expect(enterAsTyped('/set theme contrast').state.theme).toBe('contrast');
 		expect(enterAsTyped('/set bell off').state.isMuted).toBe(true);

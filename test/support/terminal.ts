@@ -32,12 +32,15 @@ export class TestTerminal {
 			columns = 120,
 			rows = 36,
 			environment = {},
+			background,
 			program = [process.execPath, resolve('cli/bin.js')],
 		}: {
 			cwd: string;
 			columns?: number;
 			rows?: number;
 			environment?: Record<string, string>;
+			/** The reply to the query for the background colour, such as `rgb:ff/ff/ff`. Default: no reply. */
+			background?: string;
 			/** The program to run with `args`, for example a shell with a pipeline. Default: the CLI. */
 			program?: readonly [path: string, ...args: string[]];
 		},
@@ -55,6 +58,13 @@ export class TestTerminal {
 		const {parser} = this.#terminal;
 		for (const code of [0, 1, 2, 4, 7, 8, 9, 10, 11, 12, 52, 104, 133, 777, 1337])
 			parser.registerOscHandler(code, data => this.controlSequences.push(`OSC ${code} ${data}`) > 0);
+		// The TUI asks once, when it opens. Any further query is recorded by the handler above.
+		const backgroundQuery = parser.registerOscHandler(11, data => {
+			if (data !== '?') return false;
+			backgroundQuery.dispose();
+			if (background !== undefined) this.#terminal.input(`\u001b]11;${background}\u0007`);
+			return true;
+		});
 		for (const final of ['q', 'p', '|', 'r'])
 			parser.registerDcsHandler({final}, data => this.controlSequences.push(`DCS ${data}`) > 0);
 		const {

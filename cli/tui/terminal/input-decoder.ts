@@ -1,11 +1,12 @@
 import type {Key} from '../../../source/screen/key-names.ts';
 import type {KeyboardEvent, UiEvent} from '../../../source/screen/state.ts';
+import {backgroundOfReply, startsLikeReply} from './background.ts';
 import {controlKey, csiKey, ss3Key, withAlt} from './key-sequences.ts';
 
 /** Something that the terminal sent. A `reply` answers a status query or the kitty protocol's query. */
 export type TerminalEvent =
 	| KeyboardEvent
-	| Extract<UiEvent, {type: 'focusChange'}>
+	| Extract<UiEvent, {type: 'focusChange' | 'background'}>
 	| {readonly type: 'reply'; readonly sequence: string};
 
 const escapeByte = '\u001b';
@@ -48,12 +49,17 @@ const sequenceTimeoutMs = 1000;
 export class InputDecoder {
 	/** An incomplete escape sequence, or the text of a paste that has not ended yet. */
 	#pending = '';
+	/** The sequence that `flush` last gave up on, until the next read. */
+	#abandoned = '';
+	/** A bracket after an abandoned Esc, which is text unless the rest of a background reply follows at once. */
+	#heldBracket = '';
 	#state: 'keys' | 'paste' | 'stalledPaste' = 'keys';
 	#isAfterEnter = false;
 
 	/** How long to wait for more input before calling `flush`, in milliseconds; null if nothing is pending. */
 	get timeoutMs(): number | null {
 		if (this.#state !== 'keys') return sequenceTimeoutMs;
+		if (this.#heldBracket !== '') return escapeTimeoutMs;
 		if (this.#pending === '') return null;
 		return /^\u001b+$/.test(this.#pending) ? escapeTimeoutMs : sequenceTimeoutMs;
 	}
@@ -62,7 +68,7 @@ export class InputDecoder {
 	decode(data: string): readonly TerminalEvent[] {
 		if (this.#state === 'stalledPaste' && interrupts.includes(data)) return this.decode(pasteEnd);
 		const events: TerminalEvent[] = [];
-		let rest = data;
+		let rest = this.#resumeReply(data);
 		while (rest !== '')
 			rest = this.#state === 'keys' ? this.#readKeys(rest, events) : this.#readPaste(rest, events);
 		return events;
@@ -78,9 +84,25 @@ export class InputDecoder {
 			return [];
 		}
 
+		if (this.#heldBracket !== '') {
+			this.#abandoned = '';
+			return this.decode('');
+		}
+
 		const pending = this.#pending;
+		this.#abandoned ||= pending;
 		this.#pending = '';
 		return /^\u001b+$/.test(pending) ? Array.from(pending, () => keyEvent({name: 'escape'})) : [];
+	}
+
+	/** Rejoins a background reply that a stalled link has split, so that its rest is not taken for typed text. */
+	#resumeReply(data: string): string {
+		const input = this.#heldBracket + data;
+		const joined = this.#abandoned + input;
+		this.#heldBracket = this.#abandoned === escapeByte && input === ']' ? input : '';
+		if (this.#heldBracket !== '') return '';
+		this.#abandoned = '';
+		return startsLikeReply(joined) ? joined : input;
 	}
 
 	/** Decodes input up to the start of a paste, and returns what follows. */
@@ -128,6 +150,8 @@ function eventOf(sequence: string, groups: Groups): TerminalEvent | undefined {
 	const {csi = ''} = groups;
 	if (csi === 'I' || csi === 'O') return {type: 'focusChange', hasFocus: csi === 'I'};
 	if (/^(?:0n|\?\d+u)$/.test(csi)) return {type: 'reply', sequence};
+	const background = backgroundOfReply(sequence);
+	if (background !== undefined) return {type: 'background', background};
 	const key = keyOf(groups);
 	return key && keyEvent(key);
 }

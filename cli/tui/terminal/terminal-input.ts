@@ -104,7 +104,8 @@ export class TerminalInput {
 		for (const event of events) {
 			if (event.type === 'reply') {
 				if (event.sequence === statusReply) screen.onTypedAheadRead();
-			} else if (!isHeld || event.type === 'focusChange') screen.dispatch(event);
+			} else if (!isHeld || event.type === 'focusChange' || event.type === 'background')
+				screen.dispatch(event);
 		}
 
 		if (isHeld) screen.dispatch({type: 'hold', events: typed});

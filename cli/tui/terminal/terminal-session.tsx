@@ -6,6 +6,7 @@ import type {Screen} from '../../../source/screen/screen-controller.ts';
 import type {Effect, Mention} from '../../../source/screen/state.ts';
 import {exitWithoutReader} from '../../output.ts';
 import {renderScreen} from '../components/render-screen.tsx';
+import {backgroundOfEnvironment, backgroundRequest} from './background.ts';
 import {notificationOf} from './notification.ts';
 import {statusRequest, type TerminalInput} from './terminal-input.ts';
 import {TerminalOutput} from './terminal-output.ts';
@@ -62,6 +63,7 @@ export class TerminalSession {
 		process.on('SIGTSTP', this.#onStop);
 		process.on('SIGCONT', this.#onContinue);
 		this.#output.write(terminalModes.enter);
+		this.#detectBackground();
 		const onMount = (suspendTerminal: SuspendTerminal) => {
 			this.#suspendInk = suspendTerminal;
 		};
@@ -72,6 +74,13 @@ export class TerminalSession {
 		this.#instance.waitUntilExit().then(() => this.#ended.resolve(), this.#ended.reject);
 		await this.#instance.waitUntilRenderFlush();
 		this.#input.connect(this.#screen);
+	}
+
+	/** Starts with a guess, which the terminal's reply corrects whenever it arrives. Nothing waits for it. */
+	#detectBackground(): void {
+		this.#screen.dispatch({type: 'background', background: backgroundOfEnvironment(process.env)});
+		// The Linux console would print a part of the query.
+		if (process.env.TERM !== 'linux') this.#output.write(backgroundRequest);
 	}
 
 	/** Finds the end of type-ahead with a status query, falling back to a timeout if there is no reply. */

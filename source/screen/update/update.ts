@@ -70,6 +70,8 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const text = sanitizeInput(event.text).replace(/\n$/, '');
 			return withEffects(withLine(state, withText(state.line, text)));
 		}
+		case 'background':
+			return withEffects({...state, background: event.background});
 		case 'focusChange':
 			return withEffects(onFocusChange(state, event.hasFocus));
 		case 'matches':

@@ -12,6 +12,7 @@ function decoded(...reads: ReadonlyArray<string | null>): string {
 		.flatMap(read => (read === null ? decoder.flush() : decoder.decode(read)))
 		.map(event => {
 			if (event.type === 'key') return 'text' in event.key ? event.key.text : `<${event.key.name}>`;
+			if (event.type === 'background') return `<${event.background}>`;
 			return event.type === 'paste' ? `<paste ${event.text}>` : `<${event.type}>`;
 		})
 		.join('');
@@ -134,7 +135,7 @@ describe('InputDecoder', () => {
 	});
 
 	test.each([
-		['background colour, BEL', `${esc}]11;rgb:1e1e/1e1e/1e1e\u0007`],
+		['foreground colour, BEL', `${esc}]10;rgb:1e1e/1e1e/1e1e\u0007`],
 		['palette colour, ST', `${esc}]4;1;rgb:cdcd/0000/0000${esc}\\`],
 		['window title', `${esc}]lwork: vim${esc}\\`],
 		['setting (DECRQSS)', `${esc}P1$r0;4m${esc}\\`],
@@ -158,6 +159,30 @@ describe('InputDecoder', () => {
 		expect(decoded(start, null, 'hello')).toBe('hello');
 		expectDecoded(`${start}\r`, '<enter>');
 		expectDecoded(`${start}${csi}A`, '<up>');
+	});
+
+	test.each([
+		['rgb:ffff/ffff/ffff\u0007', '<light>'],
+		[`rgb:FD/F6/E3${esc}\\`, '<light>'],
+		[`rgb:0000/2b2b/3636${esc}\\`, '<dark>'],
+		['rgba:0000/0000/ffff/ffff\u0007', '<dark>'],
+	])('decodes the background %j, even if the link stalls in the middle of it', (colour, expected) => {
+		const reply = `${esc}]11;${colour}`;
+		expectDecoded(`a${reply}b`, `a${expected}b`);
+		for (let at = 1; at < reply.length; at++)
+			expect(decoded(reply.slice(0, at), null, `${reply.slice(at)}b`)).toBe(
+				`${at === 1 ? '<escape>' : ''}${expected}b`,
+			);
+	});
+
+	test('decodes a background that arrives byte by byte, after a stall behind its first byte', () => {
+		expect(decoded(esc, null, ...']11;rgb:ff/ff/ff\u0007b')).toBe('<escape><light>b');
+	});
+
+	test('does not take a bracket that is typed after Esc for the start of a reply', () => {
+		expect(decoded(esc, null, ']', null)).toBe('<escape>]');
+		expect(decoded(esc, null, ']', null, '1')).toBe('<escape>]1');
+		expect(decoded(esc, null, ']', 'a')).toBe('<escape>]a');
 	});
 
 	test('does not take the slash of a command for the rest of a truncated sequence', () => {

@@ -1,6 +1,8 @@
 import {afterEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
+import {backgroundOfEnvironment} from '../../../cli/tui/terminal/background.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
+import {drawScreen} from '../../../source/screen/screen-content.ts';
 import type {ScreenControllerOptions} from '../../../source/screen/screen-controller.ts';
 import {
 	chatMessageOf,
@@ -168,4 +170,36 @@ test('Enter is recognised if it was typed before raw mode, when the terminal dri
 	const {screen, sent, read} = open({}, 'hello\n');
 	read('line\nfeed');
 	expect([sent, screen.state.line.text]).toEqual([['#main: hello'], 'line\nfeed']);
+});
+
+describe('the background of the terminal', () => {
+	const white = '\u001b]11;rgb:ffff/ffff/ffff\u0007';
+
+	test.each([
+		['auto', 'light'],
+		['dark', 'dark'],
+		['mono', 'mono'],
+	] as const)('is white: the setting %s draws the theme %s, and is not changed', (theme, drawn) => {
+		const {screen, read} = open({initialState: uiStateOf({view: 'chat', theme})});
+		read('a', white.slice(0, 12));
+		jest.advanceTimersByTime(5000);
+		read(white.slice(12), 'b');
+		expect(drawScreen(screen.state, input).theme).toBe(drawn);
+		expect(screen.state).toMatchObject({theme, overlay: null, line: {text: 'ab'}});
+	});
+
+	test('is noticed among lines that were typed before the first frame', () => {
+		expect(open({}, `one\rtwo\r${white}`).screen.state.background).toBe('light');
+	});
+
+	test.each([
+		['0;15', 'light'],
+		['0;default;7', 'light'],
+		['15;0', 'dark'],
+		['7;8', 'dark'],
+		['15;default', 'dark'],
+		[undefined, 'dark'],
+	])('is guessed from COLORFGBG=%s', (value, expected) => {
+		expect(backgroundOfEnvironment({COLORFGBG: value})).toBe(expected);
+	});
 });

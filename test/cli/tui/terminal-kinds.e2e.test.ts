@@ -39,6 +39,20 @@ test('adapts colour, characters and mode to the terminal', async () => {
 	expect([plain, dumb].map(({isAlternate}) => isAlternate)).toEqual([true, false]);
 }, 30_000);
 
+test('follows the background that the terminal reports, or else COLORFGBG', async () => {
+	const lightNick = /\u001b\[38;2;(?:0;95;215|215;0;135|0;135;135|175;95;0|135;0;215|95;135;0|135;95;95)m/;
+	for (const {background, COLORFGBG} of [
+		{background: 'rgb:ff/ff/ff', COLORFGBG: '15;0'},
+		{COLORFGBG: '0;15'},
+	]) {
+		const environment = {COLORTERM: 'truecolor', COLORFGBG};
+		const screen = open(['--read-only'], {environment, ...(background && {background})});
+		await screen.waitUntil(() => lightNick.test(screen.rawOutput), 60_000);
+		expect(screen.text).toMatch(/read-only> +│/);
+		await screen.dispose();
+	}
+}, 120_000);
+
 test('assumes 80x24 in a terminal that reports no size', async () => {
 	const script = `stty cols 0 rows 0; exec '${process.execPath}' '${resolve('cli/bin.js')}' --read-only`;
 	const screen = open([], {columns: 80, rows: 24, program: ['/bin/sh', '-c', script]});
