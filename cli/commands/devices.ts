@@ -12,7 +12,7 @@ import {loadCluster} from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
-import {warnIfLocal} from './invite.ts';
+import {explainJoining} from './invite.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */
 export function link(_: readonly string[], flags: Flags): Promise<number> {
@@ -23,9 +23,9 @@ export function link(_: readonly string[], flags: Flags): Promise<number> {
 		if (failure) throw new UserError(failure.reason);
 		printLine(encodeInvitation(client.cluster, {cluster: client.clusterId!, word, nick, isLink: true}));
 		log(
-			`on your other device, run \`paxos-chat join\` and paste this line; whoever uses it first becomes ${nick}, and can read your private messages; it expires in 1 hour`,
+			`this line is for your other device; whoever uses it first becomes ${nick}, and can read your private messages; it expires in 1 hour`,
 		);
-		warnIfLocal(client.cluster);
+		explainJoining(client.cluster);
 	});
 }
 

@@ -31,25 +31,34 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 		const word = await newInvitation(cluster, flags, nick, 'recovery');
 		printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick, isLink: true}));
 		log(
-			`all devices of ${nick} are removed; send this line to ${nick}, who runs on a new device: paxos-chat join; whoever uses it first becomes ${nick}, and can read their private messages; it expires in ${countOf(days, 'day')}`,
+			`all devices of ${nick} are removed; send this line to ${nick}, for a new device; whoever uses it first becomes ${nick}, and can read their private messages; it expires in ${countOf(days, 'day')}`,
 		);
-		warnIfLocal(cluster);
+		explainJoining(cluster);
 		return 0;
 	}
 
 	const word = await newInvitation(cluster, flags, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
 	printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick}));
 	log(
-		`send this line to ${nick}, who runs: paxos-chat join; ${readOnly ? 'anyone who has it can read the chat' : 'the first person to use it becomes a member'}; it expires in ${countOf(days, 'day')}`,
+		`send this line to ${nick}; ${readOnly ? 'anyone who has it can read the chat' : 'the first person to use it becomes a member'}; it expires in ${countOf(days, 'day')}`,
 	);
+	explainJoining(cluster);
 	if (!readOnly && !gateway)
 		log(`in an IRC client that uses a gateway of this chat, the password is ${shortPasswordOf(word)}`);
-	warnIfLocal(cluster);
 	return 0;
 }
 
-/** Warns if an invitation to this cluster cannot work on other machines. */
-export function warnIfLocal({replicas}: ClusterConfig): void {
+/**
+ * Says what the recipient of an invitation, who may have nothing installed, has to do with it. Warns if it
+ * cannot work on other machines.
+ */
+export function explainJoining({replicas}: ClusterConfig): void {
+	log(
+		'to use it, run `paxos-chat join` in a terminal and paste the line; after that, `paxos-chat` opens the chat',
+	);
+	log(
+		'for a machine without paxos-chat, also send the single executable for its system (see docs/installing.md); it needs nothing else, and runs from its folder as `./paxos-chat`',
+	);
 	if (replicas.every(({host}) => isLoopback(host)))
 		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');
 }

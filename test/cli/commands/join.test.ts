@@ -55,7 +55,8 @@ describe('a closed chat', () => {
 	});
 
 	test('accepts an invitation once, and assigns an unused name', async () => {
-		const line = await invite('bob');
+		const {stdout: line, stderr: advice} = await directory.run(['invite', 'bob']);
+		expect(advice).toMatch(/run `paxos-chat join` in a terminal[\s\S]*send the single executable/);
 		expect(line).toMatch(/^paxos-chat-1-[\w-]+\n$/);
 		// Simulate a mail client that wraps long lines.
 		const joined = await run('bob', ['join'], line.replaceAll(/.{70}/g, '$&\r\n'));
