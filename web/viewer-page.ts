@@ -15,6 +15,7 @@ const address = addressedMode() === 'live' ? document.documentElement.dataset.ev
 const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
 /** After this many lines, a live viewer discards its history and reconnects, which bounds its memory. */
 const maxLines = 10_000;
+const retryMs = 3000;
 /** A live viewer redraws whenever a line arrives, so its frames only advance the clock. */
 const frameMs = address ? 500 : 50;
 
@@ -138,8 +139,6 @@ function lookUp(slot: Slot): MessageRange {
 
 /** Streams the current state and then every change. The browser reconnects automatically. */
 function follow(url: string): void {
-	lines = [];
-	shown = 0;
 	const source = new EventSource(url + location.search);
 	const end = (title: string, text: string) => {
 		source.close();
@@ -154,17 +153,30 @@ function follow(url: string): void {
 		else draw();
 		if (lines.length < maxLines) return;
 		source.close();
-		if (isPlaying) follow(url);
+		if (isPlaying) followAnew(url);
 	};
-	source.onerror = () => {
+	source.onerror = async () => {
 		isLost = true;
 		draw();
-		if (source.readyState === EventSource.CLOSED)
+		if (source.readyState !== EventSource.CLOSED) return;
+		// The browser gives up on any error status without revealing it. A proxy sends one while the server is down.
+		const response = await fetch(source.url).catch(() => undefined);
+		void response?.body?.cancel();
+		if (response?.status === 403)
 			end(
 				'No access',
 				'This chat is private. Open the full link, including the part after the question mark.',
 			);
+		// The bare `setTimeout` runs on the simulation's clock, which stands still on this page.
+		else window.setTimeout(() => follow(url), retryMs);
 	};
+}
+
+/** Discards the history, and follows the stream from the present. */
+function followAnew(url: string): void {
+	lines = [];
+	shown = 0;
+	follow(url);
 }
 
 function askForFile(note = 'Choose a file written by paxos-chat record, or drop it on this page.'): void {
@@ -194,7 +206,7 @@ async function play(file: File | undefined): Promise<void> {
 
 function toggle(): void {
 	isPlaying = !isPlaying;
-	if (address && isPlaying && lines.length >= maxLines) follow(address);
+	if (address && isPlaying && lines.length >= maxLines) followAnew(address);
 	// A finished recording restarts, and a live viewer jumps to the present.
 	if (isPlaying && (address || shown === lines.length)) show(address ? lines.length : 1);
 	else draw();

@@ -16,7 +16,7 @@ export const slowMs = 120_000;
 
 /**
  * Starts Chromium for the tests of one file, and returns a function that opens a page. A test fails if one of
- * its pages throws, logs to the console or loads another resource.
+ * its pages throws, loads another resource, or logs anything to the console that does not match `expectedLog`.
  */
 export function startBrowser() {
 	let browser: Browser | undefined;
@@ -31,13 +31,15 @@ export function startBrowser() {
 		await Promise.all((browser?.contexts() ?? []).map(context => context.close()));
 		expect(problems.splice(0)).toEqual([]);
 	});
-	return async (url: string, size = {width: 1280, height: 800}): Promise<Page> => {
+	return async (url: string, size = {width: 1280, height: 800}, expectedLog?: RegExp): Promise<Page> => {
 		// The context must close before the page's server does, or the page would log the lost connection.
 		const context = closeAfterTest(await browser!.newContext({viewport: size, reducedMotion: 'reduce'}));
 		const page = await context.newPage();
 		page.setDefaultTimeout(slowMs);
 		page.on('pageerror', error => problems.push(String(error.stack)));
-		page.on('console', message => problems.push(message.text()));
+		page.on('console', message => {
+			if (!expectedLog?.test(message.text())) problems.push(message.text());
+		});
 		page.on('request', request => {
 			if (!request.url().startsWith(url.split('#')[0]!)) problems.push(`loads ${request.url()}`);
 		});

@@ -102,6 +102,24 @@ test(
 );
 
 testInBrowser(
+	'a viewer reconnects after an error from a proxy, and gives up only if it has no access',
+	async () => {
+		const {address} = await start({open: false});
+		const page = await open(new URL(address).origin, undefined, /status of (?:403|502)/);
+		await page.getByText('No access').waitFor();
+		await page.route('**/events?*', route => route.fulfill({status: 502}));
+		await Promise.all([
+			page.waitForResponse(response => response.request().resourceType() === 'fetch'),
+			page.goto(address),
+		]);
+		await page.unrouteAll();
+		await waitForScreen(page, 'leader r');
+		expect(await page.getByText('No access').count()).toBe(0);
+	},
+	2 * slowMs,
+);
+
+testInBrowser(
 	'a recording plays forwards and backwards, up to its first damaged line',
 	async () => {
 		const client = new ClientStore();

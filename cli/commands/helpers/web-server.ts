@@ -7,7 +7,7 @@ import {gzipSync} from 'node:zlib';
 export type WebServerOptions = {
 	/** The contents of the built playground.html. */
 	readonly page: string;
-	/** The access key that viewers must send as the query string, or null to allow everyone. */
+	/** The access key that viewers must send as a query parameter's name, or null to allow everyone. */
 	readonly key: string | null;
 	/** Returns the initial state, which is sent to each new viewer before any updates. */
 	readonly begin: () => string;
@@ -23,9 +23,12 @@ const maxUnreadBytes = 4_194_304;
 
 /**
  * Matches IP addresses and local host names. Any other Host header may come from a DNS rebinding attack,
- * which would let a third-party page read the chat.
+ * which would let a third-party page read an open chat. Such a page can also forge `X-Forwarded-Host`.
  */
 const localHost = /^(?:[\w-]+(?:\.local)?|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+const foreignHostAdvice =
+	'This chat is open to everyone, so it is not served under a domain name. Open it by IP address, or have ' +
+	"your proxy send this server's address as Host. In Caddy, add to reverse_proxy: header_up Host {upstream_hostport}";
 
 const headers = {
 	'content-security-policy': "frame-ancestors 'none'",
@@ -78,10 +81,10 @@ export class WebServer {
 			response
 				.writeHead(status, {...headers, 'content-type': 'text/plain; charset=utf-8', connection: 'close'})
 				.end(`${reason}\n`);
-		const [path = '', key = ''] = url.split('?');
+		const [path = '', query = ''] = url.split('?');
 		const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
 		if (method !== 'GET') refuse(405, 'This server is read-only.');
-		else if (!localHost.test(host)) refuse(421, 'Open this page by IP address, such as 127.0.0.1.');
+		else if (this.#options.key === null && !localHost.test(host)) refuse(421, foreignHostAdvice);
 		else if (page)
 			response
 				.writeHead(200, {
@@ -92,20 +95,27 @@ export class WebServer {
 				})
 				.end(page);
 		else if (path !== '/events') refuse(404, 'Not found.');
-		else if (!this.#isAllowed(key)) refuse(403, 'This chat is closed: open the full link.');
+		else if (!this.#isAllowed(query)) refuse(403, 'This chat is closed: open the full link.');
 		else this.#follow(response);
 	}
 
-	#isAllowed(key: string): boolean {
+	/** Looks for the key among all parameters, because mail programs and messengers add their own to links. */
+	#isAllowed(query: string): boolean {
+		const {key} = this.#options;
 		const digest = (text: string) => hash('sha256', text, 'buffer');
-		return this.#options.key === null || timingSafeEqual(digest(key), digest(this.#options.key));
+		return (
+			key === null ||
+			[...new URLSearchParams(query).keys()].some(name => timingSafeEqual(digest(name), digest(key)))
+		);
 	}
 
 	#follow(response: ServerResponse): void {
 		response.writeHead(200, {
 			...headers,
 			'content-type': 'text/event-stream',
-			'cache-control': 'no-store',
+			// Proxies must neither compress nor buffer the stream, as nginx would by default.
+			'cache-control': 'no-store, no-transform',
+			'x-accel-buffering': 'no',
 		});
 		response.write(eventOf(this.#options.begin()));
 		this.#viewers.add(response);

@@ -1,7 +1,9 @@
 import {once} from 'node:events';
+import {type IncomingMessage, get as request} from 'node:http';
 import {connect} from 'node:net';
+import {text as textOf} from 'node:stream/consumers';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {WebServer, type WebServerOptions} from '../../../cli/commands/helpers/web-server.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 
@@ -45,10 +47,10 @@ test('rejects other methods, unknown paths, foreign hosts and oversized headers'
 		expect((await get('/events', {method})).status).toBe(405);
 	for (const path of ['/constructor', '/events/', '//'])
 		expect([path, (await get(path)).status]).toEqual([path, 404]);
-	const answerTo = async (request: string) => {
+	const answerTo = async (text: string) => {
 		const socket = connect(port, '127.0.0.1');
 		onCleanup(() => socket.destroy());
-		socket.write(request);
+		socket.write(text);
 		const [answer] = (await once(socket, 'data')) as [Buffer];
 		return answer.toString('latin1').split(' ')[1];
 	};
@@ -65,6 +67,44 @@ test('shows a closed chat only to viewers with the full link', async () => {
 	for (const path of ['/events', '/events?', '/events?wor', '/events?word2'])
 		expect([path, (await get(path)).status]).toEqual([path, 403]);
 	expect(await (await follow('/events?word'))(5)).toContain('now');
+});
+
+test('accepts a link to which another program has added parameters', async () => {
+	const {follow, get} = await start({key: 'word'});
+	expect((await get('/events?words&fbclid=1')).status).toBe(403);
+	for (const query of ['word=', 'word&fbclid=1', 'utm_source=mail&word='])
+		expect(await (await follow(`/events?${query}`))(5)).toContain('now');
+});
+
+describe('behind a reverse proxy', () => {
+	/** Sends a request as Caddy does, with the host name that the browser has used. */
+	async function forward(port: number, path: string): Promise<IncomingMessage> {
+		const sent = request({host: '127.0.0.1', port, path, headers: {host: 'chat.example.org'}});
+		const [response] = (await once(sent, 'response')) as [IncomingMessage];
+		onCleanup(() => void response.destroy());
+		return response;
+	}
+
+	test('asks the proxy not to hold back events', async () => {
+		const {headers, body} = await (await start()).get('/events');
+		await body!.cancel();
+		expect(headers.get('x-accel-buffering')).toBe('no');
+		expect(headers.get('cache-control')).toContain('no-transform');
+	});
+
+	test('serves a closed chat under any host name, because its key protects it', async () => {
+		const {port} = await start({key: 'word'});
+		const responses = await Promise.all(['/', '/events', '/events?word'].map(path => forward(port, path)));
+		expect(responses.map(({statusCode}) => statusCode)).toEqual([200, 403, 200]);
+	});
+
+	test('says how to configure the proxy for an open chat', async () => {
+		const response = await forward((await start()).port, '/');
+		expect([response.statusCode, await textOf(response)]).toEqual([
+			421,
+			expect.stringContaining('header_up Host'),
+		]);
+	});
 });
 
 test('disconnects a viewer that stops reading, and keeps the others', async () => {
