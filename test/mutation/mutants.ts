@@ -758,7 +758,7 @@ const replicaMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/chat/log/redactions.ts', [
 		'recovery erases texts whose redaction records are not durable',
-		'test chat/log/power-cuts erases no text',
+		'test chat/log/redactions returns only records',
 		'await writeAtomically(path, lines, disk);',
 	]),
 	...mutantsOf(

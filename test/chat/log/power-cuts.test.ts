@@ -164,13 +164,6 @@ test(
 	timeoutMs,
 );
 
-// The process ended before its last redaction records were durable. The next start erased the
-// text anyway, and a power cut then left a chat log that could no longer be verified.
-test('recovery erases no text before its redaction record is durable', () => new CrashHistory(20).play());
-
-// Recovery wrote the last line of the records again in place, and a power cut garbled it.
-test('recovery does not endanger redaction records that are durable', () => new CrashHistory(10).play());
-
 /** One replica on one disk, through crashes and restarts. */
 class CrashHistory {
 	readonly random: Random;

@@ -1,4 +1,4 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {ReferenceLookups} from '../../../source/chat/server/reference-lookups.ts';
 import type {ChatMessage, MessageRequest} from '../../../source/chat/state/types.ts';
 
@@ -15,28 +15,32 @@ const original = {author: 'a11', nick: 'ann', room: '#main', readers: null};
 /** The fake log uses only promises, so all its work is done before the next turn of the event loop. */
 const untilIdle = () => new Promise(setImmediate);
 
+type Circumstances = {readonly isDecided?: boolean; readonly damage?: Error};
+
 /** Creates lookups in a log whose applied messages become readable only when `written` is awaited. */
-function createLookups(applied: readonly ChatMessage[], isDecided = false) {
+function createLookups(applied: readonly ChatMessage[], {isDecided = false, damage}: Circumstances = {}) {
 	let readable: readonly ChatMessage[] = [];
 	const stamped: MessageRequest[] = [];
-	const onError = jest.fn();
-	const read = jest.fn(async (after: number, limit: number) => ({
-		after,
-		end: after,
-		messages: readable.filter(({position}) => position > after).slice(0, limit),
-	}));
+	const errors: unknown[] = [];
 	const lookups = new ReferenceLookups({
 		state: {position: applied.at(-1)!.position, isObsolete: () => isDecided},
 		log: {
-			read,
+			async read(after, limit) {
+				if (damage) throw damage;
+				return {
+					after,
+					end: after,
+					messages: readable.filter(({position}) => position > after).slice(0, limit),
+				};
+			},
 			async written() {
 				readable = applied;
 			},
 		},
 		onStamped: request => stamped.push(request),
-		onError,
+		onError: error => errors.push(error),
 	});
-	return {lookups, stamped, read, onError};
+	return {lookups, stamped, errors};
 }
 
 describe('ReferenceLookups', () => {
@@ -51,7 +55,7 @@ describe('ReferenceLookups', () => {
 
 	test('looks up neither a position beyond the log nor a decided request', () => {
 		expect(createLookups([messageAt(1)]).lookups.add(replyTo(2))).toBe(false);
-		expect(createLookups([messageAt(1)], true).lookups.add(replyTo(1))).toBe(false);
+		expect(createLookups([messageAt(1)], {isDecided: true}).lookups.add(replyTo(1))).toBe(false);
 	});
 
 	test('finds no original at a position that was dropped', async () => {
@@ -62,12 +66,11 @@ describe('ReferenceLookups', () => {
 	});
 
 	test('reports a damaged log instead of calling the message unknown', async () => {
-		const {lookups, stamped, read, onError} = createLookups([messageAt(1)]);
-		const error = new Error('damaged');
-		read.mockRejectedValue(error);
+		const damage = new Error('damaged');
+		const {lookups, stamped, errors} = createLookups([messageAt(1)], {damage});
 		lookups.add(replyTo(1));
 		await untilIdle();
-		expect(onError.mock.calls).toEqual([[error]]);
+		expect(errors).toEqual([damage]);
 		expect(stamped).toEqual([]);
 	});
 });
