@@ -181,7 +181,10 @@ export class Client implements SessionClient {
 		return this.#credentials;
 	}
 
-	/** Returns the latest profile of a device that has a session in this client. */
+	/**
+	 * Returns the latest profile of a device that has a session in this client. Its `person` is '' once the
+	 * device has lost access.
+	 */
 	profileOf(device: string): Profile | undefined {
 		return this.#profiles.get(device);
 	}
@@ -351,6 +354,15 @@ export class Client implements SessionClient {
 		}
 	}
 
+	#onPeopleDenied(devices: readonly string[]): void {
+		for (const device of devices) {
+			const profile = this.#profiles.get(device);
+			if (profile) this.#profiles.set(device, {...profile, person: ''});
+		}
+
+		this.#options.onPeopleDenied?.(devices);
+	}
+
 	#forgetProfileOf({identity: {publicKey}}: Credentials): void {
 		for (const {credentials} of this.#sessions.values())
 			if (credentials?.identity.publicKey === publicKey) return;
@@ -397,7 +409,7 @@ export class Client implements SessionClient {
 				this.#onProfile(event.data);
 				break;
 			case 'peopleDenied':
-				this.#options.onPeopleDenied?.(event.data);
+				this.#onPeopleDenied(event.data);
 				break;
 			case 'replicas':
 				// Ignore an outdated list from a replica that is lagging or was removed.

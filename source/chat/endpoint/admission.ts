@@ -21,6 +21,8 @@ export type Visitor = {
 	readonly isTrusted: boolean;
 	/** Set if the person connects through an invited or trusted gateway; see `shareOf`. */
 	readonly isBehindGateway?: true;
+	/** Set if this replica was lagging when an additional person arrived, and did not know them. */
+	readonly isUnconfirmed?: true;
 	/** If set, all of this person's requests on the connection are denied for this reason. */
 	readonly denial?: Denial;
 	/** Hash of the invitation token that the visitor presented, if any. */
@@ -44,7 +46,7 @@ type SentChallenge = {readonly nonce: string; readonly version: number};
 /** The authentication state of a connection that has completed the handshake. */
 type AuthenticatedConnection = SentChallenge & {
 	readonly visitor: Visitor | null;
-	/** Additional people on the connection who may read the chat, keyed by device id. */
+	/** Additional people on the connection, keyed by device id. */
 	readonly others: Map<string, Visitor>;
 	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
 	readonly signatures: Set<string>;
@@ -110,13 +112,15 @@ export class Admission {
 		if (!visitor) return 'invalid signature';
 		const {proof, role} = hello;
 		const known = this.#withPerson({...visitor, role, isTrusted: proof !== null});
-		const refusal = this.refusalOf(known);
-		// A lagging replica may not have applied the invitation yet, and a denial would stop the client from
-		// retrying.
-		const isUnknown = refusal === 'invitationUnknown' || refusal === 'notMember';
-		if (isUnknown && !this.#options.isUpToDate())
-			return `replica ${id} is catching up, and cannot check invitations yet`;
-		return refusal ?? known;
+		// A denial would stop the client from retrying.
+		if (this.#cannotJudge(known)) return `replica ${id} is catching up, and cannot check invitations yet`;
+		return this.refusalOf(known) ?? known;
+	}
+
+	/** Whether the visitor is unknown to this replica, which may just not have applied their invitation yet. */
+	#cannotJudge(visitor: VerifiedDevice): boolean {
+		const refusal = this.refusalOf(visitor);
+		return (refusal === 'invitationUnknown' || refusal === 'notMember') && !this.#options.isUpToDate();
 	}
 
 	/**
@@ -134,15 +138,24 @@ export class Admission {
 		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
 		if (!isGateway && !others.has(known.device) && others.size >= maxOthers)
 			return this.#withPerson({...known, denial: 'tooManyPeople'});
-		const other = this.#withPerson(isGateway ? {...known, isBehindGateway: true} : known);
-		if (!this.refusalOf(other)) others.set(other.device, other);
+		const other = this.#withPerson({
+			...known,
+			...(isGateway && {isBehindGateway: true}),
+			...(this.#cannotJudge(known) && {isUnconfirmed: true}),
+		});
+		others.set(other.device, other);
 		return other;
+	}
+
+	/** Whether a visitor still acts as a person, and may read the chat. */
+	hasAccess(visitor: Visitor): boolean {
+		return visitor.person !== '' && !this.refusalOf(visitor);
 	}
 
 	/** Removes the devices that were removed or have lost read access from `others`, and returns their ids. */
 	removeDenied(others: Map<string, Visitor>): string[] {
 		const denied = Array.from(others).flatMap(([device, visitor]) =>
-			visitor.person === '' || this.refusalOf(visitor) ? device : [],
+			this.hasAccess(visitor) || (visitor.isUnconfirmed && this.#cannotJudge(visitor)) ? [] : device,
 		);
 		for (const device of denied) others.delete(device);
 		return denied;
@@ -166,7 +179,7 @@ export class Admission {
 	}
 
 	/** Returns the reason the visitor may not read the chat, or undefined if they may. */
-	refusalOf({denial, device, isTrusted, invitation}: Visitor): Denial | undefined {
+	refusalOf({denial, device, isTrusted, invitation}: VerifiedDevice): Denial | undefined {
 		if (denial) return denial;
 		return isTrusted || this.#options.isOpen ? undefined : this.#options.readDenial(device, invitation);
 	}

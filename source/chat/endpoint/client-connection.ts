@@ -4,7 +4,7 @@ import type {ClientToServer, ResultRow, ServerToClient} from '../protocol/events
 import {chooseVersion} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
-import type {Visitor} from './admission.ts';
+import type {Admission, Visitor} from './admission.ts';
 
 export type ClientServer = Server<ClientToServer, ServerToClient>;
 export type ClientSocket = Socket<ClientToServer, ServerToClient>;
@@ -23,6 +23,9 @@ export type QueueLimits = {
 	readonly hardBytes: number;
 	readonly stallMs: number;
 };
+
+/** Answers questions about a connection's additional people from the current replicated state. */
+type People = Pick<Members, 'devicesOf'> & Pick<Admission, 'hasAccess'>;
 
 /** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */
 const bytesPerWeight = 32_768;
@@ -48,7 +51,7 @@ export class ClientConnection {
 	readonly address: string;
 	/** The networks that contain the remote address, widest first. */
 	readonly networks: readonly string[];
-	/** Additional people on this connection who may read the chat, keyed by device id. */
+	/** Additional people on this connection, keyed by device id. */
 	readonly others = new Map<string, Visitor>();
 	/** Owners of the sessions that do not belong to the visitor, keyed by session id. */
 	readonly #owners = new Map<string, Visitor>();
@@ -101,7 +104,7 @@ export class ClientConnection {
 	#weight = 1;
 	readonly #onRefused: (reason: string) => void;
 	readonly #onResized: (weight: number) => void;
-	readonly #devicesOf: Members['devicesOf'];
+	readonly #people: People;
 
 	/**
 	 * `onResized` is called whenever the connection's memory use changes its weight in the quota.
@@ -112,9 +115,9 @@ export class ClientConnection {
 		limits: QueueLimits,
 		onRefused: (reason: string) => void,
 		onResized: (weight: number) => void,
-		devicesOf: Members['devicesOf'],
+		people: People,
 	) {
-		this.#devicesOf = devicesOf;
+		this.#people = people;
 		this.#onRefused = onRefused;
 		this.#onResized = onResized;
 		this.socket = socket;
@@ -170,10 +173,12 @@ export class ClientConnection {
 		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
 	}
 
-	/** Whether the person uses this connection, either as its visitor or as an additional user. */
+	/** Whether the person uses this connection, either as its visitor or as an additional user with access. */
 	hasPerson(person: string): boolean {
 		if (person === this.visitor!.person) return person !== '';
-		return this.others.size > 0 && this.#devicesOf(person).some(({id}) => this.others.has(id));
+		if (this.others.size === 0) return false;
+		const {devicesOf, hasAccess} = this.#people;
+		return devicesOf(person).some(({id}) => this.others.has(id) && hasAccess(this.others.get(id)!));
 	}
 
 	/**

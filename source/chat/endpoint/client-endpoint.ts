@@ -157,7 +157,10 @@ export class ClientEndpoint {
 			),
 			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) => {
 				const owner = this.#sessionRouter.attach(connection, sessions);
-				if (owner) this.#profiles.send(connection, owner);
+				if (!owner) return;
+				this.#profiles.send(connection, owner);
+				// A gateway that was disconnected has missed the moment at which its user lost access.
+				if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);
 			}),
 			detachSessions: createEventHandler(['client'], decodeDetachSessions, (connection, indexes) =>
 				this.#sessionRouter.detach(connection, indexes),
@@ -336,9 +339,10 @@ export class ClientEndpoint {
 				reason === secretDiffers ? describeDifferentSecret(this.#options.id) : reason,
 			);
 		const resize = (weight: number) => this.#options.quota.resize(socket.conn.request.socket, weight);
-		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize, person =>
-			this.#handlers.chat().members.devicesOf(person),
-		);
+		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize, {
+			devicesOf: person => this.#handlers.chat().members.devicesOf(person),
+			hasAccess: visitor => this.#admission.hasAccess(visitor),
+		});
 		this.#connections.set(socket.conn, connection);
 		socket.on('disconnect', () => this.#onDisconnect(connection));
 		// This middleware handles every event and never calls `next`, so listeners see nothing.

@@ -32,7 +32,7 @@ const afterKill = 'the gateway was interrupted: what you wrote just before may n
 export type Speaker = {
 	readonly session: Session;
 	readonly device: string;
-	/** The person that the key acts as at this moment, or '' if it was removed. */
+	/** The person that the key acts as at this moment, or '' if it has lost access. */
 	readonly person: string;
 };
 

@@ -8,7 +8,7 @@ import {safeNick} from '../../common/safe-text.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
-import {includesName, isAliasOf, type Renames} from '../client/names.ts';
+import {includesName, isAliasOf, isNickOf, type Renames} from '../client/names.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {ServerCertificate} from '../directory/certificate.ts';
@@ -77,6 +77,7 @@ const maxConfirmMs = 2000;
 /** How long a nick request may be pending before the client is told the reason for the delay. */
 const explainAfterMs = 2000;
 
+const accessLost = 'you no longer have access to this chat';
 const ambiguous =
 	'another of your clients is indistinguishable from this one: give each a device name, or one may miss messages after reconnecting (docs/irc.md, Multiple devices)';
 
@@ -350,6 +351,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		// The connection may have closed while the login was in progress.
 		if (this.#connections.has(connection)) this.#deliveries.set(connection, delivery);
 		else this.#retire(delivery.speaker.session);
+		// So may its user have lost access.
+		if (delivery.speaker.person === '') connection.close(accessLost);
 	}
 
 	#explainDelay(connection: IrcConnection): void {
@@ -393,17 +396,22 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 				else await this.#addDelivery(connection, next, nick);
 				if (speaker) this.#retire(speaker.session);
 			} else this.#client.remove(session);
-			// Fall back only if the nick is taken. Any other refusal must not let the client act as the gateway's
-			// owner.
-			if (failure?.denial !== 'nameTaken') break;
+			// Fall back only if the nick is taken, which a closed chat does not tell a stranger. Any other refusal
+			// must not let the client act as the gateway's owner.
+			const isOwners = failure?.denial === 'notMember' && this.#isNickOfOwner(nick);
+			if (failure?.denial !== 'nameTaken' && !isOwners) break;
 		}
 
-		return !own && failure?.denial === 'notMember'
-			? {
-					...failure,
-					reason: `${failure.reason}; on this gateway, only the nick ${this.#nick} can connect without an invitation`,
-				}
-			: failure;
+		if (own || failure?.denial !== 'notMember') return failure;
+		const ownerNick = this.renames.nickOf(this.#nick);
+		const reason = `${failure.reason}; on this gateway, only the nick ${ownerNick} can connect without an invitation`;
+		return {...failure, reason};
+	}
+
+	/** Whether `nick` is the current or a former nick of the gateway's owner. */
+	#isNickOfOwner(nick: string): boolean {
+		const {profile} = this.#client.store;
+		return profile !== null && isNickOf(profile, nick);
 	}
 
 	onRegistered(connection: IrcConnection): void {
@@ -526,7 +534,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 
 	#disconnect(devices: readonly string[]): void {
 		for (const [connection, {speaker}] of this.#deliveries)
-			if (devices.includes(speaker.device)) connection.close('you no longer have access to this chat');
+			if (devices.includes(speaker.device)) connection.close(accessLost);
 	}
 
 	/** Removes a session once its pending messages have been decided. */

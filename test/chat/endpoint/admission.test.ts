@@ -13,6 +13,7 @@ import {
 	invitationHashOf,
 	newWord,
 } from '../../../source/chat/protocol/identity.ts';
+import {messageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
 	createOpenRequest,
@@ -110,6 +111,57 @@ test('an invitation-only chat refuses strangers and former members', async () =>
 	members.clear();
 	expect(await member.next('refused')).toBe('notMember');
 	await operator.waitForServer();
+});
+
+describe('a gateway that reconnects with a user who is not a member', () => {
+	async function reconnect(replica: {isUpToDate: boolean; isMember: boolean}) {
+		const {log, port} = await startEndpoint({
+			isOpen: false,
+			handlers: {
+				readDenial: () => (replica.isMember ? undefined : 'notMember'),
+				isUpToDate: () => replica.isUpToDate,
+			},
+		});
+		const user = newCredentials();
+		const device = deviceIdOf(user.identity.publicKey);
+		log.messages.push(messageAt(1, {target: {room: '@ann', readers: [device]}}));
+		const gateway = new TestClient(port);
+		const challenge = await gateway.next('challenge');
+		gateway.socket.emit('hello', helloOf('client', {...newCredentials(), secret}, challenge));
+		gateway.socket.emit('attachSessions', {
+			secrets: [secretOf('a')],
+			person: signedPersonOf(user, challenge),
+		});
+		await gateway.waitForServer();
+		const readMessages = async () => {
+			gateway.socket.emit('read', {id: 0, after: 0, by: 1, limit: 10});
+			return (await gateway.next('read')).messages;
+		};
+		return {device, gateway, readMessages};
+	}
+
+	test('is told at once that the user has lost access', async () => {
+		const {device, gateway, readMessages} = await reconnect({isUpToDate: true, isMember: false});
+		expect(gateway.unreadCount('peopleDenied')).toBe(1);
+		expect(await gateway.next('peopleDenied')).toEqual([device]);
+		expect(await readMessages()).toEqual([]);
+	});
+
+	test('is told so by a lagging replica when that has caught up', async () => {
+		const replica = {isUpToDate: false, isMember: false};
+		const {device, gateway, readMessages} = await reconnect(replica);
+		expect(await readMessages()).toEqual([]);
+		expect(gateway.unreadCount('peopleDenied')).toBe(0);
+		replica.isUpToDate = true;
+		expect(await gateway.next('peopleDenied')).toEqual([device]);
+	});
+
+	test("gets the user's private messages once a lagging replica has learned that they are one", async () => {
+		const replica = {isUpToDate: false, isMember: false};
+		const {readMessages} = await reconnect(replica);
+		replica.isMember = true;
+		expect(await readMessages()).toHaveLength(1);
+	});
 });
 
 test('only holders of the cluster secret may change the members', async () => {

@@ -1231,6 +1231,18 @@ describe('the IRC gateway of a cluster', () => {
 		);
 	});
 
+	test('admits its owner to an invitation-only chat under the nick that they have chosen since', async () => {
+		const {cluster, credentials, open} = await startRealIrc({nick: 'ann'}, {open: false});
+		const ann = await open().join('ann');
+		await cluster.connect({credentials}).userSession('ann').rename('anna');
+		await ann.waitFor(/ NICK :anna/);
+		const [laptop, bob] = [open(), open()];
+		laptop.send('NICK anna', 'USER anna@laptop 0 * :a');
+		await laptop.waitFor(/ 001 anna /);
+		bob.send('NICK bob', 'USER b 0 * :b');
+		await bob.waitFor(/only the nick anna can connect/);
+	});
+
 	test('gives thirty clients each message once and in the same order across a leader failure', async () => {
 		const {cluster, open} = await startRealIrc({}, {f: 1});
 		const clients = await Promise.all(Array.from({length: 30}, (_, index) => open().join(`u${index}`)));
@@ -1293,5 +1305,22 @@ describe('a person with a linked device', () => {
 		await laptop.administer({type: 'removeDevice', removed: deviceIdOf(phone.identity.publicKey)}, 'rob');
 		await bob.waitFor(/ERROR .*you no longer have access/);
 		expect(ann.text.match(/ NICK :\w+/g)?.[0]).toBe(' NICK :robert');
+	});
+
+	test('cannot outlast its removal in a login that is still in progress', async () => {
+		const {laptop, open, phone, session} = await startWithBob();
+		const [ann, first, second] = [await open().join('ann'), open(), open()];
+		first.send(`PASS ${laptop.credentials.identity.word}`);
+		await first.join('bob');
+		// The second login waits until the first client, which looks the same, has answered a ping.
+		first.answersPings = false;
+		first.text = '';
+		second.send(`PASS ${phone.identity.word}`, 'NICK bob', 'USER u 0 * :Real Name');
+		await first.waitFor(/^(PING|ERROR) /m);
+		await laptop.administer({type: 'removeDevice', removed: deviceIdOf(phone.identity.publicKey)}, 'bob');
+		await session.submit('removed');
+		await ann.waitFor(/PRIVMSG #main :removed/);
+		for (const [, token] of first.text.matchAll(/^PING (.*)\r$/gm)) first.send(`PONG ${token}`);
+		await second.waitFor(/ERROR :(you no longer have access|this device was removed)/);
 	});
 });
