@@ -39,6 +39,15 @@ export function isByUser(
 	return message.client === info.client || (isSamePerson && ownNicks.includes(renames.authorOf(message)));
 }
 
+/** Whether the log lets the user edit and delete a message, which includes those of their aliases. */
+export function isAuthor(message: ChatMessage, reader: Reader, input: ScreenInput): boolean {
+	const {profile} = input.client;
+	return profile === null ? isByUser(message, reader, input) : profile.person === message.author;
+}
+
+/** Whether this device was removed from its person. It can still read the rooms of an open chat. */
+export const isRemovedDevice = ({client}: ScreenInput): boolean => client.profile?.person === '';
+
 type Shown = Reader & Pick<UiState, 'conversation'>;
 
 /** Describes the current conversation as a filter for loading history. */

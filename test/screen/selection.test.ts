@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {joinedRooms, newConversation, type UpdateResult} from '../../source/screen/state.ts';
+import {personOf} from '../support/person-of.ts';
 import {
 	applyEvents,
 	chatMessageOf,
@@ -20,6 +21,18 @@ const messages = [
 const inputWith = (list: readonly ChatMessage[] = messages, info = {}) =>
 	screenInputOf({client: {messages: list}, info, columns: 80, rows: 24});
 const input = inputWith();
+/** Returns the screen of a member whose device acts as `person`. */
+function inputOf(person: string, message: ChatMessage) {
+	const names = {person, nick: 'alice', formerNicks: [], aliases: ['bot']};
+	const profile = {...names, device: personOf('alice'), devices: [], isChatOpen: true, slot: 1};
+	return screenInputOf({
+		client: {messages: [message], profile},
+		info: {isMember: true},
+		columns: 80,
+		rows: 24,
+	});
+}
+
 const start = uiStateOf({view: 'chat'});
 const sent = ({effects}: UpdateResult) => effects.filter(({type}) => type === 'say' || type === 'redact');
 const hintsAfter = (script: string, screen = input) =>
@@ -93,13 +106,32 @@ describe('a selected message', () => {
 		}
 	});
 
-	test('under another nick is left to the log if the command is typed, since it may be by the same person', () => {
-		expect(sent(press(start, "'/edit 1 dinner?' enter", input))).toEqual(
-			sayOf('dinner?', {kind: 'edit', position: 1}),
-		);
-		expect(sent(press(start, "'/delete 1 !' enter", input))).toEqual(
+	test.each(['/edit 1', '/edit 1 dinner?', '/delete 1', '/delete 1 !'])(
+		'of another person is refused to %s, even if it was written under the same nick',
+		command => {
+			const screen = inputOf(personOf('alice'), chatMessageOf(1, {nick: 'alice', author: personOf('eve')}));
+			const result = press(start, `'${command}' enter`, screen);
+			expect(sent(result)).toEqual([]);
+			expect(result.state).toMatchObject({
+				overlay: null,
+				line: {reference: null},
+				toast: {text: 'only the author can edit or delete a message'},
+			});
+		},
+	);
+
+	test("under one of the user's aliases can be edited and deleted", () => {
+		const screen = inputOf(personOf('alice'), chatMessageOf(1, {nick: 'bot', author: personOf('alice')}));
+		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}e edit {2}d delete /);
+		expect(sent(press(start, 'shift+up d right enter', screen))).toEqual(
 			sayOf('', {kind: 'delete', position: 1}),
 		);
+	});
+
+	test('offers a removed device nothing that writes', () => {
+		const screen = inputOf('', chatMessageOf(1, {nick: 'alice'}));
+		expect(hintsAfter('shift+up', screen)).toMatch(/^Esc back/);
+		expect(press(start, 'shift+up r', screen).state.toast?.text).toContain('this device was removed');
 	});
 
 	test('gets a reaction with a digit, and leads to the original of a reply', () => {

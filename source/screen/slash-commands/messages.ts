@@ -5,7 +5,7 @@ import {emojiByName} from '../../chat/state/amendments.ts';
 import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
+import {conversationOf, isAuthor, isByUser, isRemovedDevice, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {loadEmoji} from '../message-text/packages.cjs';
@@ -44,7 +44,7 @@ export const messageCommands = {
 		arguments: [{...number, isOptional: true}, text],
 		example: '/edit 12 see you on Friday',
 		isWrite: true,
-		refusal: refusalToRefer,
+		refusal: refusalToAmend,
 		run: withOriginal('edit', context => {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);
@@ -64,15 +64,12 @@ export const messageCommands = {
 		example: '/delete 12',
 		needsConfirmation: true,
 		isWrite: true,
-		refusal: refusalToRefer,
+		refusal: refusalToAmend,
 		run: withOriginal('delete', context => {
 			const {state, input, numbers, skipConfirmation} = context;
 			const position = numbers.number!;
 			const lines = [
 				quotationOf(context),
-				...(isByUser(originalOf(context)!, state, input)
-					? []
-					: ['This works only if you wrote it under that name.']),
 				'It will be removed from this chat with its edits. Backups and IRC clients keep what they already have.',
 			];
 			const onConfirm = send(context, {kind: 'delete', position});
@@ -153,10 +150,11 @@ function quotationOf(context: CommandContext): string {
 		: 'This message is not loaded here, or it is private.';
 }
 
-/** Refuses early what the log would certainly decline. Only the log knows the author, who may have had another nick. */
+/** Refuses early what the log would certainly decline. */
 function refusalToRefer(context: CommandContext): string | null {
 	const {state, input, numbers} = context;
 	const {lastPosition} = input.client;
+	if (isRemovedDevice(input)) return describeDenial('deviceRemoved');
 	if ((numbers.number ?? 0) > lastPosition)
 		return lastPosition === 0 ? 'no messages have arrived yet' : describeDenial('messageUnknown');
 	const message = originalOf(context);
@@ -170,6 +168,12 @@ function refusalToRefer(context: CommandContext): string | null {
 	if (conversation !== state.conversation)
 		return `#${message.position} is in another conversation: /goto ${message.position} shows it`;
 	return null;
+}
+
+function refusalToAmend(context: CommandContext): string | null {
+	const message = originalOf(context);
+	const isByOther = message && !isAuthor(message, context.state, context.input);
+	return refusalToRefer(context) ?? (isByOther ? describeDenial('notAuthor') : null);
 }
 
 /** Accepts `+1`, `:+1:`, the emoji itself, and what the input line makes of its shortcode. */

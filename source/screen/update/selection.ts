@@ -3,7 +3,7 @@ import {emojiByName, maxReactionsPerMessage, repliedPosition} from '../../chat/s
 import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {entriesIn, isByUser} from '../conversations.ts';
+import {entriesIn, isAuthor, isRemovedDevice} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
 import {MessageList} from '../panes/messages.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
@@ -90,21 +90,14 @@ function run(
 	return result.state.toast?.isError ? withEffects({...state, toast: result.state.toast}) : result;
 }
 
-/** Like `run`, for a message under one of the user's nicks. For an earlier nick, the command has to be typed. */
-function runAsAuthor(selection: Selection, name: 'edit' | 'delete'): UpdateResult {
-	const {message, state, input} = selection;
-	if (isByUser(message, state, input)) return run(selection, name);
-	return showError(
-		state,
-		`only the author can do that; if that is you, type /${name} ${message.position}`,
-		input,
-	);
-}
-
 const canRefer = ({message, input}: Selection): boolean =>
-	message.text !== '' && !message.target?.isTopic && !isLoad(message) && !input.info.isReadOnly;
+	message.text !== '' &&
+	!message.target?.isTopic &&
+	!isLoad(message) &&
+	!input.info.isReadOnly &&
+	!isRemovedDevice(input);
 const canAmend = (selection: Selection): boolean =>
-	canRefer(selection) && isByUser(selection.message, selection.state, selection.input);
+	canRefer(selection) && isAuthor(selection.message, selection.state, selection.input);
 /** A message with the maximum number of reactions only lets the user take back their own. */
 function canReact(selection: Selection, emoji: EmojiName): boolean {
 	const {reactions = []} = selection.message;
@@ -134,15 +127,13 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 	[
 		['e'],
 		'edit your own message',
-		onSelected(each => runAsAuthor(each, 'edit')),
+		onSelected(each => run(each, 'edit')),
 		hintIf(each => canAmend(each) && 'edit'),
 	],
 	[
 		['d', 'delete'],
 		"delete your own message; with the cluster secret, redact another person's",
-		onSelected(each =>
-			!canAmend(each) && canRedact(each) ? run(each, 'redact') : runAsAuthor(each, 'delete'),
-		),
+		onSelected(each => (!canAmend(each) && canRedact(each) ? run(each, 'redact') : run(each, 'delete'))),
 		hintIf(each => (canAmend(each) ? 'delete' : canRedact(each) && 'redact')),
 	],
 	...emojiNames.map(
