@@ -1,6 +1,6 @@
 import {WebSocket} from 'ws';
 import {helloOf, newCredentials} from '../source/chat/client/credentials.ts';
-import {type Challenge, paths} from '../source/chat/protocol/events.ts';
+import {type Challenge, paths, protocolVersion} from '../source/chat/protocol/events.ts';
 
 /** The endpoints of a raw WebSocket client. Such clients are cheap enough to run thousands in one process. */
 export type Endpoints = {
@@ -15,7 +15,8 @@ export const emit = (socket: WebSocket, ...event: readonly unknown[]) =>
 	socket.send(`42${JSON.stringify(event)}`);
 
 export function connect({certificate, network, port}: Endpoints): Promise<WebSocket> {
-	const url = `${certificate ? 'wss' : 'ws'}://127.0.0.1:${port}${paths.clients}?EIO=4&transport=websocket`;
+	const query = `EIO=4&transport=websocket&version=${protocolVersion}`;
+	const url = `${certificate ? 'wss' : 'ws'}://127.0.0.1:${port}${paths.clients}?${query}`;
 	const socket = new WebSocket(url, {localAddress: network, rejectUnauthorized: false});
 	socket.on('message', data => {
 		if (String(data) === '2') socket.send('3');

@@ -24,6 +24,7 @@ export async function withMonitor<Result>(
 /** Throws a UserError if the replicas are running but deny this user access. */
 export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 	if (!refusal) return;
+	if (refusal.kind === 'otherVersion') throw new UserError(refusal.reason);
 	// A closed chat treats a client with the wrong secret as a non-member.
 	const isOtherSecret =
 		refusal.kind === 'otherSecret' || (!cluster.invitation && existsSync(secretPath(flags)));

@@ -5,6 +5,7 @@ import {type ClusterSecret, readSecret} from '../../source/chat/directory/cluste
 import {ensureFounded} from '../../source/chat/directory/founding.ts';
 import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {isAlive, ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
@@ -92,6 +93,7 @@ export class LocalReplicas {
 			return running.size > 0;
 		};
 		if ((await isAnyRunning()) || readOnly) return [];
+		await refuseOtherVersion(data);
 		await ensureDataDirectory(data);
 		const names = ids.map(id => `r${id}`).join(' ');
 		logLine(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);

@@ -1,6 +1,7 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
 import {tryToListen} from '../../source/chat/server/listen.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -23,6 +24,7 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService(serviceLog);
 	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, flags);
+	await refuseOtherVersion(flags.data);
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
 	const ports = await Promise.allSettled(ids.map(id => tryToListen(id, config)));
 	if (ports.some(({status}) => status === 'rejected')) await refuseOtherCluster(config, ids, flags);

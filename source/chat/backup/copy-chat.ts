@@ -145,7 +145,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: ReplicatedSt
 }
 
 /** Returns the path of each replica's chat.log in the source. The file itself may be missing. */
-async function findChatLogs(source: string): Promise<readonly string[]> {
+export async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
 	if (!status) throw new UserError(`${source}: no such file or directory`, 2);
 	// Follow a symlink that the user passed explicitly. Symlinks found inside a directory are not followed.
@@ -391,7 +391,7 @@ class Output {
 }
 
 /** Yields the slots of a chat.log and logs progress. A missing file yields nothing. */
-async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
+export async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
 	const size = (await unlessMissing(stat(path)))?.size ?? 0;
 	const onProgress = logProgress(`copying ${path}`, log);
 	for await (const slots of walkPath(walk, path, toByte ?? size)) {

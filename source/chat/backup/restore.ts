@@ -14,6 +14,7 @@ import {secretPath} from '../directory/cluster-secret.ts';
 import {createCluster} from '../directory/create-cluster.ts';
 import {knownReplicasPath, readKnownReplicas, writeKnownReplicas} from '../directory/known-replicas.ts';
 import {replicaPath, replicaPaths} from '../directory/paths.ts';
+import {refuseOtherVersion} from '../directory/replica-directory.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
@@ -22,6 +23,7 @@ import {cancelChange, isChangePending, noChange, type ReplicaListState} from '..
 import {endedSession, ReplicatedState} from '../state/replicated-state.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
+import {importChat, isOlderChat} from './import-chat.ts';
 import {keepLast} from './keep-last.ts';
 import {fillNewDirectory} from './new-directory.ts';
 
@@ -87,7 +89,9 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {source, cluster, last = Number.POSITIVE_INFINITY, log} = options;
 	const {sessions} = cluster;
 	const to = join(data, 'chat.log');
-	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
+	if (options.isBackup) await refuseOtherVersion(source);
+	const isOlder = await isOlderChat(source);
+	const {state, marks, ...rest} = await (isOlder ? importChat : copyChat)({source, to, sessions, log});
 	const {end} = state;
 	const found = {...rest, messages: end.position};
 	options.check?.(found);

@@ -23,6 +23,7 @@ import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
 import {readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
+import {refuseOtherVersion} from '../directory/replica-directory.ts';
 import {linesOf, readSlots, walkFile, walkPath, withRedactions} from '../log/log-file.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
@@ -75,7 +76,7 @@ export type ReplicaVerification = {
 
 /**
  * Checks all files in a data directory without modifying them. `sessions` is the limit from cluster.json.
- * Rejects with a UserError if no replica has ever run there.
+ * Rejects with a UserError if no replica has ever run there, or if another version wrote the files.
  */
 export async function verifyStorage(
 	data: string,
@@ -86,6 +87,7 @@ export async function verifyStorage(
 	const ids = await replicaIds(systemDisk, data, '.used').catch((error: unknown) => {
 		throw toUserError(data, error);
 	});
+	await refuseOtherVersion(data);
 	const found = ids.filter(id => existsSync(replicaPath(data, id)));
 	const {clusterId, problems} = await readClusterFiles({data, secretFile}, ids.length > 0);
 	for (const id of ids.filter(id => !found.includes(id)))

@@ -1,17 +1,21 @@
 /** Why a connection has failed or ended. Programs decide by `kind`, and `reason` is for people. */
 export type ConnectionFailure = {
-	/** `denied` means that the user has no read access, or that the protocol versions are incompatible. */
+	/** `denied` means that the user has no read access. */
 	readonly kind:
 		| 'notRunning'
 		| 'noAnswer'
 		| 'otherCertificate'
 		| 'notEncrypted'
 		| 'otherSecret'
+		| 'otherVersion'
 		| 'denied'
 		| 'other';
 	/** A phrase that follows the replica's name or address. */
 	readonly reason: string;
 };
+
+/** Whether the replica is running, but will refuse every attempt of this user or this program. */
+export const isRefusal = ({kind}: ConnectionFailure): boolean => kind === 'denied' || kind === 'otherVersion';
 
 /** The failure of a connection to a port on which nothing listens. */
 export const notRunning: ConnectionFailure = {kind: 'notRunning', reason: 'is not running'};

@@ -241,7 +241,7 @@ export class ReplicaConnection {
 		this.challenge = challenge;
 		this.#restartTimer();
 		const {id, version} = challenge;
-		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, 'denied');
+		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, 'otherVersion');
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
 		else if (this.#secret) this.#authenticate(challenge, this.#secret);
 		else this.#sendHello(challenge);

@@ -2,7 +2,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
 import type {ServiceState, Welcome} from '../protocol/events.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
-import type {ConnectionFailure} from './connection-failure.ts';
+import {type ConnectionFailure, isRefusal} from './connection-failure.ts';
 import {type Credentials, helloOf} from './credentials.ts';
 
 export type ReplicaSelectorOptions = {
@@ -189,7 +189,7 @@ export class ReplicaSelector {
 			// replaced.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: failure => {
-				if (failure.kind === 'denied') this.#denials.set(connection.id, failure.reason);
+				if (isRefusal(failure)) this.#denials.set(connection.id, failure.reason);
 				else if (this.#isOtherCluster(connection)) this.#denials.set(connection.id, clusterReplaced);
 				else this.#denials.delete(connection.id);
 				this.#onClosed(connection, failure);

@@ -1,5 +1,5 @@
 import {join} from 'node:path';
-import {storageLostError, UserError} from '../../common/errors.ts';
+import {StorageError, storageLostError, UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Host, ReplicaIdentity, Unlock} from '../../replication/index.ts';
@@ -8,6 +8,7 @@ import {
 	createStorage,
 	randomId,
 	readReplicaIdentity,
+	systemDisk,
 	systemHost,
 	writeAtomically,
 } from '../../replication/index.ts';
@@ -128,6 +129,17 @@ export async function replaceStorage(
 		await disk.removeAll(markerPath(dataDirectory, id));
 		return {setAside};
 	});
+}
+
+/**
+ * Throws a StorageError if the data directory has storage in another format. Other problems are left to the
+ * replica that has them.
+ */
+export async function refuseOtherVersion(data: string): Promise<void> {
+	for (const id of await replicaIds(systemDisk, data).catch(() => []))
+		await readReplicaIdentity(replicaPath(data, id), systemDisk).catch((error: unknown) => {
+			if (error instanceof StorageError && error.kind === 'otherVersion') throw error;
+		});
 }
 
 type ExpectedIdentity = Omit<ReplicaIdentity, 'storageId'>;

@@ -6,6 +6,7 @@ import type {EndpointHello, OtherHello} from '../protocol/client-codec.ts';
 import type {SignedPerson} from '../protocol/events.ts';
 import {paths, secretDiffers} from '../protocol/events.ts';
 import {deviceIdOf, invitationHashOf, isValidSignature} from '../protocol/identity.ts';
+import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
@@ -93,6 +94,7 @@ export class Admission {
 		const {nonce: serverNonce, version} = challenge;
 		if (hello.version !== version)
 			return `replica ${id} uses protocol ${version}, not ${hello.version}: update the older one`;
+		if (!isSupported(version)) return `this client ${describeMismatch(version)}`;
 		if (!('proof' in hello)) return `replicas connect to ${paths.peers}`;
 		const isAdministrator = hello.role === 'administrator';
 		const signed = {...identity, version, server: id, serverNonce, certificate: this.#pin};

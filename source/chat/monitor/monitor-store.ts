@@ -2,7 +2,7 @@ import {countOf} from '../../common/count-of.ts';
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {viewName} from '../../consensus/index.ts';
-import type {ConnectionFailure} from '../client/connection-failure.ts';
+import {type ConnectionFailure, isRefusal} from '../client/connection-failure.ts';
 import {RoundTrip} from '../client/round-trip.ts';
 import {Store} from '../client/store.ts';
 import type {ReplicaEvent, Status} from '../protocol/events.ts';
@@ -176,7 +176,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			...shown,
 			roundTripMs: roundTrip.ms,
 			isStarting,
-			...(isDown && failure?.kind === 'denied' && {isDenied: true}),
+			...(isDown && failure && isRefusal(failure) && {isDenied: true}),
 			...(isDown && (failure?.kind === 'notRunning' || replica.killedBy !== null) && {isStopped: true}),
 		};
 	}

@@ -1,7 +1,7 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
-import type {ConnectionFailure} from '../client/connection-failure.ts';
+import {type ConnectionFailure, isRefusal} from '../client/connection-failure.ts';
 import {type Credentials, helloOf, newCredentials} from '../client/credentials.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress, withReplicas} from '../cluster.ts';
 import type {Challenge, ConfirmResponse, HashResponse, KnownReplicas, Status} from '../protocol/events.ts';
@@ -394,7 +394,7 @@ class ReplicaMonitor {
 			},
 			onServerEvent: event => this.#onServerEvent(event),
 			onClosed: failure => {
-				this.refusal = failure.kind === 'denied' || failure.kind === 'otherSecret' ? failure : undefined;
+				this.refusal = isRefusal(failure) || failure.kind === 'otherSecret' ? failure : undefined;
 				this.#onClosed(failure);
 			},
 		});

@@ -15,6 +15,7 @@ import type {ReportedEvent} from '../protocol/events.ts';
 import {protocolVersion} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {chatCodecs} from '../protocol/peer-codec.ts';
+import {oldestVersion} from '../protocol/versions.ts';
 import {chatVersioning} from '../state/log-version.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request, RequestResult} from '../state/types.ts';
@@ -58,7 +59,7 @@ export async function startChatReplica(
 		identity: {cluster: directory.clusterId, id, storageId: directory.storageId},
 		peers: cluster.replicas,
 		secret: directory.secret,
-		protocol: {...chatCodecs, version: protocolVersion, rules: rulesHash(cluster)},
+		protocol: {...chatCodecs, version: protocolVersion, oldestVersion, rules: rulesHash(cluster)},
 		versioning: chatVersioning,
 		skipSlots: options.skipSlots,
 		sleptMs: options.sleptMs,

@@ -2,13 +2,16 @@ import type {LogVersion, Versioning} from '../../replication/index.ts';
 import type {Request} from './types.ts';
 
 /** The version of an empty log. Its first slot raises it to the founding replica's version. */
-export const firstLogVersion: LogVersion = {version: 16, slot: 0};
+export const firstLogVersion: LogVersion = {version: 0, slot: 0};
 
 /**
  * The log and protocol version of this release. A release that adds to values or log lines, or applies them
  * differently, increments it and uses the new behavior only once `ReplicatedState.logVersion` has reached it.
  */
-export const latestLogVersion = 17;
+export const latestLogVersion = 18;
+
+/** The version of release 1.0. Earlier logs have another line format, which only `restore` reads. */
+export const oldestLogVersion = 18;
 
 /** Creates the request with which a leader raises the log version. */
 export const createVersionRequest = (version = latestLogVersion): Request => ({

@@ -14,7 +14,7 @@ export type ReplicaIdentity = {
 	readonly storageId: string;
 };
 
-const format = 5;
+const format = 6;
 
 export async function writeReplicaIdentity(
 	directory: string,

@@ -10,7 +10,7 @@ import type {
 	PeerWelcome,
 	ReportedTimings,
 } from '../wire/peer-events.ts';
-import type {LogVersion} from '../wire/versions.ts';
+import type {LogVersion, OldestVersion} from '../wire/versions.ts';
 import {negotiateVersions} from '../wire/versions.ts';
 
 /** The maximum length of a domain name. */
@@ -82,14 +82,16 @@ const timingGuards = {
 	slowSync: (value: unknown) => value === null || decodeObject<SlowSync>(value, slowSyncGuards) !== undefined,
 };
 
+type OwnVersions = {readonly version: number; readonly oldestVersion?: OldestVersion | undefined};
+
 /** Returns the reason why two replicas cannot work together; undefined if they can. */
 export function identityMismatch(
-	self: {readonly cluster: ClusterIdentity; readonly version: number; logVersion(): LogVersion},
+	self: OwnVersions & {readonly cluster: ClusterIdentity; logVersion(): LogVersion},
 	other: ClusterIdentity & {readonly version: number},
 ): HandshakeError | undefined {
 	const own = self.cluster;
 	const logVersion = self.logVersion();
-	const mismatch = versionMismatch(other.version, self.version);
+	const mismatch = versionMismatch(other.version, self);
 	if (mismatch) return mismatch;
 	if (other.version < logVersion.version)
 		return {
@@ -115,14 +117,14 @@ export function foundingMismatch(own: Founding, other: Founding): HandshakeError
  * Returns the error for a handshake message that cannot be decoded. Other releases may use other formats, but
  * all of them include a version, so a version mismatch is reported as such.
  */
-export function malformedMessage(data: unknown, ownVersion: number): HandshakeError {
+export function malformedMessage(data: unknown, self: OwnVersions): HandshakeError {
 	const hasVersion = typeof data === 'object' && data !== null && Object.hasOwn(data, 'version');
 	const {version} = (hasVersion ? data : {}) as {version?: unknown};
-	return (isCount(version) && versionMismatch(version, ownVersion)) || notAPeer;
+	return (isCount(version) && versionMismatch(version, self)) || notAPeer;
 }
 
-function versionMismatch(version: number, ownVersion: number): HandshakeError | undefined {
-	const {isSupported, describeMismatch} = negotiateVersions(ownVersion);
+function versionMismatch(version: number, self: OwnVersions): HandshakeError | undefined {
+	const {isSupported, describeMismatch} = negotiateVersions(self.version, self.oldestVersion);
 	return isSupported(version) ? undefined : {kind: 'version', text: describeMismatch(version)};
 }
 

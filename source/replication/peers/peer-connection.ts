@@ -9,7 +9,7 @@ import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {DialError, OutgoingConnection, PeerAddress} from '../wire/network.ts';
 import type {PacketCodec} from '../wire/packet-codec.ts';
 import type {ClusterIdentity, Founding, PeerHello, PeerReport, StorageClaim} from '../wire/peer-events.ts';
-import type {LogVersion} from '../wire/versions.ts';
+import type {LogVersion, OldestVersion} from '../wire/versions.ts';
 import type {HandshakeError} from './handshake.ts';
 import {
 	decodePeerChallenge,
@@ -47,6 +47,8 @@ export type ConnectionOptions<Message> = {
 	/** The protocol version of this program, and the one that the log requires. */
 	readonly version: number;
 	logVersion(): LogVersion;
+	/** See `Protocol.oldestVersion`. */
+	readonly oldestVersion?: OldestVersion | undefined;
 	founding(): Founding;
 	readonly packets: PacketCodec<Message>;
 	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'snapshot' | 'update'>;
@@ -192,7 +194,7 @@ export class PeerConnection<Message> {
 		else if (event === 'released' && handshake) this.#onReleased(handshake, data);
 		else if (event === 'refused')
 			this.#fail({kind: 'refused', text: `refuses this replica: it ${printable(data)}`});
-		else this.#fail(malformedMessage(data, this.#options.version));
+		else this.#fail(malformedMessage(data, this.#options));
 	}
 
 	/** Handles an event of the authenticated peer. Returns false if it is malformed. */
@@ -251,7 +253,7 @@ export class PeerConnection<Message> {
 		const options = this.#options;
 		const {peer, self} = this.#link;
 		const challenge = decodePeerChallenge(data);
-		if (challenge === undefined) return malformedMessage(data, options.version);
+		if (challenge === undefined) return malformedMessage(data, options);
 		const mismatch = identityMismatch(options, challenge);
 		if (mismatch) return mismatch;
 		if (challenge.id !== peer.id) return idMismatch(peer.id, challenge.id);

@@ -335,7 +335,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 	#authenticate(data: unknown, nonce: string): AuthenticatedHello | HandshakeError {
 		const options = this.#options;
 		const hello = decodePeerHello(data);
-		if (hello === undefined) return malformedMessage(data, options.version);
+		if (hello === undefined) return malformedMessage(data, options);
 		const mismatch = identityMismatch(options, hello);
 		if (mismatch) return mismatch;
 		if (hello.id === options.id) return ownId(hello.id);

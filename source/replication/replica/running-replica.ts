@@ -412,6 +412,7 @@ export class RunningReplica<
 			cluster: {cluster: identity.cluster, rules: protocol.rules},
 			secret: this.#setup.secret,
 			version: protocol.version,
+			oldestVersion: protocol.oldestVersion,
 			logVersion: () => (versioning.isProtocolVersion ? this.machine.logVersion : {version: 0, slot: 0}),
 			supportedVersion: versioning.supportedVersion,
 			founding: () => this.machine.founding ?? null,

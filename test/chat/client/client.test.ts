@@ -2,7 +2,6 @@ import {describe, expect, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
-import {protocolVersion} from '../../../source/chat/protocol/events.ts';
 import type {ClientMessage} from '../../../source/chat/state/types.ts';
 import {
 	type FakeBehavior,
@@ -555,10 +554,9 @@ describe('Client, validation', () => {
 describe('Client', () => {
 	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
 
-	test('accepts replicas one protocol version behind, and advises an upgrade if all are older', async () => {
-		const older = {version: protocolVersion - 2};
-		const previous = {version: protocolVersion - 1};
-		const updated = await startFakeCluster(3, [older, previous, previous]);
+	test('avoids replicas of protocol 17, and points to `restore` if there are no others', async () => {
+		const older = {version: 17};
+		const updated = await startFakeCluster(3, [older, {}, {}]);
 		const session = createClient({cluster: updated.cluster}).session('alice');
 		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
 		// One outdated replica is not enough to give up: it may be lying, or be a different program.
@@ -571,7 +569,9 @@ describe('Client', () => {
 		await until('it has tried all', () => connectionOf(client).state === 'offline');
 		expect(connectionOf(client)).toMatchObject({
 			isDenied: true,
-			description: `replica 2 speaks protocol ${protocolVersion - 2}, but this program speaks ${protocolVersion - 1} and ${protocolVersion}: update it to the intermediate release first, and then to this one`,
+			description: expect.stringMatching(
+				/^replica 2 speaks protocol 17, but at least 18 is needed: .*`restore`/,
+			),
 		});
 	});
 

@@ -40,10 +40,7 @@ const forgeries: Readonly<Record<string, Forgery>> = {
 		...recorded,
 		cluster: clusterIdOf(Buffer.alloc(32)),
 	}),
-	'claims the previous protocol version': (_, recorded) => async () => ({
-		...withoutProof(recorded),
-		version: protocolVersion - 1,
-	}),
+	'omits the proof': (_, recorded) => async () => withoutProof(recorded),
 };
 
 /** Starts three replicas without TLS, then gives the port of replica 0 to an impostor. */
@@ -73,7 +70,7 @@ describe("an impostor on a replica's port, without TLS", () => {
 
 	test('cannot skip the check by sending its welcome early', async () => {
 		const {cluster, impostor} = await startWithImpostor((_, recorded) => async socket => {
-			socket.emit('challenge', {...withoutProof(recorded), version: protocolVersion - 1});
+			socket.emit('challenge', withoutProof(recorded));
 			socket.emit('welcome', {id: 0, proof: null, serviceState: healthyState, hasFaultInjection: false});
 			// The second challenge is ignored.
 			return recorded;

@@ -224,7 +224,7 @@ describe('openReplicaDirectory', () => {
 			'{',
 			'null',
 			'[]',
-			encodeChecksummed({format: 5}),
+			encodeChecksummed({format: 6}),
 			meta.replace('"id":0', '"id":"0"'),
 		]) {
 			writeFileSync(join(path, 'meta'), text);

@@ -3,7 +3,7 @@ import {Agent, request as httpRequest} from 'node:http';
 import {connect} from 'node:net';
 import {describe, expect, jest, test} from '@jest/globals';
 import {WebSocket} from 'ws';
-import {helloOf, newCredentials, signedPersonOf} from '../../../source/chat/client/credentials.ts';
+import {helloOf, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {
 	type CommandResult,
 	paths,
@@ -88,17 +88,13 @@ describe('ClientEndpoint: handshake', () => {
 		expect(new Set(nonces).size).toBe(10);
 	});
 
-	test('uses the previous protocol version for a client that does not send one', async () => {
+	test('tells a client of protocol 17 why it is refused', async () => {
 		const {port} = await startEndpoint();
-		const client = new TestClient(port, {query: {}});
+		const client = new TestClient(port, {query: {version: 17}});
 		const challenge = await client.next('challenge');
-		expect(challenge.version).toBe(protocolVersion - 1);
-		const credentials = {...newCredentials(), secret};
-		client.socket.emit('hello', helloOf('client', credentials, challenge));
-		await client.next('welcome');
-		const person = signedPersonOf(newCredentials(), challenge);
-		client.socket.emit('attachSessions', {secrets: ['0'.repeat(32)], person});
-		await client.waitForServer();
+		expect(challenge.version).toBe(17);
+		client.socket.emit('hello', helloOf('client', {...newCredentials(), secret}, challenge));
+		expect(await client.next('refused')).toMatch(/^this client speaks protocol 17, .*update it.*`restore`/);
 	});
 
 	test('refuses another protocol version', async () => {

@@ -293,7 +293,7 @@ export async function connectAdministrator(port: number): Promise<TestClient> {
 	return client;
 }
 
-export const enginePath = `${paths.clients}?EIO=4&transport=websocket`;
+export const enginePath = `${paths.clients}?EIO=4&transport=websocket&version=${protocolVersion}`;
 
 /** Opens a plain WebSocket for sending raw frames. */
 export async function openRawSocket(port: number): Promise<WebSocket> {

@@ -564,7 +564,7 @@ describe('the log version', () => {
 	test('is raised once, taking effect after the slot of the request', () => {
 		const chat = new ReplicatedState({sessions: 3});
 		chat.apply(1, noOp);
-		expect(chat.logVersion).toEqual({version: 16, slot: 0});
+		expect(chat.logVersion).toEqual({version: 0, slot: 0});
 		const raise = createVersionRequest(17);
 		expect(chat.isObsolete(raise)).toBe(false);
 		const {logText, results} = chat.apply(2, slotOf(1, raise, openRequest('a'), raise));

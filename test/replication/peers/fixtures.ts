@@ -14,6 +14,7 @@ import type {Network, PeerAddress} from '../../../source/replication/wire/networ
 import {createPacketCodec} from '../../../source/replication/wire/packet-codec.ts';
 import type {ClusterIdentity, Founding, StorageClaim} from '../../../source/replication/wire/peer-events.ts';
 import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts';
+import type {OldestVersion} from '../../../source/replication/wire/versions.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 
 export const secret = Buffer.from('5e'.repeat(32), 'hex');
@@ -47,6 +48,7 @@ export class TestPeer {
 	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
+	oldestVersion: OldestVersion | undefined;
 	supportedVersion = 1;
 	founding: Founding = null;
 	readonly logLines: string[] = [];
@@ -106,6 +108,7 @@ export class TestPeer {
 			peers: addresses,
 			maxBurstBytes: 4 * defaults.windowSlots * defaults.batchBytes,
 			version: protocolVersion,
+			oldestVersion: this.oldestVersion,
 			cluster: {...identity, ...otherIdentity},
 			logVersion: () => this.logVersion,
 			supportedVersion: this.supportedVersion,
