@@ -25,7 +25,10 @@ export type AppliedEvent<Command, Result> =
 	| (ApplyContext & {
 			readonly type: 'command';
 			readonly command: Command;
-			/** True if the command comes from this node's own log at its start, so an earlier run may have seen it. */
+			/**
+			 * True if the command comes from this node's own log at its start, so an earlier run may have seen it.
+			 * False is no proof that it is new: after a crash, the node may learn its last commands again.
+			 */
 			readonly isReplayed: boolean;
 	  } & (
 				| {readonly result: Result; readonly error?: undefined}
