@@ -135,9 +135,7 @@ test('documents name existing commands, flags and slash commands', () => {
 describe('messages', () => {
 	const messageTypes = files
 		.filter(path => path.startsWith('source/') && path.endsWith('.ts'))
-		.flatMap(path => [
-			...textOf(path).matchAll(/export type \w+(?:<\w+>)? = \{[^}]*?type: '(\w+)'([^}]*)\}/g),
-		])
+		.flatMap(path => [...textOf(path).matchAll(/\btype \w+(?:<\w+>)? = \{[^}]*?type: '(\w+)'([^}]*)\}/g)])
 		.map(([, name, rest]) => `${name}(${matchesOf(/readonly (\w+):/g, rest!).join(', ')})`);
 	const rowsOf = (path: string) => matchesOf(/^\| `(\w+\([^`]*\))` \| [^|]+ → [^|]+ \| \S/gm, textOf(path));
 

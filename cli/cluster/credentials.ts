@@ -1,5 +1,5 @@
-import {readCredentials} from '../../source/chat/client/connect.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {readCredentials} from '../../source/chat/client/user-credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';

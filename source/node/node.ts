@@ -1,3 +1,4 @@
+import {expose} from '../common/expose.ts';
 import {escapeLine} from '../common/safe-text.ts';
 import {createSystemEnvironment, defaultSettings, systemHost, systemSleptMs} from '../replication/index.ts';
 import {HttpJoinChannel} from './http-join-channel.ts';
@@ -27,7 +28,7 @@ export async function startNode<Command, Result, State>(
 		{...environment, settings: defaultSettings, joinChannel, sleptMs: systemSleptMs},
 		line => log(line),
 	);
-	return node as Node<Command, Result>;
+	return expose(node, ['submit', 'read', 'remove', 'status', 'stop']) as Node<Command, Result>;
 }
 
 /**

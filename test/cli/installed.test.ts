@@ -106,7 +106,7 @@ import {defaultOptions, Replica} from 'paxos-chat/consensus';
 
 const commands = {keyOf: (command: string) => command, sizeOf: (command: string) => command.length};
 const replica = new Replica({...defaultOptions, id: 0, storageId: '0'}, commands, []);
-const view: number = replica.view;
+const view: number = replica.status().view;
 const start = () => connect({cluster: readConfig('${join(program, 'cluster.json')}')});
 const client = await start();
 const result = await client.session('bob').submit('from a program');

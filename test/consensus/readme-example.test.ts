@@ -1,6 +1,6 @@
 import {readFileSync} from 'node:fs';
 import {expect, test} from '@jest/globals';
-import * as core from '../../source/consensus/index.ts';
+import * as core from '../../source/consensus/public.ts';
 
 const readme = readFileSync(new URL('../../source/consensus/README.md', import.meta.url), 'utf8');
 const [, example = ''] = /```js\n([\s\S]*?)```/.exec(readme) ?? [];

@@ -41,6 +41,8 @@ for (const entry of entries) {
 
 const documents = [
 	'LICENSE',
+	'docs/compatibility.md',
+	'docs/exports.txt',
 	'docs/node.md',
 	'docs/protocol.md',
 	'source/consensus/README.md',
@@ -61,11 +63,14 @@ try {
 	}
 
 	// The chat's documents are not packed, so turn links to them into plain text.
-	const protocol = join(directory, 'docs/protocol.md');
-	writeFileSync(
-		protocol,
-		readFileSync(protocol, 'utf8').replaceAll(/\[([^\]]+)\]\([\w-]+\.md[^)]*\)/g, '$1'),
-	);
+	for (const page of documents.filter(path => path.startsWith('docs/'))) {
+		const text = readFileSync(join(directory, page), 'utf8').replaceAll(
+			/\[([^\]]+)\]\(([\w-]+\.md)[^)]*\)/g,
+			(link, label, target) => (documents.includes(`docs/${target}`) ? link : label),
+		);
+		writeFileSync(join(directory, page), text);
+	}
+
 	writeFileSync(join(directory, 'README.md'), readme);
 	const pick = (from: Record<string, string>, keys: Iterable<string>) =>
 		Object.fromEntries(Array.from(keys, key => [key, from[key]]));

@@ -1,7 +1,5 @@
 import type {ClusterConfig} from '../cluster.ts';
 import {readIdentity} from '../directory/identity-file.ts';
-import {Client} from './client.ts';
-import type {ClientOptions} from './client-options.ts';
 import type {Credentials} from './credentials.ts';
 import {identityOfInvitation} from './invitation.ts';
 
@@ -17,7 +15,3 @@ export const readCredentials = async (
 	invitation: invitation?.word,
 	secret,
 });
-
-/** Creates a client. Unless credentials are given, it acts as the current user. */
-export const connect = async (options: ClientOptions): Promise<Client> =>
-	new Client({...options, credentials: options.credentials ?? (await readCredentials(options.cluster))});
