@@ -6,7 +6,7 @@ resources: [paxos-chat.yaml]
 images:
   - name: paxos-chat
     newName: paxos-chat
-    newTag: 0.2.0
+    newTag: 1.0.0
 
 # `paxos-chat secret --secret-file secret` creates the file, and adds a certificate to cluster.json.
 secretGenerator:

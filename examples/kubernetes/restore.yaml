@@ -25,7 +25,7 @@ spec:
   containers:
     - name: restore
       # Use the same image as in kustomization.yaml.
-      image: paxos-chat:0.2.0
+      image: paxos-chat:1.0.0
       command: [sleep, infinity]
       securityContext:
         readOnlyRootFilesystem: true
