@@ -2,8 +2,7 @@
 
 export {byType, type CommandOf} from './by-type.ts';
 export {recoverCluster, startNode} from './node.ts';
-export type {AppliedEvent, ApplyContext, NodeOptions} from './options.ts';
-export type {Recovery, RecoveryOptions} from './recovery.ts';
+export type {AppliedEvent, ApplyContext, NodeOptions, RecoveryOptions} from './options.ts';
 export {
 	type CallOptions,
 	CommandError,
@@ -12,6 +11,7 @@ export {
 	NodeError,
 	type NodeErrorCode,
 	type NodeStatus,
+	type Recovery,
 	type ResultOf,
 	type SubmitOptions,
 } from './types.ts';

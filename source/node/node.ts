@@ -4,11 +4,10 @@ import {createSystemEnvironment, defaultSettings, systemHost, systemSleptMs} fro
 import {HttpJoinChannel} from './http-join-channel.ts';
 import {toNodeError} from './node-errors.ts';
 import {openNode} from './open-node.ts';
-import type {NodeOptions} from './options.ts';
+import type {NodeOptions, RecoveryOptions} from './options.ts';
 import {checkOptions} from './options.ts';
-import type {Recovery, RecoveryOptions} from './recovery.ts';
 import {recoverDirectory} from './recovery.ts';
-import type {Node} from './types.ts';
+import type {Node, Recovery} from './types.ts';
 
 /**
  * Starts a node of a replicated state machine. Resolves once the node has applied the log in its directory;

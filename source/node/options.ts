@@ -149,6 +149,14 @@ export type NodeOptions<Command, Result, State> = {
 	readonly onStop?: (error: Error) => void;
 };
 
+/** The options of `recoverCluster`: the startup options of the new cluster's first node, plus `from`. */
+export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
+	/**
+	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
+	 */
+	readonly from: string;
+};
+
 /**
  * Throws a TypeError for options with which a node would lose data, be exposed without a secret, or wait
  * forever.

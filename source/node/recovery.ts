@@ -12,37 +12,11 @@ import {
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
 import {replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
-import type {NodeOptions} from './options.ts';
+import type {RecoveryOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
-
-/** The options of `recoverCluster`: the startup options of the new cluster's first node, plus `from`. */
-export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
-	/**
-	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
-	 */
-	readonly from: string;
-};
-
-/** The result of `recoverCluster`, which describes how much of the log was recovered. */
-export type Recovery = {
-	/**
-	 * The last slot that the survivor knew to be decided. Commands that were acknowledged after it may be lost.
-	 */
-	readonly slot: Slot;
-	/** When `slot` was proposed, in Unix milliseconds; 0 if that is unknown. */
-	readonly time: number;
-	/**
-	 * The number of slots after `slot` that were recovered from the survivor's votes. The old cluster may have
-	 * decided and acknowledged other commands in them.
-	 */
-	readonly unconfirmedSlots: number;
-	/** The addresses of the other members. One of them may have had later commands. */
-	readonly otherMembers: readonly string[];
-	/** The `generation` that `apply` gets in the new cluster. */
-	readonly generation: number;
-};
+import type {Recovery} from './types.ts';
 
 type Application = RecoveryOptions<unknown, unknown, unknown>;
 

@@ -1,4 +1,4 @@
-import type {Durations, SlowSync} from '../replication/index.ts';
+/** The public types of the node. They name no internal type, so a change elsewhere cannot alter them. */
 
 /** The reason why a call failed. docs/node.md lists the possible outcomes for each code. */
 export type NodeErrorCode =
@@ -47,6 +47,14 @@ export class CommandError extends NodeError {
 	}
 }
 
+/** A distribution of durations since the node started, with cumulative buckets as in Prometheus. */
+type Latencies = {
+	readonly count: number;
+	readonly sumMs: number;
+	/** For each bound, in ascending order, the number of durations that did not exceed it. */
+	readonly buckets: ReadonlyArray<{readonly upToMs: number; readonly count: number}>;
+};
+
 /** A node's current view of its cluster. */
 export type NodeStatus = {
 	readonly address: string;
@@ -74,14 +82,33 @@ export type NodeStatus = {
 	/** What this node has measured since it started. */
 	readonly latency: {
 		/** The time to write and sync each journal record. */
-		readonly syncs: Durations;
+		readonly syncs: Latencies;
 		/** The latest sync if it took half a second or more, or the running one if it has; otherwise null. */
-		readonly slowSync: SlowSync | null;
+		readonly slowSync: {readonly ms: number; readonly isRunning: boolean} | null;
 		/** The time from proposing each request of this node to its decision. */
-		readonly decisions: Durations;
+		readonly decisions: Latencies;
 		/** The latest round-trip time to each connected member in milliseconds, by its address. */
 		readonly roundTripsMs: Readonly<Record<string, number>>;
 	};
+};
+
+/** The result of `recoverCluster`, which describes how much of the log was recovered. */
+export type Recovery = {
+	/**
+	 * The last slot that the survivor knew to be decided. Commands that were acknowledged after it may be lost.
+	 */
+	readonly slot: number;
+	/** When `slot` was proposed, in Unix milliseconds; 0 if that is unknown. */
+	readonly time: number;
+	/**
+	 * The number of slots after `slot` that were recovered from the survivor's votes. The old cluster may have
+	 * decided and acknowledged other commands in them.
+	 */
+	readonly unconfirmedSlots: number;
+	/** The addresses of the other members. One of them may have had later commands. */
+	readonly otherMembers: readonly string[];
+	/** The `generation` that `apply` gets in the new cluster. */
+	readonly generation: number;
 };
 
 export type CallOptions = {
