@@ -15,7 +15,6 @@ import {
 	type Profile,
 	type ReadRequest,
 } from '../../source/chat/protocol/events.ts';
-import {isMentionOf} from '../../source/chat/state/addressing.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
 import {
 	isPrivate,
@@ -27,6 +26,7 @@ import {
 	toRoomName,
 } from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {isMentionOf} from '../../source/chat/text/addressing.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {conversationOf, noteOf} from '../../source/screen/conversations.ts';

@@ -1,7 +1,7 @@
+import {loadEmoji} from '../chat/text/packages.cjs';
 import {searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
-import {loadEmoji} from './message-text/packages.cjs';
 import {choice, nickChoices, roomChoices} from './slash-commands/arguments.ts';
 import {
 	commandGroups,

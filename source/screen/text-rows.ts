@@ -1,8 +1,7 @@
 import stringWidth from 'string-width';
+import type {Hyperlink} from '../chat/text/links.ts';
 import type {Tone} from './theme.ts';
 
-/** An http(s) URL as displayed, and its target in printable ASCII. All spans of a link share this object. */
-export type Hyperlink = {readonly text: string; readonly href: string};
 export type Span = {readonly text: string; readonly tone: Tone; readonly link?: Hyperlink};
 export type Row = readonly Span[];
 

@@ -1,7 +1,8 @@
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
+import type {Hyperlink} from '../../../source/chat/text/links.ts';
 import {toAscii} from '../../../source/screen/glyphs.ts';
-import {type Hyperlink, type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
+import {type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
 import {themes} from '../../../source/screen/theme.ts';
 
 /** Provides the theme and the ASCII-only flag to all components. */

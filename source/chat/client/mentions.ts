@@ -1,5 +1,5 @@
-import {isMentionOf} from '../state/addressing.ts';
 import type {ChatMessage} from '../state/types.ts';
+import {isMentionOf} from '../text/addressing.ts';
 import {type ReadPart, readMatching} from './log-reads.ts';
 
 /** The maximum number of missed mentions shown to a returning user. */

@@ -3,9 +3,9 @@ import {readAll} from '../client/log-reads.ts';
 import {maxMentions, readMentions} from '../client/mentions.ts';
 import {isUnloaded} from '../client/message-history.ts';
 import type {MessageRange, ReadRequest} from '../protocol/events.ts';
-import {isMentionOf} from '../state/addressing.ts';
 import {isPrivate, privately, roomOf} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
+import {isMentionOf} from '../text/addressing.ts';
 
 const pageMessages = 500;
 /** Size of the LRU page cache. Clients that reconnect at the same time tend to read the same pages. */

@@ -1,6 +1,6 @@
 import {maxTextBytes} from '../../chat/protocol/events.ts';
+import {parseLines} from '../../chat/text/markdown.ts';
 import {graphemesOf} from '../text-rows.ts';
-import {parseLines} from './markdown.ts';
 
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 

@@ -3,7 +3,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {formatKey} from '../key-names.ts';
 import {messageArea} from '../layout.ts';
-import {withoutHiddenLinks} from '../message-text/links.ts';
+import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
 import type {UiState} from '../state.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
 import {conversationBar} from './conversation-list.ts';

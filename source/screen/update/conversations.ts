@@ -1,6 +1,6 @@
-import {isMentionOf} from '../../chat/state/addressing.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
+import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
 import {mentions} from '../message-search.ts';

@@ -1,8 +1,8 @@
+import {loadEmoji} from '../../chat/text/packages.cjs';
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {keyScopesOf} from '../layout.ts';
 import {insert, type Line, maxDraftLength, sanitizeInput, withText} from '../line-editor.ts';
-import {loadEmoji} from '../message-text/packages.cjs';
 import {showsChat} from '../screen-size.ts';
 import type {DialogState, UiState, UpdateResult} from '../state.ts';
 import {chooseReplicas} from './confirmations.ts';

@@ -1,6 +1,6 @@
 import {searchable} from '../../common/searchable.ts';
-import {isPrivate} from './rooms.ts';
-import type {ChatMessage} from './types.ts';
+import {isPrivate} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
 
 /** Matches `@nick` anywhere except in an email address, and `nick:` at the start, as on IRC. */
 const addressPattern = /(?<![\p{L}\p{N}_-])@([\p{L}\p{N}_-]+)|^([\p{L}\p{N}_-]+):(?= |$)/gu;

@@ -1,6 +1,8 @@
 import type {LinkifyIt} from 'linkify-it';
-import type {Hyperlink, Row} from '../text-rows.ts';
 import {loadLinkify} from './packages.cjs';
+
+/** An http(s) URL as displayed, and its target in printable ASCII. All spans of a link share this object. */
+export type Hyperlink = {readonly text: string; readonly href: string};
 
 /** A link and its range within a line, in UTF-16 code units. `end` is exclusive. */
 type LinkRange = {readonly start: number; readonly end: number; readonly link: Hyperlink};
@@ -37,19 +39,4 @@ function hrefOf(text: string, rest: string): string | null {
 	const href = text.replace(/[^!-~]+/g, encodeURIComponent);
 	if (href.length > maxHrefLength || !URL.canParse(href)) return null;
 	return new URL(href).hostname === host.toLowerCase() ? href : null;
-}
-
-/**
- * Disables links whose URL is not fully visible in `rows`, because the hidden part could change the
- * destination. If an overlay covers the rows (`isCovered`), all links are disabled.
- */
-export function withoutHiddenLinks(rows: readonly Row[], isCovered: boolean): readonly Row[] {
-	const shown = new Map<Hyperlink, string>();
-	for (const {text, link} of rows.flat()) if (link) shown.set(link, (shown.get(link) ?? '') + text);
-	if (shown.size === 0) return rows;
-	return rows.map(row =>
-		row.map(({link, ...rest}) =>
-			link && !isCovered && shown.get(link) === link.text ? {...rest, link} : rest,
-		),
-	);
 }
