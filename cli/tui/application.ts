@@ -42,6 +42,7 @@ import {shutdownSignal} from '../shutdown.ts';
 import {ConversationFile} from './conversation-file.ts';
 import {searchHistory} from './history-search.ts';
 import {InputHistory} from './input-history-file.ts';
+import {NotifierRunner} from './notifier.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
@@ -94,6 +95,7 @@ export class Application {
 	readonly #monitor: Monitor;
 	readonly #inputHistory = new InputHistory();
 	readonly #settingsFile = new SettingsFile();
+	readonly #notifier = new NotifierRunner(line => this.#screen?.dispatch(outcome(false, line)));
 	readonly #conversationFile: ConversationFile;
 	readonly #exit = Promise.withResolvers<void>();
 	readonly #session: Session;
@@ -192,6 +194,7 @@ export class Application {
 				}),
 				chatView,
 				hasNotices: saved.hasNotices ?? true,
+				notifier: saved.notifier ?? null,
 				...(load === undefined ? {} : {load: startedLoad(load)}),
 			},
 			size: terminalSize,
@@ -301,6 +304,7 @@ export class Application {
 		this.#actions.stopLoad();
 		this.#search?.abort();
 		screen.close();
+		this.#notifier.close();
 		this.#saveConversations();
 		const {sawDivergence} = screen.state;
 		// Save unsent drafts to the input history for the next start.
@@ -395,6 +399,13 @@ export class Application {
 				return this.#lendTerminal(() => presentDemo(effect.scenario, this.#options));
 			case 'save':
 				return screen.dispatch(await saveFile(effect.path, effect.text));
+			case 'bell': {
+				const {notifier} = screen.state;
+				if (notifier === null || effect.message === undefined) return this.#terminal?.runEffect(effect);
+				this.#notifier.notify(notifier, effect.message);
+				// The terminal only rings, or the message would be shown twice.
+				return this.#terminal?.runEffect({type: 'bell'});
+			}
 			case 'quit':
 				if (effect.leavesReplicas) replicas.leaveRunning();
 				return this.#exit.resolve();

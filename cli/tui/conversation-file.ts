@@ -1,5 +1,6 @@
 import {readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname} from 'node:path';
+import * as v from 'valibot';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/protocol/events.ts';
@@ -7,8 +8,10 @@ import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
 import {emptyLine, type Line, sanitizeInput} from '../../source/screen/line-editor.ts';
-import {type Conversation, newConversation, type UiState} from '../../source/screen/state.ts';
+import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
 import {statePathOf} from '../cluster/state-file.ts';
+
+const mentionsSchema = v.array(v.object({position: v.number(), since: v.number(), author: v.string()}));
 
 type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'> &
 	Partial<Pick<UiState, 'devices'>>;
@@ -61,13 +64,13 @@ export class ConversationFile {
 			position: countedPosition ?? lastPosition,
 			devices,
 			conversations: conversations.map(
-				({name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, line}) => ({
+				({name, unreadCount, mentions, isJoined, firstUnread, notifyLevel, line}) => ({
 					name,
 					isJoined,
 					unreadCount,
-					isMentioned,
+					mentions,
 					firstUnread,
-					isMuted,
+					notifyLevel,
 					draft: line.lastEdit === 'refused' ? '' : line.text,
 					reference: line.reference,
 					isPasted: line.isPasted,
@@ -84,7 +87,7 @@ export class ConversationFile {
 }
 
 function decode(value: unknown): readonly Conversation[] {
-	const {name, unreadCount, isMentioned, isJoined, firstUnread, isMuted, draft, reference, isPasted} = {
+	const {name, unreadCount, mentions, isJoined, firstUnread, notifyLevel, draft, reference, isPasted} = {
 		...(value as object),
 	} as Partial<Record<keyof Conversation | keyof Line | 'draft', unknown>>;
 	if (typeof name !== 'string' || !roomPattern.test(name.replace(/^@/, '#'))) return [];
@@ -93,10 +96,10 @@ function decode(value: unknown): readonly Conversation[] {
 		{
 			...newConversation(name),
 			unreadCount: isCount(unreadCount) ? unreadCount : 0,
-			isMentioned: isMentioned === true,
+			mentions: v.is(mentionsSchema, mentions) ? mentions : [],
 			isJoined: isJoined !== false,
 			firstUnread: isCount(firstUnread) ? firstUnread : null,
-			isMuted: isMuted === true,
+			notifyLevel: notifyLevels.find(level => level === notifyLevel) ?? 'mentions',
 			line: {
 				...emptyLine,
 				text,

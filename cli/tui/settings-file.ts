@@ -10,12 +10,13 @@ const schema = v.partial(
 		chatView: v.picklist(['chat', 'split']),
 		theme: v.picklist(themeChoices),
 		hasNotices: v.boolean(),
+		notifier: v.nullable(v.string()),
 	}),
 );
 type SavedSettings = v.InferOutput<typeof schema>;
 const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;
 
-/** Persists the layout, theme and notices settings across restarts. An invalid file is ignored. */
+/** Persists the settings that apply to all conversations across restarts. An invalid file is ignored. */
 export class SettingsFile {
 	readonly #path = join(userDirectory('STATE'), 'settings.json');
 

@@ -8,9 +8,13 @@ import {ownCommand} from '../../source/common/installation.ts';
 import {defaultEditor, shellQuote} from '../../source/common/platform.ts';
 import {outcome, type UiEvent} from '../../source/screen/state.ts';
 
+/** Replaces a leading `~/` with the user's home directory, as a shell would. */
+export const expandHome = (path: string): string =>
+	path.startsWith('~/') ? join(homedir(), path.slice(2)) : path;
+
 /** Writes a new file that only its owner can read. Fails if the file exists. */
 export async function saveFile(path: string, text: string): Promise<UiEvent> {
-	const expanded = path.startsWith('~/') ? join(homedir(), path.slice(2)) : path;
+	const expanded = expandHome(path);
 	try {
 		await writeFile(expanded, text, {flag: 'wx', mode: 0o600});
 		return outcome(true, `wrote ${countOf(text.match(/^#/gm)?.length ?? 0, 'message')} to ${expanded}`);

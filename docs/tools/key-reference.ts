@@ -1,5 +1,5 @@
 import {formatKey, formatKeys} from '../../source/screen/key-names.ts';
-import {settingNames, settingOf} from '../../source/screen/settings.ts';
+import {settingNames, settingOf, shownValuesOf} from '../../source/screen/settings.ts';
 import type {KeyScope} from '../../source/screen/slash-commands/command.ts';
 import {commandOf, exampleOf, slashNames, usageOf} from '../../source/screen/slash-commands.ts';
 import {plainBindings} from '../../source/screen/update/keys.ts';
@@ -50,8 +50,8 @@ export function keyReference(): string {
 		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ` (asks first${unless})` : ''}${also} | ${inlineCode(exampleOf(name))} |`;
 	});
 	const settings = settingNames.map(name => {
-		const {description, values} = settingOf(name);
-		return `| ${inlineCode(name)} | ${description} | ${values.map(inlineCode).join(' ')} |`;
+		const setting = settingOf(name);
+		return `| ${inlineCode(name)} | ${setting.description} | ${shownValuesOf(setting).map(inlineCode).join(' ')} |`;
 	});
 	return [
 		'# Commands and keys\n',
@@ -66,7 +66,8 @@ export function keyReference(): string {
 		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',
 		`| setting | description | values |\n|---|---|---|\n${settings.join('\n')}\n`,
 		'kitty, iTerm2, WezTerm, Ghostty, rxvt and foot show a desktop notification along with the bell. Inside tmux, this\n' +
-			'needs `set -g allow-passthrough on` and `set -g focus-events on`, and does not work with foot.\n',
+			'needs `set -g allow-passthrough on` and `set -g focus-events on`, and does not work with foot. In any terminal,\n' +
+			'a [notifier](chatting.md#mentions-and-notifications) can show them instead.\n',
 		'## Keys\n',
 		...keys.filter(text => text !== ''),
 	].join('\n');

@@ -1,4 +1,5 @@
 import type {ScreenInput} from './cluster-view.ts';
+import {notifyLevelOf} from './conversations.ts';
 import {layoutOf, type PaneSizes} from './layout.ts';
 import {entriesOf} from './menu.ts';
 import {chatPane} from './panes/chat-pane.ts';
@@ -12,7 +13,7 @@ import {unreadCount} from './panes/messages.ts';
 import {createPane, labelMargin, type PaneContent} from './panes/pane.ts';
 import {searchPane, searchRow} from './panes/search.ts';
 import {isTiny} from './screen-size.ts';
-import type {UiState} from './state.ts';
+import {maxUnreadMentions, type UiState} from './state.ts';
 import {fitWidth, type Row, span} from './text-rows.ts';
 import type {ThemeName} from './theme.ts';
 
@@ -22,6 +23,8 @@ type PaneName = keyof PaneSizes | 'input' | 'completions' | 'dialog';
 export type ScreenContent = {
 	readonly columns: number;
 	readonly rows: number;
+	/** The title of the terminal's window. It contains no text from other people. */
+	readonly title: string;
 	readonly theme: ThemeName;
 	readonly isAscii: boolean;
 	readonly header: HeaderContent | null;
@@ -36,13 +39,11 @@ export type ScreenContent = {
 };
 
 /** Returns a blank frame. */
-export const emptyScreen = (
-	{theme, background}: UiState,
-	{columns, rows, info}: ScreenInput,
-): ScreenContent => ({
+export const emptyScreen = (state: UiState, {columns, rows, info}: ScreenInput): ScreenContent => ({
 	columns,
 	rows,
-	theme: theme === 'auto' ? background : theme,
+	title: windowTitleOf(state),
+	theme: state.theme === 'auto' ? state.background : state.theme,
 	isAscii: info.isAscii,
 	header: null,
 	banner: [],
@@ -51,6 +52,15 @@ export const emptyScreen = (
 	hints: null,
 	cursor: null,
 });
+
+/** Returns the program's name, after the number of unread mentions in the conversations that may notify. */
+function windowTitleOf(state: UiState): string {
+	const count = state.conversations
+		.filter(each => notifyLevelOf(each, state) !== 'never')
+		.reduce((sum, {mentions}) => sum + mentions.length, 0);
+	if (count === 0) return 'paxos-chat';
+	return `(${count < maxUnreadMentions ? count : `${maxUnreadMentions - 1}+`}) paxos-chat`;
+}
 
 export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const input = state.paused === null ? live : {...live, monitor: state.paused.monitor};

@@ -1,12 +1,14 @@
-import type {UiState} from './state.ts';
+import {type NotifyLevel, notifyLevels, type UiState} from './state.ts';
 import {type ThemeChoice, themeChoices} from './theme.ts';
 
-/** A setting that `/set` changes. `SettingsFile` saves the theme and the notices. */
+/** A setting that `/set` changes. `SettingsFile` saves those that apply to all conversations. */
 export type Setting = {
 	readonly description: string;
 	readonly values: readonly string[];
+	/** If set, any other value is accepted too, and this word stands for it in the help. */
+	readonly placeholder?: string;
 	readonly get: (state: UiState) => string;
-	/** Returns the state change for `value`, which must be one of `values`. */
+	/** Returns the state change for a valid `value`. */
 	readonly set: (state: UiState, value: string) => Partial<UiState>;
 };
 
@@ -27,11 +29,18 @@ const settings = {
 		get: ({hasNotices}) => switchText(hasNotices),
 		set: (_, value) => ({hasNotices: value === 'on'}),
 	},
-	bell: {
-		description: 'ring for mentions and private messages; set per room',
-		values: onOff,
-		get: ({isMuted}) => switchText(!isMuted),
-		set: (_, value) => ({isMuted: value === 'off'}),
+	notify: {
+		description: 'which messages ring the bell and notify you; set per room',
+		values: notifyLevels,
+		get: ({notifyLevel}) => notifyLevel,
+		set: (_, value) => ({notifyLevel: value as NotifyLevel}),
+	},
+	notifier: {
+		description: 'a program that shows notifications, such as notify-send',
+		values: ['off'],
+		placeholder: 'PROGRAM',
+		get: ({notifier}) => notifier ?? 'off',
+		set: (_, value) => ({notifier: value === 'off' ? null : value}),
 	},
 	mouse: {
 		description: 'the wheel scrolls, and text is selected with Shift',
@@ -45,3 +54,6 @@ export type SettingName = keyof typeof settings;
 export const settingNames = Object.keys(settings) as readonly SettingName[];
 export const settingOf = (name: SettingName): Setting => settings[name];
 export const isSetting = (name: string): name is SettingName => Object.hasOwn(settings, name);
+/** Returns the values of a setting as the help lists them. */
+export const shownValuesOf = ({placeholder, values}: Setting): readonly string[] =>
+	placeholder === undefined ? values : [placeholder, ...values];

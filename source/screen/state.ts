@@ -141,6 +141,16 @@ export const startedLoad = ({
 /** Maximum frame rate for updates that the user did not cause. */
 export const refreshHz = 5;
 
+export type UnreadMention = Pick<ChatMessage, 'position' | 'author'> & {
+	/** The position of the edit that added the mention, or else of the message. */
+	readonly since: number;
+};
+export const maxUnreadMentions = 100;
+
+/** Which messages of a conversation notify the user. `mentions` includes private messages. */
+export const notifyLevels = ['all', 'mentions', 'never'] as const;
+export type NotifyLevel = (typeof notifyLevels)[number];
+
 /** An open room or private conversation. */
 export type Conversation = {
 	/** A room such as `#ops`, or a private conversation such as `@bob`. */
@@ -150,10 +160,11 @@ export type Conversation = {
 	 * screen.
 	 */
 	readonly unreadCount: number;
-	readonly isMentioned: boolean;
+	/** The unread messages that are private or mention the user; at most the latest `maxUnreadMentions`. */
+	readonly mentions: readonly UnreadMention[];
 	/**
-	 * False if the room was opened by a mention and the user has not viewed it yet. The user is then not listed
-	 * as present in it.
+	 * False if somebody else's message opened the conversation, and the user has not viewed it yet. The user is
+	 * then not listed as present in it.
 	 */
 	readonly isJoined: boolean;
 } & PerConversationState;
@@ -161,7 +172,7 @@ export type Conversation = {
 /** State kept per conversation. For the current conversation, the live copy is in `UiState`. */
 type PerConversationState = Pick<
 	UiState,
-	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'isMuted'
+	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'notifyLevel'
 >;
 
 /** The UI state. Cluster state lives in the client and monitor stores. */
@@ -179,6 +190,8 @@ export type UiState = {
 	readonly away: string | null;
 	/** The most recent presence list, against which joins and leaves are detected. */
 	readonly people: readonly Presence[] | null;
+	/** The most recent list of loaded messages, against which edits are detected. */
+	readonly messages: readonly ChatMessage[];
 	/** Name of the current conversation. */
 	readonly conversation: string;
 	readonly conversations: readonly Conversation[];
@@ -210,7 +223,9 @@ export type UiState = {
 	readonly followsLeader: boolean;
 	/** Whether mouse reporting is on: the wheel scrolls, and selecting text requires Shift. */
 	readonly isMouseOn: boolean;
-	readonly isMuted: boolean;
+	readonly notifyLevel: NotifyLevel;
+	/** The program that shows notifications; null leaves them to the terminal. */
+	readonly notifier: string | null;
 	readonly showsDetail: boolean;
 	/** Scroll position of the chat; null while it follows new messages. */
 	readonly anchor: Anchor | null;
@@ -393,8 +408,8 @@ export type Effect =
 	| {readonly type: 'save'; readonly path: string; readonly text: string}
 	| {readonly type: 'connect'; readonly id: ReplicaId}
 	| {readonly type: 'mouse'; readonly isOn: boolean}
-	/** Ring the bell. Terminals that support it also show `mention` as a desktop notification. */
-	| {readonly type: 'bell'; readonly mention?: Mention}
+	/** Ring the bell, and show `message` as a desktop notification if possible. */
+	| {readonly type: 'bell'; readonly message?: NotifiedMessage}
 	| {readonly type: 'redraw'}
 	| {readonly type: 'suspend'};
 
@@ -407,14 +422,14 @@ export const joinedRooms = ({conversations}: Pick<UiState, 'conversations'>): st
 export const newConversation = (name: string): Conversation => ({
 	name,
 	unreadCount: 0,
-	isMentioned: false,
+	mentions: [],
 	isJoined: true,
 	line: emptyLine,
 	historyCursor: null,
 	anchor: null,
 	firstUnread: null,
 	foundPosition: null,
-	isMuted: false,
+	notifyLevel: 'mentions',
 });
 
 /** Extracts the per-conversation fields from a `UiState` or a `Conversation`. */
@@ -424,7 +439,7 @@ export const perConversationStateOf = (from: PerConversationState): PerConversat
 	anchor: from.anchor,
 	firstUnread: from.firstUnread,
 	foundPosition: from.foundPosition,
-	isMuted: from.isMuted,
+	notifyLevel: from.notifyLevel,
 });
 
 export const initialUiState = ({
@@ -437,7 +452,7 @@ export const initialUiState = ({
 	...given,
 	...perConversationStateOf(shown),
 	conversation: shown.name,
-	conversations: [{...shown, unreadCount: 0, isMentioned: false}, ...others],
+	conversations: [{...shown, unreadCount: 0, mentions: []}, ...others],
 	missedThrough: 0,
 	isReturningUser: false,
 	lastActivity: null,
@@ -449,6 +464,8 @@ export const initialUiState = ({
 	nickTones: new Map(),
 	away: null,
 	people: null,
+	messages: [],
+	notifier: null,
 	chatView: given.view === 'chat' ? 'chat' : 'split',
 	popup: null,
 	overlay: null,
@@ -482,4 +499,4 @@ export const initialUiState = ({
 });
 
 /** The message that triggers a desktop notification. */
-export type Mention = {readonly nick: string; readonly text: string; readonly target?: Target};
+export type NotifiedMessage = {readonly nick: string; readonly text: string; readonly target?: Target};

@@ -66,7 +66,7 @@ describe('conversations', () => {
 		expect(effects).toEqual([]);
 		expect(listOf(state)).toBe('[#main]  #ops 2');
 		const mentioned = receive(state, [...messages, ops(5, 'alice: look'), from('bob', 6)]);
-		expect(mentioned.effects).toMatchObject([{type: 'bell', mention: {position: 5}}]);
+		expect(mentioned.effects).toMatchObject([{type: 'bell', message: {position: 5}}]);
 		expect(listOf(mentioned.state)).toBe('[#main]  #ops 3!  @bob 1!');
 		expect(rowsOf(mentioned.state).at(-1)).toMatch(/^ Ctrl\+O unread .*\/help$/);
 		const input = inputOf([...messages, ops(5, 'alice: look'), from('bob', 6)]);
@@ -98,20 +98,13 @@ describe('conversations', () => {
 
 	test('can be muted individually', () => {
 		const input = inputOf([main(1)]);
-		const muted = press(alice, "alt+down '/set bell off' enter alt+up", input).state;
+		const muted = press(alice, "alt+down '/set notify never' enter alt+up", input).state;
 		const ring = (state: UiState, message: ChatMessage) => receive(state, [main(1), message]).effects;
 		expect(ring(muted, ops(2, 'alice!'))).toEqual([]);
 		expect(ring(muted, main(2, 'alice!'))).toHaveLength(1);
 		expect(ring(muted, from('bob', 2))).toHaveLength(1);
 		// Mentions in rooms that the user has not joined do not ring the bell.
 		expect(ring({...alice, conversations: open()}, ops(2, 'alice!'))).toEqual([]);
-	});
-
-	test('are capped, so that a user with many nicks cannot flood the list', () => {
-		const flood = Array.from({length: 300}, (_, index) => from(`x${index}`, index + 2));
-		const {conversations} = receive(alice, [main(1), ...flood]).state;
-		expect(conversations).toHaveLength(100);
-		expect(conversations.map(({name}) => name)).toEqual(expect.arrayContaining(['#main', '#ops', '@x299']));
 	});
 
 	test('are marked read when the user posts from another client', () => {
@@ -140,7 +133,8 @@ describe('conversations', () => {
 			['#ops', 3],
 		] as const;
 		const half = applyEvents(state, [news], inputOf(messages, {readMarks})).state;
-		expect(listOf(half)).toBe('[#main]  #ops 1!');
+		// The mention is among the messages that were read.
+		expect(listOf(half)).toBe('[#main]  #ops 1');
 		expect(readMarksOf(half, inputOf(messages))).toEqual([
 			['#main', 5],
 			['#ops', 3, 1],
@@ -171,7 +165,7 @@ describe('conversations', () => {
 		const later = {...inputOf([...more, main(5, 'alice?')]), now: noon + 6 * 60_000};
 		const unattended = applyEvents({...state, hasTerminalFocus: true}, [news], later);
 		expect(unattended.state.firstUnread).toBe(3);
-		expect(unattended.effects).toMatchObject([{type: 'bell', mention: {position: 5}}]);
+		expect(unattended.effects).toMatchObject([{type: 'bell', message: {position: 5}}]);
 	});
 
 	test('show the number of unread messages above the viewport, and the key that jumps there', () => {
@@ -381,9 +375,9 @@ describe('after a restart', () => {
 	});
 
 	test('a muted room is still muted', () => {
-		const conversations = before.conversations.map(each => ({...each, isMuted: true}));
-		const {isMuted, conversation} = initialUiState({...started, conversations});
-		expect([isMuted, conversation]).toEqual([true, '#main']);
+		const conversations = before.conversations.map(each => ({...each, notifyLevel: 'never' as const}));
+		const {notifyLevel, conversation} = initialUiState({...started, conversations});
+		expect([notifyLevel, conversation]).toEqual(['never', '#main']);
 	});
 
 	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
@@ -395,7 +389,13 @@ describe('after a restart', () => {
 		const line = {...emptyLine, text: 'half a\nsentence', cursor: 15};
 		const conversations = [
 			...open('#ops'),
-			{...newConversation('@bob'), unreadCount: 2, firstUnread: 5},
+			{
+				...newConversation('@bob'),
+				unreadCount: 2,
+				firstUnread: 5,
+				mentions: [{position: 5, since: 7, author: person}],
+				notifyLevel: 'all' as const,
+			},
 			{...newConversation('#team'), line},
 		];
 		await file.hasDirectory;

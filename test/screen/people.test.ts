@@ -169,7 +169,7 @@ describe('a change of nick', () => {
 		const messages = [chatMessageOf(2, {nick: 'ann', text: '@bob look', target: {room: '#ops'}})];
 		expect(receive(state, {messages, renames}).conversations.at(-1)).toMatchObject({
 			name: '#ops',
-			isMentioned: true,
+			mentions: [{}],
 		});
 	});
 });

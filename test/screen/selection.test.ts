@@ -244,7 +244,7 @@ describe('a mention', () => {
 	])('like "%s" opens a room that was not joined: %s', (text, opens) => {
 		const screen = inputWith([messages[0]!, inOps(2, text)]);
 		const {state, effects} = applyEvents({...start, lastPosition: 1}, [{type: 'storeUpdate'}], screen);
-		expect(state.conversations.some(each => each.name === '#ops' && each.isMentioned)).toBe(opens);
+		expect(state.conversations.some(each => each.name === '#ops' && each.mentions.length > 0)).toBe(opens);
 		expect(effects.some(({type}) => type === 'bell')).toBe(opens);
 	});
 
@@ -272,7 +272,7 @@ describe('a mention', () => {
 			[{type: 'missed', messages: missed, position: 400, isLast: false}],
 			screen,
 		);
-		expect(state).toMatchObject({firstUnread: 8, conversations: [{}, {name: '#ops', isMentioned: true}]});
+		expect(state).toMatchObject({firstUnread: 8, conversations: [{}, {name: '#ops', mentions: [{}]}]});
 	});
 });
 

@@ -101,17 +101,19 @@ describe('slash commands', () => {
 		expect([state.toast, state.line.text, effects]).toMatchObject([{isError: true, text}, line, []]);
 	});
 
-	test('/connect switches replicas, and /set bell off mutes the bell', () => {
+	test('/connect switches replicas, and /set notify never mutes the bell', () => {
 		expect(enterLine('/connect r2').effects).toContainEqual({
 			type: 'connect',
 			id: 2,
 		});
-		const muted = press(uiStateOf({lastPosition: 1}), "'/set bell off' enter").state;
+		const muted = press(uiStateOf({lastPosition: 1}), "'/set notify never' enter").state;
 		const input = screenInputOf({
 			client: {messages: [chatMessageOf(1), chatMessageOf(2, {text: 'hey @alice'})]},
 		});
 		expect(applyEvents(muted, [news], input).effects).toEqual([]);
-		expect(applyEvents({...muted, isMuted: false}, [news], input).effects).toMatchObject([{type: 'bell'}]);
+		expect(applyEvents({...muted, notifyLevel: 'mentions'}, [news], input).effects).toMatchObject([
+			{type: 'bell'},
+		]);
 	});
 });
 
@@ -259,13 +261,13 @@ describe('/resend and /cancel by id', () => {
 describe('/set', () => {
 	test('shows all settings or one, and changes one', () => {
 		expect(enterAsTyped('/set').state.notices.at(-1)?.text).toMatch(
-			/^theme dark, notices on, bell on, mouse off;/,
+			/^theme dark, notices on, notify mentions, notifier off, mouse off;/,
 		);
 		expect(enterAsTyped('/set theme').state.notices.at(-1)?.text).toBe(
 			'theme dark (auto, dark, light, contrast, mono): colours; auto follows the background of the terminal',
 		);
 		expect(enterAsTyped('/set theme contrast').state.theme).toBe('contrast');
-		expect(enterAsTyped('/set bell off').state.isMuted).toBe(true);
+		expect(enterAsTyped('/set notify never').state.notifyLevel).toBe('never');
 		expect(enterAsTyped('/set mouse on')).toMatchObject({
 			state: {isMouseOn: true},
 			effects: expect.arrayContaining([{type: 'mouse', isOn: true}]),
@@ -389,7 +391,7 @@ describe('terminal without focus', () => {
 
 	test('rings the bell without focus, or if the focus is unknown', () => {
 		const rings = (...events: readonly UiEvent[]) => resultOf(...events, news).effects;
-		expect(rings()).toMatchObject([{type: 'bell', mention: {nick: 'bob'}}]);
+		expect(rings()).toMatchObject([{type: 'bell', message: {nick: 'bob'}}]);
 		expect(rings(focusChange(false))).toMatchObject([{type: 'bell'}]);
 		expect(rings(focusChange(true))).toEqual([]);
 	});

@@ -14,7 +14,7 @@ export class TestTerminal {
 	/** All output, including control sequences. */
 	rawOutput = '';
 	/**
-	 * The control sequences received that the TUI never needs, such as titles, links, clipboard access or
+	 * The control sequences received that the TUI never needs, such as foreign titles, links, clipboard access or
 	 * device control. Untrusted text may try to inject them.
 	 */
 	readonly controlSequences: string[] = [];
@@ -58,6 +58,8 @@ export class TestTerminal {
 		const {parser} = this.#terminal;
 		for (const code of [0, 1, 2, 4, 7, 8, 9, 10, 11, 12, 52, 104, 133, 777, 1337])
 			parser.registerOscHandler(code, data => this.controlSequences.push(`OSC ${code} ${data}`) > 0);
+		// The TUI's own titles, and the empty one that it leaves behind.
+		parser.registerOscHandler(2, data => /^(?:(?:\(\d+\+?\) )?paxos-chat)?$/.test(data));
 		// The TUI asks once, when it opens. Any further query is recorded by the handler above.
 		const backgroundQuery = parser.registerOscHandler(11, data => {
 			if (data !== '?') return false;

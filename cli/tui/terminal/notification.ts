@@ -1,6 +1,6 @@
 import {isPrivate} from '../../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
-import type {Mention} from '../../../source/screen/state.ts';
+import type {NotifiedMessage} from '../../../source/screen/state.ts';
 
 const maxCharacters = 200;
 
@@ -19,12 +19,12 @@ const nameVariables = [
  * OSC 99 for kitty, OSC 9 for iTerm2, and OSC 777 for rxvt and those that adopted it. tmux forwards the
  * sequence only if `allow-passthrough` is set.
  */
-export function notificationOf(mention: Mention, environment: NodeJS.ProcessEnv): string {
-	const {nick, text, target} = mention;
+export function notificationOf(message: NotifiedMessage, environment: NodeJS.ProcessEnv): string {
+	const {nick, text, target} = message;
 	const {KITTY_WINDOW_ID, TMUX, VTE_VERSION} = environment;
 	// The title must not contain a semicolon, which is the field separator.
 	const room = target?.room;
-	const place = room === undefined ? '' : isPrivate(mention) ? ' to you' : ` in ${safeLine(room)}`;
+	const place = room === undefined ? '' : isPrivate(message) ? ' to you' : ` in ${safeLine(room)}`;
 	const title = `${safeNick(nick)}${place}`;
 	const body = Array.from(safeLine(text)).slice(0, maxCharacters).join('');
 	const names = nameVariables.map(name => environment[name]).join(' ');

@@ -3,13 +3,14 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import type {Instance, SuspendTerminal} from 'ink';
 import {hasJobControl} from '../../../source/common/platform.ts';
 import type {Screen} from '../../../source/screen/screen-controller.ts';
-import type {Effect, Mention} from '../../../source/screen/state.ts';
+import type {Effect, NotifiedMessage} from '../../../source/screen/state.ts';
 import {exitWithoutReader} from '../../output.ts';
 import {renderScreen} from '../components/render-screen.tsx';
 import {backgroundOfEnvironment, backgroundRequest} from './background.ts';
 import {notificationOf} from './notification.ts';
 import {statusRequest, type TerminalInput} from './terminal-input.ts';
 import {TerminalOutput} from './terminal-output.ts';
+import {WindowTitle} from './window-title.ts';
 
 const minBellIntervalMs = 2000;
 const replyTimeoutMs = 500;
@@ -35,10 +36,12 @@ export class TerminalSession {
 	readonly #screen: Screen;
 	readonly #input: TerminalInput;
 	readonly #output = new TerminalOutput();
+	readonly #title = new WindowTitle(data => this.#output.write(data));
 	readonly #ended = Promise.withResolvers<void>();
 	#instance: Instance | null = null;
 	#suspendInk: SuspendTerminal | null = null;
 	#isSuspended = false;
+	#stopShowingTitle: (() => void) | undefined;
 	#lastBellAt = Number.NEGATIVE_INFINITY;
 
 	constructor(screen: Screen, input: TerminalInput) {
@@ -62,7 +65,7 @@ export class TerminalSession {
 		process.prependListener('unhandledRejection', this.#onCrash);
 		process.on('SIGTSTP', this.#onStop);
 		process.on('SIGCONT', this.#onContinue);
-		this.#output.write(terminalModes.enter);
+		this.#enterModes();
 		this.#detectBackground();
 		const onMount = (suspendTerminal: SuspendTerminal) => {
 			this.#suspendInk = suspendTerminal;
@@ -112,7 +115,7 @@ export class TerminalSession {
 				this.#output.write(effect.isOn ? mouseModes.on : mouseModes.off);
 				return;
 			case 'bell':
-				this.#ringBell(effect.mention);
+				this.#ringBell(effect.message);
 				return;
 			case 'redraw':
 				// Ink redraws the whole frame when it resumes.
@@ -131,9 +134,7 @@ export class TerminalSession {
 		try {
 			await this.#suspendInk?.(async () => {
 				this.#restoreModes();
-				await work().finally(() =>
-					this.#output.write(terminalModes.enter + (this.#screen.state.isMouseOn ? mouseModes.on : '')),
-				);
+				await work().finally(() => this.#enterModes());
 			});
 			// Node updates the window size only on SIGWINCH, which background jobs do not receive.
 			if (hasJobControl) process.kill(process.pid, 'SIGWINCH');
@@ -163,10 +164,10 @@ export class TerminalSession {
 		this.#output.write('\r\n');
 	}
 
-	#ringBell(mention: Mention | undefined): void {
+	#ringBell(message: NotifiedMessage | undefined): void {
 		if (performance.now() - this.#lastBellAt < minBellIntervalMs) return;
 		this.#lastBellAt = performance.now();
-		this.#output.write(`\u0007${mention ? notificationOf(mention, process.env) : ''}`);
+		this.#output.write(`\u0007${message ? notificationOf(message, process.env) : ''}`);
 	}
 
 	readonly #onResize = (): void => this.#screen.refresh();
@@ -175,8 +176,20 @@ export class TerminalSession {
 		this.#output.release();
 	};
 
-	/** Restores the terminal modes set by this class; Ink restores only its own. */
+	/** Sets the terminal modes, and keeps the window title up to date until they are restored. */
+	#enterModes(): void {
+		this.#output.write(terminalModes.enter + (this.#screen.state.isMouseOn ? mouseModes.on : ''));
+		// The Linux console has no title, and would print a part of it.
+		if (process.env.TERM === 'linux') return;
+		const showTitle = () => this.#title.show(this.#screen.getContent().title);
+		showTitle();
+		this.#stopShowingTitle = this.#screen.subscribe(showTitle);
+	}
+
+	/** Restores the title and the terminal modes set by this class; Ink restores only its own. */
 	readonly #restoreModes = (): void => {
+		this.#stopShowingTitle?.();
+		this.#title.restore();
 		this.#output.write(mouseModes.off + terminalModes.restore);
 	};
 

@@ -165,7 +165,7 @@ export class Delivery {
 		void this.begin(privately);
 	}
 
-	/** Tells the client about a message that addresses its user in a room that it has not joined. */
+	/** Tells the client about a message or an edit that addresses its user in a room that it has not joined. */
 	sendMention(message: ChatMessage): void {
 		const {rooms, unreadBytes} = this.#connection;
 		const room = roomOf(message);

@@ -1,24 +1,26 @@
 import {searchable} from '../../common/searchable.ts';
 import {isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
+import {proseOf} from './markdown.ts';
 
 /** Matches `@nick` anywhere except in an email address, and `nick:` at the start, as on IRC. */
 const addressPattern = /(?<![\p{L}\p{N}_-])@([\p{L}\p{N}_-]+)|^([\p{L}\p{N}_-]+):(?= |$)/gu;
 
 /**
- * Returns the nicks that a text addresses explicitly, in their `searchable` form. Only these reach a person
- * who has not joined the room, because a bare nick may be an ordinary word.
+ * Returns the nicks that a text addresses explicitly outside code and links, in their `searchable` form. Only
+ * these reach a person who has not joined the room, because a bare nick may be an ordinary word.
  */
 export function addressedNicks(text: string): ReadonlySet<string> {
 	if (!/[@:]/.test(text)) return new Set();
 	return new Set(
-		Array.from(searchable(text).matchAll(addressPattern), ([, at, leading]) => (at ?? leading)!),
+		Array.from(searchable(proseOf(text)).matchAll(addressPattern), ([, at, leading]) => (at ?? leading)!),
 	);
 }
 
 /** Whether a message is public, was written by someone else, and explicitly mentions one of a person's nicks. */
 export function isMentionOf(message: ChatMessage, nicks: readonly string[]): boolean {
 	if (isPrivate(message) || message.target?.isTopic || nicks.includes(message.nick)) return false;
-	const addressed = addressedNicks(message.text);
-	return nicks.some(nick => addressed.has(searchable(nick)));
+	// Parsing Markdown is slow, so first look for the nick in the raw text.
+	const text = searchable(message.text);
+	return nicks.map(searchable).some(nick => text.includes(nick) && addressedNicks(message.text).has(nick));
 }

@@ -81,6 +81,28 @@ export function parseInline(line: string): readonly InlineSegment[] {
 	return offset === line.length ? segments : plain;
 }
 
+/** Stands for removed text. It is neither a letter nor a space, so it separates words and starts none. */
+const placeholder = '\ufffc';
+
+/** Returns a message with placeholders for its code and its links. */
+export function proseOf(message: string): string {
+	if (!message.includes('`') && !message.includes('://')) return message;
+	const withoutCode = (line: string) =>
+		line.includes('`')
+			? parseInline(line)
+					.map(({text, style}) => (style === 'code' ? placeholder : text))
+					.join('')
+			: line;
+	const withoutLinks = (line: string) =>
+		findLinks(line).reduceRight(
+			(rest, {start, end}) => rest.slice(0, start) + placeholder + rest.slice(end),
+			line,
+		);
+	return parseLines(message)
+		.map(({kind, text}) => (kind === 'prose' ? withoutLinks(withoutCode(text)) : placeholder))
+		.join('\n');
+}
+
 /** Masks text that must not be parsed as Markdown (links and HTML), preserving offsets. */
 function maskLiterals(line: string): string {
 	let masked = line;

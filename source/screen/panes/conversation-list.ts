@@ -82,11 +82,12 @@ function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 }
 
 function conversationSpans(
-	{name, unreadCount, isMentioned}: Conversation,
+	{name, unreadCount, mentions}: Conversation,
 	state: UiState,
 	{client}: ScreenInput,
 ): Row {
 	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
+	const isMentioned = mentions.length > 0;
 	const hasFailed = client.pending.some(
 		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
 	);

@@ -1,6 +1,6 @@
 import {oneOf} from '../../chat/argument-types.ts';
 import {suggestion} from '../../common/suggestion.ts';
-import {isSetting, type SettingName, settingNames, settingOf} from '../settings.ts';
+import {isSetting, type SettingName, settingNames, settingOf, shownValuesOf} from '../settings.ts';
 import type {UpdateResult} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
@@ -21,6 +21,7 @@ export const displayCommands = {
 			},
 			{
 				name: 'value',
+				rest: 'text',
 				isOptional: true,
 				choices: (_state, _input, [name = '']) =>
 					isSetting(name) ? settingOf(name).values.map(value => choice(value)) : [],
@@ -52,11 +53,16 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 			`unknown setting ${name}${suggestion(name, settingNames)}; /set lists them`,
 			input,
 		);
-	const {values, description, set} = settingOf(name);
+	const {values, placeholder, description, set} = settingOf(name);
 	if (value === undefined)
-		return showNotice(state, `${show(name)} (${values.join(', ')}): ${description}`, input);
-	if (!values.includes(value)) return showError(state, `${name} is ${oneOf(...values).expected}`, input);
+		return showNotice(
+			state,
+			`${show(name)} (${shownValuesOf(settingOf(name)).join(', ')}): ${description}`,
+			input,
+		);
+	if (placeholder === undefined && !values.includes(value))
+		return showError(state, `${name} is ${oneOf(...values).expected}`, input);
 	if (name === 'mouse') return setMouse(state, value === 'on', input);
-	const place = name === 'bell' ? ` in ${state.conversation}` : '';
+	const place = name === 'notify' ? ` in ${state.conversation}` : '';
 	return withEffects(withToast({...state, ...set(state, value)}, `${name}: ${value}${place}`, input));
 }

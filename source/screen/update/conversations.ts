@@ -3,7 +3,6 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
-import {mentions} from '../message-search.ts';
 import {unreadCount} from '../panes/messages.ts';
 import {showsChat} from '../screen-size.ts';
 import {
@@ -16,6 +15,7 @@ import {
 } from '../state.ts';
 import {showChat} from './display.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
+import {mentionedByEdit, withUnread} from './unread.ts';
 
 /**
  * Returns the conversation list as it would be after leaving the current conversation, with its visible
@@ -29,6 +29,7 @@ export function conversationsAfterLeaving(state: UiState, input: ScreenInput): r
 					...each,
 					...perConversationStateOf(state),
 					unreadCount: count,
+					mentions: count === 0 ? [] : each.mentions,
 					firstUnread: count === 0 ? null : state.firstUnread,
 				}
 			: each,
@@ -64,7 +65,7 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 		conversation: name,
 		roomChanges: known?.isJoined ? state.roomChanges : withRoomChange(state, name, true),
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
-			each === next ? {...each, unreadCount: 0, isMentioned: false, isJoined: true} : each,
+			each === next ? {...each, unreadCount: 0, mentions: [], isJoined: true} : each,
 		),
 	};
 	if (known?.isJoined) return withEffects(shown, ...effects);
@@ -119,57 +120,21 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 	);
 }
 
-/** Beyond this limit the oldest private conversations are evicted, so a spammer cannot flood the list. */
-const maxConversations = 100;
-
-/**
- * Updates the unread counts of background conversations. A private message or an explicit mention opens
- * its conversation, and a message that the user sent from another client marks everything before it as read.
- */
-export function withUnread(state: UiState, messages: readonly ChatMessage[], input: ScreenInput): UiState {
-	const open = new Map(state.conversations.map(each => [each.name, each]));
-	for (const message of messages) {
-		const name = conversationOf(message, state);
-		if (name === null || name === state.conversation) continue;
-		const isPrivate = name.startsWith('@');
-		const opens = isPrivate || (open.size < maxConversations && isMentionOf(message, state.ownNicks));
-		const before = open.get(name) ?? (opens ? {...newConversation(name), isJoined: isPrivate} : undefined);
-		if (before === undefined || message.target?.isTopic) continue;
-		const {position} = message;
-		const firstUnread = before.firstUnread ?? position;
-		if (!isByUser(message, state, input))
-			open.set(name, {
-				...before,
-				unreadCount: before.unreadCount + 1,
-				isMentioned: before.isMentioned || isPrivate || mentions(message, state.ownNicks),
-				firstUnread: Math.min(firstUnread, position),
-			});
-		else if (position >= firstUnread)
-			open.set(name, {...before, unreadCount: 0, isMentioned: false, firstUnread: null});
-	}
-
-	for (const name of open.keys())
-		if (open.size > maxConversations && name.startsWith('@') && name !== state.conversation)
-			open.delete(name);
-
-	return {...state, conversations: [...open.values()]};
-}
-
 /** On the first start, this many recent messages are scanned for unread private messages. */
 const firstStartLookback = 500;
 
 /** Starts counting the messages that arrived while the TUI was closed. */
-export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult {
-	const through = client.lastPosition;
+export function withMissed(state: UiState, input: ScreenInput): UpdateResult {
+	const through = input.client.lastPosition;
 	const {countedPosition, conversations} = state;
 	// A saved position beyond the end of the log means that a different chat now runs at this address.
 	const isOther = countedPosition !== null && countedPosition > through;
 	const after =
 		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
 	const known = isOther
-		? conversations.map(({name, isMuted}) => ({...newConversation(name), isMuted}))
+		? conversations.map(({name, notifyLevel}) => ({...newConversation(name), notifyLevel}))
 		: conversations;
-	const next: UiState = {
+	const started: UiState = {
 		...state,
 		line: isOther ? {...state.line, reference: null} : state.line,
 		conversations: known,
@@ -177,6 +142,8 @@ export function withMissed(state: UiState, {client}: ScreenInput): UpdateResult 
 		missedThrough: through,
 		isReturningUser: countedPosition !== null && !isOther,
 	};
+	const edited = started.isReturningUser ? mentionedByEdit(started, after, input) : [];
+	const next = withUnread(started, {messages: [], edited}, input);
 	const withOlderMentions = !next.isReturningUser && after > 0;
 	return after === through
 		? withEffects({...next, countedPosition: null})
@@ -196,32 +163,15 @@ export function onMissed(
 	const read = input.client.readMarks.find(([room]) => room === mainRoom)?.[1] ?? 0;
 	const isUnread = (message: ChatMessage) =>
 		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.ownNicks);
-	const first = messages.find(each => isInMain(each) && each.position > read && isUnread(each));
+	const isUnreadInMain = (each: ChatMessage) => isInMain(each) && each.position > read && isUnread(each);
+	const first = messages.find(isUnreadInMain);
 	const isMarked = state.conversation === mainRoom && state.firstUnread === null;
-	const counted = withUnread(
-		state,
-		messages.filter(each => !isInMain(each)),
-		input,
-	);
+	const isCounted = (each: ChatMessage) =>
+		!isInMain(each) || (state.conversation === mainRoom && isUnreadInMain(each));
+	const counted = withUnread(state, {messages: messages.filter(isCounted)}, input);
 	return withEffects({
 		...counted,
 		countedPosition: isLast ? null : position,
 		...(isMarked && first && {firstUnread: first.position}),
 	});
 }
-
-/** Returns the first private message or mention that should ring the bell, skipping muted conversations. */
-export const findMention = (
-	state: UiState,
-	messages: readonly ChatMessage[],
-	input: ScreenInput,
-	isSeen: boolean,
-): ChatMessage | undefined =>
-	messages.find(message => {
-		const name = conversationOf(message, state);
-		const conversation = state.conversations.find(each => each.name === name);
-		if (!conversation || isByUser(message, state, input) || message.target?.isTopic) return false;
-		const isShown = name === state.conversation;
-		const {isMuted} = isShown ? state : conversation;
-		return !isMuted && !(isShown && isSeen) && (name!.startsWith('@') || mentions(message, state.ownNicks));
-	});

@@ -66,7 +66,7 @@ export function withRenames(state: UiState, {client: {renames}}: ScreenInput): U
 		([name, same]) => ({
 			...same.reduce(mergeConversations),
 			name,
-			...(name === conversation && {unreadCount: 0, isMentioned: false}),
+			...(name === conversation && {unreadCount: 0}),
 		}),
 	);
 	const notices = state.notices.map(each => ({
@@ -80,7 +80,8 @@ const mergeConversations = (one: Conversation, other: Conversation): Conversatio
 	...one,
 	line: one.line.text === '' ? other.line : one.line,
 	unreadCount: one.unreadCount + other.unreadCount,
-	isMentioned: one.isMentioned || other.isMentioned,
+	mentions: [...one.mentions, ...other.mentions],
+	isJoined: one.isJoined || other.isJoined,
 	firstUnread:
 		one.firstUnread === null
 			? other.firstUnread

@@ -53,7 +53,7 @@ function withRoomsOf(marks: ReadMarks, state: UiState): UiState {
 	return {...state, conversations, roomChanges};
 }
 
-/** Applies read marks from the user's other devices to all conversations except the current one. */
+/** Applies read marks from the user's other devices to all mentions, and to background conversations. */
 export function withReadElsewhere(before: UiState, input: ScreenInput): UiState {
 	const {messages, readMarks} = input.client;
 	if (readMarks === before.readMarks || input.info.isAlias) return before;
@@ -66,21 +66,16 @@ export function withReadElsewhere(before: UiState, input: ScreenInput): UiState 
 
 	const conversations = state.conversations.map(each => {
 		const position = marks.get(each.name) ?? 0;
+		const mentions = each.mentions.filter(({since}) => since > position);
 		if (each.name === state.conversation || each.firstUnread === null || each.firstUnread > position)
-			return each;
+			return {...each, mentions};
 		const unread = messages.filter(
 			message =>
-				message.position > position &&
+				(message.position > position || mentions.some(mention => mention.position === message.position)) &&
 				conversationOf(message, state) === each.name &&
 				!isByUser(message, state, input),
 		);
-		const firstUnread = unread[0]?.position ?? null;
-		return {
-			...each,
-			firstUnread,
-			unreadCount: unread.length,
-			isMentioned: each.isMentioned && unread.length > 0,
-		};
+		return {...each, mentions, firstUnread: unread[0]?.position ?? null, unreadCount: unread.length};
 	});
 	// Missed messages that are still being counted may predate the marks, so apply the marks again later.
 	const isCounting = state.countedPosition !== null;

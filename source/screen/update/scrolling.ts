@@ -76,7 +76,7 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 		position >= new MessageList(state, input, size.width).visibleRows(null, size.height).from;
 	if (firstUnread !== null && foundPosition !== firstUnread && !isVisible(firstUnread)) return firstUnread;
 	const unread = state.conversations.filter(each => each.unreadCount > 0);
-	return (unread.find(({isMentioned}) => isMentioned) ?? unread[0])?.name;
+	return (unread.find(({mentions}) => mentions.length > 0) ?? unread[0])?.name;
 }
 
 /**

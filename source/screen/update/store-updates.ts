@@ -20,11 +20,12 @@ import {showsChat} from '../screen-size.ts';
 import {type Effect, joinedRooms, type LocalEvent, type UiState, type UpdateResult} from '../state.ts';
 import {assignNickTones} from '../theme.ts';
 import {refreshDialog} from './confirmations.ts';
-import {findMention, isReading, withMissed, withUnread} from './conversations.ts';
+import {isReading, withMissed} from './conversations.ts';
 import {withPeople, withRenames} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
 import {andThen, maxNotices, withNotice} from './results.ts';
 import {beginWaitingSearch} from './scrolling.ts';
+import {findNotification, mentionedByEdit, withoutWithdrawnMentions, withUnread} from './unread.ts';
 
 /** The maximum number of messages, across all rooms, to scan when loading history to fill the screen. */
 const maxBackfill = 200_000;
@@ -46,16 +47,20 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 		const isSeen = isReading(state, input);
 		const last = Math.max(state.lastPosition, state.missedThrough);
 		const seen = messages.findLastIndex(({position}) => position <= last);
-		const newMessages = messages.slice(seen + 1);
+		const arrivals = {
+			messages: messages.slice(seen + 1),
+			edited: mentionedByEdit(state, last, input),
+			isWatching: state.hasTerminalFocus === true && isSeen,
+		};
 		const firstUnread = isSeen
 			? state.firstUnread
 			: (state.firstUnread ?? firstSinceActivity(state, input, last));
-		next = withUnread({...next, lastPosition, firstUnread}, newMessages, input);
-		const mention = findMention(next, newMessages, input, state.hasTerminalFocus === true && isSeen);
-		if (mention) effects.push({type: 'bell', mention});
+		next = withUnread({...next, lastPosition, firstUnread}, arrivals, input);
+		const message = findNotification(next, arrivals, input);
+		if (message) effects.push({type: 'bell', message});
 	}
 
-	next = withNickTones(withReadElsewhere(next, input), input);
+	next = withNickTones(withReadElsewhere(withoutWithdrawnMentions(next, input), input), input);
 	if (joinedRooms(next).join() !== joinedRooms(state).join()) effects.push({type: 'presence'});
 	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
 	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {

@@ -7,7 +7,7 @@ import {showsChat} from '../screen-size.ts';
 import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
-import {onMissed} from './conversations.ts';
+import {isReading, onMissed} from './conversations.ts';
 import {showView} from './display.ts';
 import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
@@ -19,12 +19,15 @@ import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {runCommand} from './submit.ts';
 import {onPaste, onText} from './text.ts';
+import {withMentionsRead} from './unread.ts';
 
 /** The TUI's pure reducer: returns the next state and the effects to run. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
 	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
-	const result = andThen(react(used, event, input), next => lookUpSlot(next, input));
+	const result = andThen(react(used, event, input), next =>
+		lookUpSlot(isActivity && isReading(next, input) ? withMentionsRead(next) : next, input),
+	);
 	const searched = andThen(result, next => readMoreResults(next, input));
 	return andThen(searched, next => loadQuotations(next, input));
 }

@@ -716,9 +716,12 @@ describe('the IRC gateway of a cluster', () => {
 		await desk.waitFor(/NOTICE ann :zoe mentioned you in #ops: @ann are you there\?\r\n/);
 		await zoe.submit('ann is away', targetOf('#dev'));
 		await zoe.submit('@ann hello');
+		await zoe.submit('run `npm i @ann/tool`', targetOf('#dev'));
 		await zoe.submit('ann: ping', targetOf('#dev'));
 		await desk.waitFor(/mentioned you in #dev: ann: ping/);
 		expect(desk.text.match(/mentioned you/g)).toHaveLength(2);
+		await zoe.submit('@ann is away', targetOf('#dev', {reference: {kind: 'edit', position: 2}}));
+		await desk.waitFor(/mentioned you in #dev: @ann is away/);
 	});
 
 	test('admits any number of people one after another, even without an invitation of its own', async () => {

@@ -178,3 +178,33 @@ testInTmux(
 	},
 	30_000,
 );
+
+testInTmux(
+	'shows a mention in the window title and to the notifier, and restores the title on exit',
+	async () => {
+		const {cluster, chat, replicas} = await startFakeCluster(3);
+		directory.useReplicas(cluster);
+		writeFileSync(join(directory.path, 'notify'), '#!/bin/sh\ntmux set-buffer "$1: $(cat)"\n', {mode: 0o700});
+		const run = `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ann`;
+		const tmux = new Tmux(directory.path, `printf '\\033]2;my shell\\007'; ${run}; cat`);
+		const untilShown = (format: string, text: string) =>
+			tmux.waitUntil(() => tmux.run('display-message', '-p', format).trim() === text);
+		await tmux.waitUntil(/● online/);
+		const say = (text: string) => {
+			chat.add('bob', text);
+			for (const replica of replicas) replica.publish(chat.messages.slice(-1));
+		};
+		say('hello');
+		await tmux.waitUntil(/bob +hello/);
+		tmux.sendKeys('/set notifier ./notify', 'Enter');
+		await tmux.waitUntil(/notifier: \.\/notify/);
+		say('@ann look');
+		await untilShown('#{pane_title}', '(1) paxos-chat');
+		await untilShown('#{buffer_sample}', 'Message from bob in #main: @ann look');
+		tmux.sendKeys('Left');
+		await untilShown('#{pane_title}', 'paxos-chat');
+		tmux.sendKeys('/quit', 'Enter');
+		await untilShown('#{pane_title}', 'my shell');
+	},
+	120_000,
+);

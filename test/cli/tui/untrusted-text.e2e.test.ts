@@ -43,8 +43,10 @@ function publishAll(): void {
 /** Fails if the output contains control sequences other than the TUI's own. */
 function expectNoInjection(screen: TestTerminal): void {
 	expect(screen.controlSequences).toEqual([]);
-	expect(screen.rawOutput).not.toMatch(/\u001b(?:[\]PX^_c]|\((?!B))/);
-	expect(screen.rawOutput).not.toMatch(/[\u0007\u0080-\u009f]/);
+	const ownCommands = /\u001b\](?:2;(?:\(\d+\) )?paxos-chat\u001b\\|11;\?\u0007)/g;
+	const output = screen.rawOutput.replace(ownCommands, '');
+	expect(output).not.toMatch(/\u001b(?:[\]PX^_c]|\((?!B))/);
+	expect(output).not.toMatch(/[\u0007\u0080-\u009f]/);
 	expect(screen.rawOutput).not.toMatch(
 		/\u001b\[8m|\u001b\[\?1000h|\u001b\[31mred|[\u202a-\u202e\u2066-\u2069]/,
 	);

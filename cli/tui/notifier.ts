@@ -1,0 +1,79 @@
+import {spawn} from 'node:child_process';
+import {isPrivate, roomOf} from '../../source/chat/state/rooms.ts';
+import {safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
+import type {NotifiedMessage} from '../../source/screen/state.ts';
+import {expandHome} from './side-actions.ts';
+
+const minIntervalMs = 1000;
+/** A program that runs for longer is killed, so that processes cannot pile up. */
+const timeoutMs = 30_000;
+
+type Notification = {readonly program: string; readonly message: NotifiedMessage};
+
+/** Runs the program that `/set notifier` names, at most once a second. */
+export class NotifierRunner {
+	readonly #onFailure: (line: string) => void;
+	readonly #run: typeof runNotifier;
+	/** Set during the pause after a run. */
+	#timer: NodeJS.Timeout | undefined;
+	#waiting: Notification | undefined;
+	#lastFailure: string | undefined;
+
+	/** `onFailure` gets a line for the user. It is not called again while the program keeps failing in the same way. */
+	constructor(onFailure: (line: string) => void, run = runNotifier) {
+		this.#onFailure = onFailure;
+		this.#run = run;
+	}
+
+	/** Announces a message. Of those that arrive during the pause after a run, the last is announced when it ends. */
+	notify(program: string, message: NotifiedMessage): void {
+		this.#waiting = {program, message};
+		if (this.#timer === undefined) this.#runWaiting();
+	}
+
+	close(): void {
+		clearTimeout(this.#timer);
+	}
+
+	#runWaiting(): void {
+		const waiting = this.#waiting;
+		this.#waiting = undefined;
+		this.#timer = waiting && setTimeout(() => this.#runWaiting(), minIntervalMs);
+		if (!waiting) return;
+		void this.#run(waiting.program, waiting.message).then(reason => {
+			const failure =
+				reason &&
+				`the notifier ${waiting.program} ${reason}; /set notifier takes the name or path of a program, without arguments, or off`;
+			if (failure && failure !== this.#lastFailure) this.#onFailure(failure);
+			this.#lastFailure = failure;
+		});
+	}
+}
+
+/**
+ * Runs `program` without a shell. Its one argument starts with a fixed word, so that no nick can turn it into an
+ * option, and the text goes to its standard input, where other users of the machine cannot see it. Resolves with
+ * what went wrong, or with undefined.
+ */
+export function runNotifier(program: string, message: NotifiedMessage): Promise<string | undefined> {
+	const nick = safeNick(message.nick);
+	const sentence = isPrivate(message)
+		? `Private message from ${nick}`
+		: `Message from ${nick} in ${safeLine(roomOf(message))}`;
+	return new Promise<string | undefined>((resolve, reject) => {
+		const child = spawn(expandHome(program), [sentence], {
+			stdio: ['pipe', 'ignore', 'ignore'],
+			windowsHide: true,
+		});
+		const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs).unref();
+		child.on('error', reject).once('close', (code, signal) => {
+			clearTimeout(timer);
+			resolve(code === 0 ? undefined : signal ? `was ended by ${signal}` : `exited with code ${code}`);
+		});
+		// The program need not read the text, and must not keep the TUI from exiting.
+		child.stdin.on('error', () => {}).end(`${safeText(message.text, {keepsTabs: true})}\n`);
+		child.unref();
+	}).catch(({code}: NodeJS.ErrnoException) =>
+		code === 'ENOENT' ? 'was not found' : `cannot be run (${code})`,
+	);
+}

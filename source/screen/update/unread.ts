@@ -1,0 +1,141 @@
+/** Counts unread messages and mentions, and decides which message the user is notified of. */
+import {messageAt} from '../../chat/client/message-history.ts';
+import {isPrivate} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {isMentionOf} from '../../chat/text/addressing.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {conversationOf, isByUser, notifyLevelOf} from '../conversations.ts';
+import {mentions} from '../message-search.ts';
+import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
+import {withoutSurplus} from './conversation-limit.ts';
+
+/** Whether a message is private or mentions the user, going by its current text. */
+const isForUser = (message: ChatMessage, {ownNicks}: UiState): boolean =>
+	message.text !== '' && (isPrivate(message) || mentions(message, ownNicks));
+
+type Arrivals = {
+	readonly messages: readonly ChatMessage[];
+	/** Earlier messages that mention the user only since their last edit. */
+	readonly edited?: readonly ChatMessage[];
+	/** Whether the user is known to be looking at the end of the current conversation. */
+	readonly isWatching?: boolean;
+};
+
+/**
+ * Updates the unread counts of background conversations, and the unread mentions of all. A private message or
+ * an explicit mention opens its conversation, and a message that the user sent from another client marks
+ * everything before it as read.
+ */
+export function withUnread(
+	state: UiState,
+	{messages, edited = [], isWatching}: Arrivals,
+	input: ScreenInput,
+): UiState {
+	const open = new Map(state.conversations.map(each => [each.name, each]));
+	const count = (message: ChatMessage, since: number): void => {
+		const name = conversationOf(message, state);
+		if (name === null || message.target?.isTopic) return;
+		if (!open.has(name) && !isPrivate(message) && !isMentionOf(message, state.ownNicks)) return;
+		const before = open.get(name) ?? {...newConversation(name), isJoined: false};
+		if (isByUser(message, state, input)) {
+			if (message.position >= (before.firstUnread ?? 0) || name === state.conversation)
+				open.set(name, {...asRead(before), isJoined: before.isJoined || isPrivate(message)});
+		} else if (name !== state.conversation)
+			open.set(name, withMention(withMessage(before, message, since), message, since, state));
+		else if (!isWatching) open.set(name, withMention(before, message, since, state));
+	};
+	for (const message of edited) count(message, message.lastEdit!);
+	for (const message of messages) count(message, message.position);
+	return {...state, conversations: withoutSurplus([...open.values()])};
+}
+
+const asRead = (conversation: Conversation): Conversation => ({
+	...conversation,
+	unreadCount: 0,
+	mentions: [],
+	firstUnread: null,
+});
+
+/** Counts a message as unread, unless it has only been edited (at `since`) and is still unread anyway. */
+function withMessage(conversation: Conversation, {position}: ChatMessage, since: number): Conversation {
+	const {firstUnread, unreadCount} = conversation;
+	if (since > position && firstUnread !== null && firstUnread <= position) return conversation;
+	return {
+		...conversation,
+		unreadCount: unreadCount + 1,
+		firstUnread: Math.min(firstUnread ?? position, position),
+	};
+}
+
+function withMention(
+	conversation: Conversation,
+	message: ChatMessage,
+	since: number,
+	state: UiState,
+): Conversation {
+	const {author, position} = message;
+	if (!isForUser(message, state)) return conversation;
+	const others = conversation.mentions.filter(each => each.position !== position);
+	return {...conversation, mentions: [...others, {position, since, author}].slice(-maxUnreadMentions)};
+}
+
+/**
+ * Returns the loaded messages up to position `last` that were edited after it, and now mention the user. Those
+ * that are known to have done so before are left out.
+ */
+export const mentionedByEdit = (state: UiState, last: number, input: ScreenInput): readonly ChatMessage[] =>
+	input.client.messages.filter(message => {
+		const {position, lastEdit = 0} = message;
+		if (position > last || lastEdit <= last || isPrivate(message) || isByUser(message, state, input))
+			return false;
+		const earlier = messageAt(state.messages, position);
+		return mentions(message, state.ownNicks) && !(earlier && mentions(earlier, state.ownNicks));
+	});
+
+/** Forgets the unread mentions that were edited away or deleted, and closes the rooms that only they kept open. */
+export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: ScreenInput): UiState {
+	if (messages === state.messages) return state;
+	const conversations = state.conversations.flatMap(each => {
+		const remaining = each.mentions.filter(({position}) => {
+			const message = messageAt(messages, position);
+			const isChanged = message !== undefined && message !== messageAt(state.messages, position);
+			return !isChanged || isForUser(message, state);
+		});
+		if (remaining.length === each.mentions.length) return [each];
+		return remaining.length === 0 && !each.isJoined && each.name.startsWith('#')
+			? []
+			: [{...each, mentions: remaining}];
+	});
+	return {...state, conversations, messages};
+}
+
+/** Marks the mentions in the current conversation as read. */
+export function withMentionsRead(state: UiState): UiState {
+	const shown = state.conversations.find(({name}) => name === state.conversation);
+	if (!shown?.mentions.length) return state;
+	return {
+		...state,
+		conversations: state.conversations.map(each => (each === shown ? {...each, mentions: []} : each)),
+	};
+}
+
+/** Returns the message that the user should be notified of, if any. One that is meant for the user comes first. */
+export function findNotification(
+	state: UiState,
+	{messages, edited = [], isWatching}: Arrivals,
+	input: ScreenInput,
+): ChatMessage | undefined {
+	const levels = new Map<string | null, string>(
+		state.conversations.map(each => [each.name, notifyLevelOf(each, state)]),
+	);
+	if (isWatching) levels.delete(state.conversation);
+	const levelOf = (message: ChatMessage) => levels.get(conversationOf(message, state)) ?? 'never';
+	const candidates = [...edited, ...messages].filter(
+		message =>
+			levelOf(message) !== 'never' &&
+			message.text !== '' &&
+			!message.target?.isTopic &&
+			!isByUser(message, state, input),
+	);
+	return candidates.find(each => isForUser(each, state)) ?? candidates.find(each => levelOf(each) === 'all');
+}
