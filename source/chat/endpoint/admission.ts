@@ -190,7 +190,18 @@ export class Admission {
 	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Denial {
 		const {chat, isOpen} = this.#options;
 		if (visitor.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
+		if (request.type === 'openSession' && this.#reusesInvitation(visitor)) return 'invitationUsed';
 		return this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen);
+	}
+
+	/**
+	 * Whether a new device presents an invitation that another has used. An open chat could admit it, but as a
+	 * second person, which can never be linked to the first.
+	 */
+	#reusesInvitation({device, invitation, isTrusted, person}: Visitor): boolean {
+		const {chat, readDenial} = this.#options;
+		if (isTrusted || readDenial(device, invitation) !== 'invitationUsed') return false;
+		return chat().members.namesOf(person).nick === null;
 	}
 }
 

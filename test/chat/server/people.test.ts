@@ -65,6 +65,15 @@ describe('a removed device', () => {
 	});
 });
 
+test('a used invitation does not turn a second device into a second person, even in an open chat', async () => {
+	const {connect, invite, link} = await startChat(true);
+	const laptop = await invite('bob');
+	const phone = connect({...newCredentials(), invitation: laptop.credentials.invitation}, 'bob2');
+	expect(await phone.session.open()).toMatchObject({denial: 'invitationUsed'});
+	for (const {credentials} of [laptop, await link(laptop)])
+		expect(await connect(credentials, 'bob').session.open()).toBeUndefined();
+});
+
 test('a user behind a gateway cannot make a link', async () => {
 	const {operator} = await startChat(true);
 	const session = operator.session('ann', {credentials: newCredentials()});
