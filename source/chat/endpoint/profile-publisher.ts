@@ -23,6 +23,8 @@ export class ProfilePublisher {
 	#renamedVersion: MembersVersion | undefined;
 	#profilesVersion: MembersVersion | undefined;
 	#pausedUntil = 0;
+	/** Whether a changed list is waiting for the end of the pause. */
+	#isHeldBack = false;
 
 	constructor(options: ProfilePublisherOptions) {
 		this.#options = options;
@@ -66,10 +68,13 @@ export class ProfilePublisher {
 		const {appliedSlot, chat, server} = this.#options;
 		const {members} = chat();
 		if (isCurrent(this.#renamedVersion, members)) return true;
+		const isPaused = now < this.#pausedUntil;
+		if (isPaused && this.#isHeldBack) return false;
 		const people = members.renamedPeople();
 		const text = JSON.stringify(people);
+		this.#isHeldBack = isPaused && text !== this.#sentRenamed;
+		if (this.#isHeldBack) return false;
 		if (text !== this.#sentRenamed) {
-			if (now < this.#pausedUntil) return false;
 			server.to('clients').emit('renamed', {slot: appliedSlot(), people});
 			this.#sentRenamed = text;
 			this.#pausedUntil = now + (text.length * clients) / maxListCharactersPerMs;

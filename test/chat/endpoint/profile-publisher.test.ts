@@ -1,0 +1,31 @@
+import {expect, jest, test} from '@jest/globals';
+import {ProfilePublisher} from '../../../source/chat/endpoint/profile-publisher.ts';
+import type {RenamedPeople} from '../../../source/chat/protocol/events.ts';
+import {Members} from '../../../source/chat/state/members.ts';
+import {personOf} from '../../support/person-of.ts';
+
+test('a list of renamed people that is held back is not rebuilt for every message', () => {
+	const members = new Members();
+	const lists: Array<ReadonlyArray<string | null>> = [];
+	const emit = (_event: string, {people}: RenamedPeople) => lists.push(people.map(({nick}) => nick));
+	const server = {to: () => ({emit})} as never;
+	const publisher = new ProfilePublisher({
+		server,
+		isOpen: true,
+		chat: () => ({members}),
+		appliedSlot: () => 1,
+	});
+	const opener = {claimsName: true, device: personOf('bob'), isTrusted: true, invitation: null};
+	const rename = (nick: string) => members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
+	rename('bob');
+	const clients = 10_000;
+	rename('robert');
+	expect(publisher.publishRenamed(clients, 0)).toBe(true);
+	const build = jest.spyOn(members, 'renamedPeople');
+	rename('rob');
+	for (let count = 0; count < 10; count++) expect(publisher.publishRenamed(clients, 1)).toBe(false);
+	expect(build).toHaveBeenCalledTimes(1);
+	rename('bert');
+	expect(publisher.publishRenamed(clients, 60_000)).toBe(true);
+	expect(lists).toEqual([['robert'], ['bert']]);
+});
