@@ -1,9 +1,10 @@
-import {mkdirSync} from 'node:fs';
+import {mkdirSync, renameSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {expect} from '@jest/globals';
+import type {MonitorReport} from '../../../source/chat/monitor/monitor-report.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {failure} from '../results.ts';
-import {runCommand, TestDirectory} from '../test-process.ts';
+import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
 /** Types lines one by one, because the TUI asks before it acts on several that arrive at once. */
 async function enter(screen: Tmux, ...lines: readonly string[]): Promise<void> {
@@ -16,13 +17,29 @@ async function enter(screen: Tmux, ...lines: readonly string[]): Promise<void> {
 }
 
 testInTmux(
-	'two devices stay one person through a rename, a killed leader, a removal, a restart and a recovery',
+	'two devices stay one person through a rename, a killed leader, a removal, a restart, a restore and a recovery',
 	async () => {
 		const directory = await TestDirectory.create(1, {open: false});
 		await directory.run(['secret']);
 		const startReplicas = () =>
 			Promise.all([0, 1, 2].map(id => directory.start(['replica', `${id}`]).untilListening()));
-		const replicas = await startReplicas();
+		let replicas = await startReplicas();
+		const killLeader = async () => {
+			let leaderId: number | undefined;
+			await waitUntil(
+				async () => {
+					const report: MonitorReport = JSON.parse(
+						(await directory.run(['monitor', '--once', '--json'])).stdout,
+					);
+					leaderId = report.replicas.find(({id, state, leader}) => state === 'up' && leader === id)?.id;
+					return leaderId !== undefined;
+				},
+				'a leader',
+				60_000,
+			);
+			await replicas[leaderId!]!.stop('SIGKILL');
+		};
+		const killAll = () => Promise.all(replicas.map(replica => replica.stop('SIGKILL')));
 		const homeOf = (device: string) => {
 			const cwd = join(directory.path, device);
 			mkdirSync(cwd, {recursive: true});
@@ -58,7 +75,7 @@ testInTmux(
 
 		await enter(ann, '/msg bob for bob');
 		await ann.waitUntil(/from the laptop[\s\S]*for bob/);
-		await replicas[0]!.stop('SIGKILL');
+		await killLeader();
 		await enter(phone, '/nick robert');
 		await Promise.all([laptop, phone].map(screen => screen.waitUntil(/ robert> /)));
 		await enter(phone, '/msg ann from the phone');
@@ -76,8 +93,8 @@ testInTmux(
 		expect(await laptop.waitUntil(conversation)).not.toContain('after the removal');
 
 		for (const screen of [ann, laptop, phone]) screen.close();
-		await Promise.all(replicas.slice(1).map(replica => replica.stop('SIGKILL')));
-		await startReplicas();
+		await killAll();
+		replicas = await startReplicas();
 		const [annAgain, phoneAgain] = await Promise.all([open('desk'), open('phone')]);
 		await enter(annAgain, '/join dev', '@bob still you?', '/msg bob');
 		await annAgain.waitUntil(text => conversation.test(text) && /@robert ann> /.test(text));
@@ -85,11 +102,34 @@ testInTmux(
 		expect(await run('laptop', [], 'me again\n')).toEqual(failure(1, /this device was removed/));
 		expect(await run('laptop', ['link'])).toEqual(failure(1, /this device was removed/));
 
-		await run('new', ['join'], await invite('robert', '--recover'));
-		await phoneAgain.waitUntil(/this device was removed/);
+		for (const screen of [annAgain, phoneAgain]) screen.close();
+		expect(await directory.run(['backup', 'saved'])).toMatchObject({code: 0});
+		await killAll();
+		renameSync(join(directory.path, 'data'), join(directory.path, 'data.old'));
+		expect((await directory.run(['restore', 'saved'])).stdout).toContain('members: ann, robert\n');
+		replicas = await startReplicas();
+		expect(await run('laptop', [], 'me again\n')).toEqual(failure(1, /this device was removed/));
+		expect(await run('tablet', ['join'], (await run('phone', ['link'])).stdout)).toMatchObject({code: 0});
+		const restored = await Promise.all([open('desk'), open('phone'), open('tablet')]);
+		const [annRestored, phoneRestored, tablet] = restored;
+		await tablet.waitUntil(/ robert> /);
+		await killLeader();
+		await enter(tablet, '/nick rob');
+		await phoneRestored.waitUntil(/ rob> /);
+		await enter(phoneRestored, '/msg ann');
+		await enter(tablet, '/msg ann from the tablet');
+		await enter(annRestored, '/msg robert');
+		const isWhole = (text: string) => conversation.test(text) && text.includes('from the tablet');
+		await Promise.all(restored.map(screen => screen.waitUntil(isWhole)));
+		const [, second = ''] = /^(\w{8}) /m.exec((await run('tablet', ['devices'])).stdout) ?? [];
+		expect(await run('tablet', ['unlink', second])).toMatchObject({code: 0});
+		await phoneRestored.waitUntil(/this device was removed/);
+
+		await run('new', ['join'], await invite('rob', '--recover'));
+		await tablet.waitUntil(/this device was removed/);
 		const recovered = await open('new');
 		await enter(recovered, '/msg ann');
-		await recovered.waitUntil(text => conversation.test(text) && / robert> /.test(text));
+		await recovered.waitUntil(text => isWhole(text) && / rob> /.test(text));
 	},
-	300_000,
+	600_000,
 );
