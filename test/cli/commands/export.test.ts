@@ -1,5 +1,7 @@
+import {readFileSync} from 'node:fs';
+import {join} from 'node:path';
 import {beforeAll, describe, expect, jest, test} from '@jest/globals';
-import {TestDirectory} from '../test-process.ts';
+import {runCommand, TestDirectory} from '../test-process.ts';
 
 jest.setTimeout(60_000);
 
@@ -22,6 +24,18 @@ describe('paxos-chat export via an isolated, lagging replica', () => {
 
 	test('prints every acknowledged message while a majority is up', async () => {
 		expect(await exportTexts()).toMatchObject({code: 0, texts: ['one', 'two', 'three', 'four']});
+	});
+
+	test.each([
+		['Asia/Kolkata', '+05:30'],
+		['Pacific/Marquesas', '-09:30'],
+	])('prints the local time in %s with its offset', async (TZ, offset) => {
+		const {stdout} = await runCommand(['export', '--via', '1'], {cwd: directory.path, environment: {TZ}});
+		const [day, time, printedOffset] = stdout.split(' ');
+		const chatLog = readFileSync(join(directory.path, 'data/replica-1/chat.log'), 'utf8');
+		const at = Number(/"text":"one","at":(\d+)/.exec(chatLog)?.[1]);
+		expect(printedOffset).toBe(offset);
+		expect(Date.parse(`${day}T${time}${offset}`)).toBe(at - (at % 60_000));
 	});
 
 	test('prints the available messages, warns and exits with 4 without a majority', async () => {
