@@ -1,4 +1,4 @@
-/** Restores the backups in this folder, which earlier programs wrote. Their READMEs list the contents. */
+/** Restores the backups in this folder, which have the formats of releases. Their READMEs list the contents. */
 import {chmodSync, cpSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
@@ -15,7 +15,7 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {replicas, startStorage} from '../log/sample-replica.ts';
-import {InProcessCluster} from '../server/test-cluster.ts';
+import {InProcessCluster, until} from '../server/test-cluster.ts';
 
 jest.setTimeout(60_000);
 
@@ -53,7 +53,10 @@ async function startFrom(name: string) {
 const linesOf = (messages: readonly ChatMessage[]) =>
 	messages.map(each => `${each.nick}: ${annotatedText(each)}`);
 
-describe('a backup of log version 17', () => {
+describe.each([
+	{version: 17, members: ['alice', 'carol', 'robert'], bobsDevice: 'bob'},
+	{version: 18, members: ['alice', 'carol', 'robert (2 devices)'], bobsDevice: 'phone'},
+])('a backup of log version $version', ({version, members, bobsDevice}) => {
 	const conversation = [
 		'alice: for your eyes only',
 		'bob: nobody else will see it',
@@ -61,9 +64,14 @@ describe('a backup of log version 17', () => {
 	];
 
 	test('keeps its people, their private conversation and their rights to their messages', async () => {
-		const {restored, connect} = await startFrom('backup-17');
-		expect(restored).toMatchObject({messages: 14, members: ['alice', 'carol', 'robert']});
-		const [alice, bob, carol] = [await connect('alice'), await connect('bob'), await connect('carol')];
+		const {restored, connect} = await startFrom(`backup-${version}`);
+		expect(restored).toMatchObject({messages: 14, members});
+		const [alice, bob, carol] = [
+			await connect('alice'),
+			await connect(bobsDevice, 'bob'),
+			await connect('carol'),
+		];
+		await until(() => Boolean(bob.client.store.profile), 'the profile');
 		expect(bob.client.store.profile).toMatchObject({nick: 'robert', formerNicks: ['bob']});
 		for (const {read} of [alice, bob]) expect(await read(privately)).toEqual(conversation);
 		expect(await carol.read(privately)).toEqual([]);
@@ -84,7 +92,9 @@ describe('a backup of log version 17', () => {
 		]);
 		expect(await bob.read(privately)).toEqual(conversation.with(0, 'alice: (deleted)'));
 	});
+});
 
+describe('a chat of log version 17', () => {
 	const chatLog = readFileSync('test/chat/backup/backup-17/replica-0/chat.log', 'utf8');
 	const bobsId = '7d2ba5366e02eb53fe995ca97a8f7689';
 	const withoutLastLine = chatLog.replace(/.*\n$/, '');
