@@ -2,9 +2,10 @@ import {appendFileSync} from 'node:fs';
 import {Client} from '../source/chat/client/client.ts';
 import {defaults} from '../source/chat/cluster.ts';
 import {nameKeyOf} from '../source/chat/protocol/names.ts';
+import {createVersionRequest} from '../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../source/chat/state/replicated-state.ts';
 import {targetOf} from '../source/chat/state/rooms.ts';
-import type {Original, Reference, SubmittedRequest, Target} from '../source/chat/state/types.ts';
+import type {Original, Reference, Request, Target} from '../source/chat/state/types.ts';
 import {runLoad} from '../source/load/load-generator.ts';
 import {BenchCluster} from './cluster.ts';
 import {readCredentials} from './credentials.ts';
@@ -56,12 +57,14 @@ function writeLog(path: string): void {
 	}));
 	const sequences = sessions.map(() => 0);
 	let lines = '';
-	const apply = (request: SubmittedRequest): number => {
+	const apply = (request: Request): number => {
 		const slot = chat.appliedSlot + 1;
 		const {logText} = chat.apply(slot, {at: slot, requests: [request]});
 		lines += logText;
 		return Buffer.byteLength(logText);
 	};
+	apply(createVersionRequest());
+	const firstSession = chat.appliedSlot + 1;
 	for (const {client, nick} of sessions) {
 		const opener = {
 			claimsName: true,
@@ -87,7 +90,7 @@ function writeLog(path: string): void {
 		part.bytes += apply({
 			type: 'message',
 			...sessions[index]!,
-			session: index + 1,
+			session: firstSession + index,
 			sequence: ++sequences[index]!,
 			text: position === 1 ? firstText : reference?.kind === 'react' ? '' : text,
 			...(target && {target}),
@@ -139,7 +142,13 @@ for (const [index, {name}] of parts.entries()) {
 }
 
 start = performance.now();
-const load = {messages: 150_000, clients: 64, messageBytes: 100, nick: 'bench', timeoutMs: 30_000};
+const load = {
+	messages: Math.ceil(messages / 20),
+	clients: 64,
+	messageBytes: 100,
+	nick: 'bench',
+	timeoutMs: 30_000,
+};
 await runLoad({cluster: bench.cluster, credentials, ...load});
 await print(`${load.messages} more messages`, start);
 client.close();
