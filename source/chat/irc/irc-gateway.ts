@@ -72,8 +72,11 @@ const subscribedMessages = 100;
 /** How long to wait for a freshly started replica to catch up. */
 const maxBehindMs = 10_000;
 const presenceIntervalMs = 1000;
-/** How long shutdown waits for clients to acknowledge the messages they were sent. */
-const maxConfirmMs = 2000;
+/**
+ * How long shutdown waits for clients to acknowledge the messages they were sent. The rest of the shutdown has
+ * to fit into the two seconds that a process gets after a signal.
+ */
+const maxConfirmMs = 1000;
 /** How long a nick request may be pending before the client is told the reason for the delay. */
 const explainAfterMs = 2000;
 
@@ -173,9 +176,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	async close(): Promise<void> {
 		clearInterval(this.#presenceTimer);
 		this.#server.close();
-		const confirmed = Array.from(this.#deliveries.keys(), ({pings}) => pings.confirmed());
+		const silent = new Set(this.#deliveries.keys());
+		const confirmed = [...silent].map(each => each.pings.confirmed().then(() => silent.delete(each)));
 		await Promise.race([Promise.all(confirmed), sleep(maxConfirmMs, undefined, {ref: false})]);
-		for (const [{pings}, delivery] of this.#deliveries) delivery.close(!pings.isAnswering);
+		for (const [connection, delivery] of this.#deliveries) delivery.close(silent.has(connection));
 		// Close the cluster client first, so that IRC clients still learn which of their messages may be lost.
 		this.#client.close('the gateway is shutting down');
 		for (const connection of this.#connections) connection.close('the gateway is shutting down');
