@@ -1,6 +1,6 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import type {Presence} from '../chat/protocol/events.ts';
-import {toRoomName} from '../chat/state/rooms.ts';
+import {mainRoom, toRoomName} from '../chat/state/rooms.ts';
 
 /**
  * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
@@ -12,6 +12,16 @@ export const peopleIn = (
 	people === null || ['connecting', 'offline'].includes(connection.state)
 		? null
 		: people.filter(isIn(conversation));
+
+/**
+ * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody belongs to
+ * #main; which other rooms a person has joined is known only while they are online.
+ */
+export function offlineMembersIn(conversation: string, client: ClientSnapshot): readonly string[] {
+	if (conversation !== mainRoom || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];
+	const online = new Set(client.people!.map(({nick}) => toRoomName(nick)));
+	return client.members.filter(nick => !online.has(toRoomName(nick)));
+}
 
 export const isIn =
 	(conversation: string) =>

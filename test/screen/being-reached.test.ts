@@ -1,8 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import {Renames} from '../../source/chat/client/names.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
+import {textOf} from '../../source/screen/text-rows.ts';
 import {applyEvents, chatMessageOf, news, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const first = chatMessageOf(1);
@@ -181,4 +183,60 @@ test('/set notifier names a program, whose path may contain spaces', () => {
 	const {state} = press(alice, "'/set notifier /My Tools/notify' enter");
 	expect(state.notifier).toBe('/My Tools/notify');
 	expect(press(state, "'/set notifier off' enter").state.notifier).toBeNull();
+});
+
+describe('members who are offline', () => {
+	const people = ['alice', 'bob'].map(nick => ({nick, rooms: ['#main', '#ops'], away: null}));
+	const input = inputOf([], {people, members: ['alice', 'Bob', 'carol', 'dave']});
+	const listed = (state: UiState, given = input) =>
+		drawScreen(state, given)
+			.panes.people?.rows.map(row => textOf(row).trim())
+			.filter(text => text !== '');
+
+	test('are listed in #main, below those who are online', () => {
+		expect(listed(alice)).toEqual(['alice', 'bob', 'offline', 'carol', 'dave']);
+		expect(listed(press(alice, 'alt+2', input).state)).toEqual(['alice', 'bob']);
+		expect(press(alice, "'/who' enter", input).state.notices.at(-1)?.text).toBe(
+			'2 people are here: alice, bob; offline: carol, dave',
+		);
+	});
+
+	test('are not listed while it is unknown who is online', () => {
+		expect(listed(alice, inputOf([], {members: ['carol']}))).toEqual(['not known']);
+		expect(listed(alice, {...input, client: {...input.client, hasAllPeople: false}})).toEqual([
+			'alice',
+			'bob',
+		]);
+	});
+
+	test('are completed with Tab', () => {
+		expect(press(alice, "'ca' tab", input).state.line.text).toBe('@carol ');
+	});
+});
+
+describe('a message with @ before a name', () => {
+	const renames = new Renames({
+		slot: 1,
+		people: [{person: 'd', nick: 'david', formerNicks: ['dave'], aliases: []}],
+	});
+	const input = inputOf([], {people: [{nick: 'erin', rooms: [], away: null}], members: ['Cy'], renames});
+
+	test.each([
+		['@cyy look', ['nobody named cyy is known here; did you mean Cy?']],
+		['/me greets @zed', ['nobody named zed is known here']],
+		['@alice @bob @cy @dave @david @ERIN', []],
+		['note: `@zed` zed@example.org https://example.org/@zed', []],
+		['/msg bob @zed', []],
+	])('is sent, with a warning if the name is unknown: %s', (text, warnings) => {
+		const {state, effects} = applyEvents(
+			alice,
+			[
+				{type: 'key', key: {text}},
+				{type: 'key', key: {name: 'enter'}},
+			],
+			input,
+		);
+		expect(effects.map(({type}) => type)).toContain('say');
+		expect(state.notices.map(notice => notice.text)).toEqual(warnings);
+	});
 });

@@ -147,6 +147,7 @@ export function screenInputOf(
 			hasFaultInjection: true,
 			people: null,
 			hasAllPeople: true,
+			members: [],
 			rooms: [],
 			redacted: new Map(),
 			profile: null,

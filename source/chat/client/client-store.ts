@@ -7,7 +7,7 @@ import type {
 	Profile,
 	ReadMarks,
 	Redactions,
-	RenamedPeople,
+	Roster,
 	ServiceState,
 } from '../protocol/events.ts';
 import {type Room, Rooms} from '../state/rooms.ts';
@@ -91,6 +91,8 @@ export type ClientSnapshot = {
 	readonly people: readonly Presence[] | null;
 	/** False while the replica has only just started, since other users may still be reconnecting. */
 	readonly hasAllPeople: boolean;
+	/** The nicks of all members, online or not, in alphabetical order. */
+	readonly members: readonly string[];
 	/** The person that this client acts as, with their names and devices. Null until a replica has answered. */
 	readonly profile: Profile | null;
 	/** Translates the names in messages into the nicks that their owners have now. */
@@ -153,6 +155,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#hasFaultInjection = false;
 	#people: readonly Presence[] | null = null;
 	#hasAllPeople = false;
+	#members: readonly string[] = [];
 	#profile: Profile | null = null;
 	#renames = new Renames();
 	/** The room list sent by the replica, updated by the messages received since. */
@@ -301,10 +304,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.notifySoon();
 	}
 
-	/** Handles the replica's presence, rename, read mark, room and redaction events. */
+	/** Handles the replica's presence, roster, read mark, room and redaction events. */
 	onServerEvent(event: ServerEvent): void {
 		if (event.name === 'people') this.setPeople(event.data);
-		else if (event.name === 'renamed') this.setRenamed(event.data);
+		else if (event.name === 'roster') this.setRoster(event.data);
 		else if (event.name === 'readMarks') this.setReadMarks(event.data);
 		else if (event.name === 'rooms') this.setRooms(event.data);
 		else if (event.name === 'redacted') this.#redact(event.data);
@@ -344,10 +347,11 @@ export class ClientStore extends Store<ClientSnapshot> {
 		return this.#renames;
 	}
 
-	/** Updates the list of renamed people, unless it comes from a replica that lags behind the previous one. */
-	setRenamed(renamed: RenamedPeople): void {
-		if (renamed.slot < this.#renames.slot) return;
-		this.#renames = new Renames(renamed);
+	/** Updates the members and the renamed people, unless they come from a replica that lags behind the last. */
+	setRoster(roster: Roster): void {
+		if (roster.slot < this.#renames.slot) return;
+		this.#renames = new Renames(roster);
+		this.#members = roster.members.toSorted((one, other) => one.localeCompare(other));
 		this.#people &&= this.#renames.presenceOf(this.#people);
 		this.notifySoon();
 	}
@@ -454,6 +458,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 			hasFaultInjection: this.#hasFaultInjection,
 			people: this.#people,
 			hasAllPeople: this.#hasAllPeople,
+			members: this.#members,
 			rooms: this.#rooms.state(),
 			redacted: this.#redacted,
 			profile: this.#profile,

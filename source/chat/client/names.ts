@@ -57,6 +57,11 @@ export class Renames {
 		return names ? nicksOf(names) : [name];
 	}
 
+	/** Whether `name` is the current or a former nick of somebody who has changed theirs. */
+	isKnown(name: string): boolean {
+		return this.#byName.has(toRoomName(name));
+	}
+
 	/** Returns the current nick of a message's author. */
 	authorOf({author, nick}: Addressed): string {
 		return this.nickOf(nick, author);

@@ -284,7 +284,7 @@ export class ClientEndpoint {
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (this.#isClosed) return;
 		this.#enforceRemovals();
-		this.#profiles.publishRenamed(this.#clients);
+		this.#profiles.publishRoster(this.#clients);
 		this.#subscriptions.publish(messages);
 	}
 
@@ -522,7 +522,7 @@ export class ClientEndpoint {
 
 		this.#subscriptions.retry();
 		// A client that saw a new nick in the presence list first would take its owner for somebody else.
-		if (this.#profiles.publishRenamed(this.#clients)) this.#presence.publish();
+		if (this.#profiles.publishRoster(this.#clients)) this.#presence.publish();
 		this.#profiles.publishProfiles(this.#connections.values());
 		this.readMarks.publish(this.#connections.values());
 		this.publisher.sendChanges(this.#clients);

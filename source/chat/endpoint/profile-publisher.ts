@@ -1,5 +1,5 @@
 import type {Slot} from '../../consensus/index.ts';
-import type {Profile} from '../protocol/events.ts';
+import type {Profile, Roster} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection, ClientServer} from './client-connection.ts';
@@ -13,17 +13,17 @@ type ProfilePublisherOptions = {
 	readonly appliedSlot: () => Slot;
 };
 
-/** Tells each client which person its devices act as, and all clients who has changed their nick. */
+/** Tells each client which person its devices act as, and all clients who is a member or has a new nick. */
 export class ProfilePublisher {
 	readonly #options: ProfilePublisherOptions;
 	/** The JSON of the profile that was last sent for each visitor, without its slot. */
 	readonly #sent = new WeakMap<Visitor, string>();
-	/** The JSON of the list of renamed people that was last sent to all clients. */
-	#sentRenamed = '[]';
-	#renamedVersion: MembersVersion | undefined;
+	/** The JSON of the roster that was last sent to all clients, without its slot. */
+	#sentRoster = JSON.stringify({people: [], members: []});
+	#rosterVersion: MembersVersion | undefined;
 	#profilesVersion: MembersVersion | undefined;
 	#pausedUntil = 0;
-	/** Whether a changed list is waiting for the end of the pause. */
+	/** Whether a changed roster is waiting for the end of the pause. */
 	#isHeldBack = false;
 
 	constructor(options: ProfilePublisherOptions) {
@@ -53,34 +53,35 @@ export class ProfilePublisher {
 		if (profile) socket.emit('profile', profile);
 	}
 
-	/** Sends the list of renamed people to a client that has just completed the handshake. */
+	/** Sends the roster to a client that has just completed the handshake, unless it is empty. */
 	greet({socket}: ClientConnection): void {
 		const {appliedSlot, chat} = this.#options;
-		const people = chat().members.renamedPeople();
-		if (people.length > 0) socket.emit('renamed', {slot: appliedSlot(), people});
+		const roster = rosterOf(chat().members);
+		if (roster.people.length + roster.members.length > 0)
+			socket.emit('roster', {...roster, slot: appliedSlot()});
 	}
 
 	/**
-	 * Sends the list of renamed people if it has changed. Returns false if it is held back in order to limit the
-	 * traffic to this number of clients. `now` is in milliseconds on a monotonic clock.
+	 * Sends the roster if it has changed. Returns false if it is held back in order to limit the traffic to this
+	 * number of clients. `now` is in milliseconds on a monotonic clock.
 	 */
-	publishRenamed(clients: number, now = performance.now()): boolean {
+	publishRoster(clients: number, now = performance.now()): boolean {
 		const {appliedSlot, chat, server} = this.#options;
 		const {members} = chat();
-		if (isCurrent(this.#renamedVersion, members)) return true;
+		if (isCurrent(this.#rosterVersion, members)) return true;
 		const isPaused = now < this.#pausedUntil;
 		if (isPaused && this.#isHeldBack) return false;
-		const people = members.renamedPeople();
-		const text = JSON.stringify(people);
-		this.#isHeldBack = isPaused && text !== this.#sentRenamed;
+		const roster = rosterOf(members);
+		const text = JSON.stringify(roster);
+		this.#isHeldBack = isPaused && text !== this.#sentRoster;
 		if (this.#isHeldBack) return false;
-		if (text !== this.#sentRenamed) {
-			server.to('clients').emit('renamed', {slot: appliedSlot(), people});
-			this.#sentRenamed = text;
+		if (text !== this.#sentRoster) {
+			server.to('clients').emit('roster', {...roster, slot: appliedSlot()});
+			this.#sentRoster = text;
 			this.#pausedUntil = now + (text.length * clients) / maxListCharactersPerMs;
 		}
 
-		this.#renamedVersion = {members, version: members.version};
+		this.#rosterVersion = {members, version: members.version};
 		return true;
 	}
 
@@ -96,6 +97,11 @@ export class ProfilePublisher {
 		}
 	}
 }
+
+const rosterOf = (members: Members): Omit<Roster, 'slot'> => ({
+	people: members.renamedPeople(),
+	members: members.memberNicks(),
+});
 
 type MembersVersion = {readonly members: Members; readonly version: number};
 

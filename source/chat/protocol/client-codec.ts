@@ -35,9 +35,9 @@ import {
 	type Profile,
 	type Redactions,
 	type Rejection,
-	type RenamedPeople,
 	type ReplicaEvent,
 	type ResultRow,
+	type Roster,
 	type ServiceState,
 	type Status,
 	type Subscribe,
@@ -520,8 +520,12 @@ const profile = v.object({
 
 export const decodeDevices: (value: unknown) => Profile['devices'] | undefined = createDecoder(devices);
 export const decodeProfile: (value: unknown) => Profile | undefined = createDecoder(profile);
-export const decodeRenamed: (value: unknown) => RenamedPeople | undefined = createDecoder(
-	v.object({slot: count, people: v.pipe(v.array(v.object(personNames)), v.maxLength(maxListLength))}),
+export const decodeRoster: (value: unknown) => Roster | undefined = createDecoder(
+	v.object({
+		slot: count,
+		people: v.pipe(v.array(v.object(personNames)), v.maxLength(maxListLength)),
+		members: v.pipe(v.array(checkedName), v.maxLength(maxListLength)),
+	}),
 );
 
 export const decodeWelcome: (value: unknown) => Welcome | undefined = createDecoder(

@@ -392,6 +392,8 @@ export type Profile = PersonNames & {
 
 /** The people who have changed their nick, after `slot`. */
 export type RenamedPeople = {readonly slot: Slot; readonly people: readonly PersonNames[]};
+/** The people whom clients know of even while they are offline. `members` holds the members' current nicks. */
+export type Roster = RenamedPeople & {readonly members: readonly string[]};
 
 /** A user who is currently online. Presence is soft state, and is not stored in the log. */
 export type Presence = {
@@ -455,7 +457,7 @@ export type ServerToClient = {
 	/** The profile of a device on this connection, sent when it is attached and when it changes. */
 	profile: (profile: Profile) => void;
 	/** Sent to clients after the welcome, and whenever the list changes. */
-	renamed: (renamed: RenamedPeople) => void;
+	roster: (roster: Roster) => void;
 	/** The device ids (see `deviceIdOf`) of other users on this connection who have lost access. */
 	peopleDenied: (people: readonly string[]) => void;
 	/** The user's read positions, merged across devices. */

@@ -25,6 +25,8 @@ const maxDenials = 100;
 const maxRetiredDevices = 10_000;
 /** How many renamed people are listed for clients. Members come first, then the most recently renamed. */
 const maxRenamed = 1000;
+/** How many members are listed for clients. */
+const maxListedMembers = 5000;
 
 /**
  * The name key of `system`, the nick for the user interface's own messages. No one can claim it or its
@@ -115,7 +117,7 @@ export class Members {
 	readonly #denials: Map<string, Denial>;
 	readonly #renamed: Set<string>;
 	readonly #devices: DeviceTable;
-	/** Incremented whenever a person's names or devices change. Not replicated. */
+	/** Incremented whenever a person's names, devices or membership change. Not replicated. */
 	version = 0;
 	/** Incremented whenever a member is revoked or a device is removed. Not replicated. */
 	removalCount = 0;
@@ -174,6 +176,12 @@ export class Members {
 			(one, other) => Number(this.isMember(one)) - Number(this.isMember(other)),
 		);
 		return people.slice(-maxRenamed).map(person => this.namesOf(person));
+	}
+
+	/** Returns the nicks of the members other than gateways, at most `maxListedMembers` of them. */
+	memberNicks(): readonly string[] {
+		const people = [...this.#members.keys()].filter(person => !this.isGateway(person));
+		return people.slice(0, maxListedMembers).flatMap(person => this.namesOf(person).nick ?? []);
 	}
 
 	/** Returns the id of the person who owns a name. */
@@ -373,6 +381,7 @@ export class Members {
 	/** Makes a person a member. */
 	#admit(person: string): void {
 		if (this.#members.has(person)) return;
+		this.version++;
 		this.#members.set(person, this.#strangers.get(person) ?? {names: [], messages: 0});
 		this.#strangers.delete(person);
 	}

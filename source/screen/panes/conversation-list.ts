@@ -3,7 +3,7 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
-import {peopleIn} from '../presence.ts';
+import {offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Conversation, UiState} from '../state.ts';
 import {type Row, rowWidth, selectedRow, span, truncate} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
@@ -42,7 +42,7 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
 }
 
-/** Builds the pane that lists the people in the current conversation. */
+/** Builds the pane that lists the people in the current conversation, and below them those who are offline. */
 export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
 	const people = peopleIn(state.conversation, client);
 	const rows = people?.map(
@@ -51,6 +51,10 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 			span(away === null ? '' : ' (away)', 'dim'),
 		],
 	) ?? [[span('  not known', 'dim')]];
+	const offline = offlineMembersIn(state.conversation, client).map(
+		(nick): Row => [span(`  ${safeNick(nick)}`, 'dim')],
+	);
+	if (offline.length > 0) rows.push([span(' offline', 'dim')], ...offline);
 	return createPane(size, windowOf(rows, 0, innerSize(size).height), {
 		title: [span('People', 'bold')],
 		status: people ? [span(String(people.length), 'dim')] : [],

@@ -5,7 +5,7 @@ import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatTime} from '../cluster-view.ts';
-import {peopleIn} from '../presence.ts';
+import {offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Reader} from '../state.ts';
 
 /** People beyond this limit are counted rather than listed by name. */
@@ -28,14 +28,19 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 	}
 
 	const place = conversation === mainRoom ? 'here' : `in ${conversation}`;
-	if (people.length === 0) return `nobody is ${place}`;
-	const names = people.slice(0, maxListed).map(({nick, away}) => {
+	const names = people.map(({nick, away}) => {
 		const reason = away === null ? '' : away === '' ? ' (away)' : ` (away: ${safeLine(away)})`;
 		return `${safeNick(nick)}${reason}`;
 	});
-	const hidden = people.length - names.length;
-	const rest = hidden > 0 ? ` and ${hidden} more` : '';
-	return `${people.length === 1 ? '1 person is' : `${people.length} people are`} ${place}: ${names.join(', ')}${rest}`;
+	const count = people.length === 1 ? '1 person is' : `${people.length} people are`;
+	const present = people.length === 0 ? `nobody is ${place}` : `${count} ${place}: ${listNames(names)}`;
+	const offline = offlineMembersIn(conversation, client).map(safeNick);
+	return offline.length === 0 ? present : `${present}; offline: ${listNames(offline)}`;
+}
+
+function listNames(names: readonly string[]): string {
+	const hidden = names.length - maxListed;
+	return `${names.slice(0, maxListed).join(', ')}${hidden > 0 ? ` and ${hidden} more` : ''}`;
 }
 
 /**

@@ -25,7 +25,7 @@ export const roomChoices = (_: UiState, {client}: ScreenInput): readonly Complet
 
 const maxNicks = 50;
 
-/** Returns nick completions: recent authors first, then everyone else who is present. */
+/** Returns nick completions: recent authors first, then those who are present, then the other members. */
 export function nickChoices(
 	{ownNicks, renames}: UiState,
 	{client, info}: ScreenInput,
@@ -34,6 +34,8 @@ export function nickChoices(
 		.slice(-300)
 		.toReversed()
 		.flatMap(each => (each.client === info.client ? [] : [renames.authorOf(each)]));
-	const present = (client.people ?? []).flatMap(({nick}) => (ownNicks.includes(nick) ? [] : [nick]));
-	return [...new Set([...authors, ...present])].slice(0, maxNicks).map(nick => choice(nick));
+	const others = [...(client.people ?? []).map(({nick}) => nick), ...client.members].filter(
+		nick => !ownNicks.includes(nick),
+	);
+	return [...new Set([...authors, ...others])].slice(0, maxNicks).map(nick => choice(nick));
 }

@@ -2,10 +2,14 @@ import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
 import {nicksOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
+import {nicksAfterAt} from '../../chat/text/addressing.ts';
+import {safeLine} from '../../common/safe-text.ts';
+import {searchable} from '../../common/searchable.ts';
+import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
-import type {Conversation, UiState} from '../state.ts';
+import type {Conversation, Effect, UiState} from '../state.ts';
 import {perConversationStateOf} from '../state.ts';
 import {withNotice} from './results.ts';
 
@@ -36,6 +40,28 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 	// The changes cancelled out, for example a join followed by a leave, so no notice is needed.
 	if (text === '') return {...next, notices};
 	return withNotice({...next, notices}, text, {now}, {people: {before, sinceMs}});
+}
+
+/** How many unknown names of one message are reported. */
+const maxUnknownNames = 3;
+
+/** Warns if a message to a room mentions a name that no member, nobody online and no loaded author has or had. */
+export function withUnknownNames(
+	state: UiState,
+	{target, text}: Effect & {type: 'say'},
+	input: ScreenInput,
+): UiState {
+	const {members, messages, people, renames} = input.client;
+	const mentioned = [...nicksAfterAt(text)];
+	if (mentioned.length === 0 || people === null || target?.isTopic || target?.room?.startsWith('@'))
+		return state;
+	const nicks = new Set([...state.ownNicks, ...members, ...[...people, ...messages].map(({nick}) => nick)]);
+	const known = new Set(Array.from(nicks, searchable));
+	return mentioned
+		.filter(name => !known.has(name) && !renames.isKnown(name))
+		.slice(0, maxUnknownNames)
+		.map(name => safeLine(`nobody named ${name} is known here${suggestion(name, nicks)}`))
+		.reduce((next, warning) => withNotice(next, warning, input, {isError: true}), state);
 }
 
 /** Takes over the user's former nicks, and adds a notice for each device that was added or removed. */

@@ -15,6 +15,7 @@ import {
 import type {Effect, UiState, UpdateResult} from '../state.ts';
 import {openDialog} from './confirmations.ts';
 import {completeInput} from './input.ts';
+import {withUnknownNames} from './people.ts';
 import {say, showError, withEffects, withToast} from './results.ts';
 import {scrollToEnd} from './scrolling.ts';
 
@@ -95,7 +96,9 @@ export function submitAs(as: 'message' | 'command', state: UiState, input: Scree
 
 /** Acts on the parsed input line, which ends a reply or an edit. Rejected input stays in the line. */
 function submit(state: UiState, parsed: ParsedInput, input: ScreenInput): UpdateResult {
-	const {state: next, effects} = submitLine(state, parsed, input);
+	const {state: submitted, effects} = submitLine(state, parsed, input);
+	const said = effects.find(effect => effect.type === 'say');
+	const next = said ? withUnknownNames(submitted, said, input) : submitted;
 	const split = effects.flatMap(inParts);
 	const parts = split.filter(({type}) => type === 'say').length;
 	return withEffects(

@@ -20,12 +20,12 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 	rename('bob');
 	const clients = 10_000;
 	rename('robert');
-	expect(publisher.publishRenamed(clients, 0)).toBe(true);
+	expect(publisher.publishRoster(clients, 0)).toBe(true);
 	const build = jest.spyOn(members, 'renamedPeople');
 	rename('rob');
-	for (let count = 0; count < 10; count++) expect(publisher.publishRenamed(clients, 1)).toBe(false);
+	for (let count = 0; count < 10; count++) expect(publisher.publishRoster(clients, 1)).toBe(false);
 	expect(build).toHaveBeenCalledTimes(1);
 	rename('bert');
-	expect(publisher.publishRenamed(clients, 60_000)).toBe(true);
+	expect(publisher.publishRoster(clients, 60_000)).toBe(true);
 	expect(lists).toEqual([['robert'], ['bert']]);
 });

@@ -40,6 +40,20 @@ async function startChat(open: boolean) {
 	return {cluster, connect, invite, link, operator};
 }
 
+test('clients know the members by their current nicks, whether or not they are online', async () => {
+	const {invite, operator} = await startChat(false);
+	const ann = await invite('ann');
+	const untilMembers = ({client}: typeof ann, nicks: string) =>
+		until(() => client.store.getSnapshot().members.join() === nicks, `the members ${nicks}`);
+	const bob = await invite('bob');
+	await untilMembers(bob, 'ann,bob');
+	await bob.client.rename(bob.session, 'Al');
+	bob.client.close();
+	await untilMembers(ann, 'Al,ann');
+	await operator.administer({type: 'revoke'}, 'Al');
+	await untilMembers(ann, 'ann');
+});
+
 describe('a removed device', () => {
 	test.each([true, false])('gets no later private message, and cannot write (open: %s)', async open => {
 		const {invite, link} = await startChat(open);
