@@ -22,7 +22,7 @@ const simplifications =
 
 const goals: Readonly<Record<Challenge['goal'], string>> = {
 	break: 'Get two values chosen, or make two replicas learn different ones.',
-	stall: `Let the leaders of ${stalledViews} views in a row gather promises and propose, with nothing chosen.`,
+	stall: `Let the leaders of ${stalledViews} views, one after the other, gather promises and propose, with nothing chosen.`,
 };
 
 /** The reader's attempt at one challenge, with undo and redo. The URL always holds the current run. */

@@ -57,7 +57,7 @@ export const chapters: readonly Chapter[] = [
 			},
 			{
 				moves: [drop('accept', 0, 1), deliver('accept', 0, 2)],
-				text: 'The request to r1 is lost, but r2 accepts {A}. Two of three is a **majority**, and at this very moment {A} is **chosen**, for good. You can see that, but no replica knows it yet: each has counted only its own vote.',
+				text: 'The request to r1 is lost, but r2 accepts {A}. Two of three is a **majority**, and at this very moment {A} is **chosen**, for good. You can see that, but no replica knows it yet. A request is not a vote, so each has counted only its own.',
 			},
 			{
 				moves: [deliver('accepted', 2, 0)],
@@ -170,7 +170,7 @@ export const chapters: readonly Chapter[] = [
 			{
 				moves: [crash(2), restart(2)],
 				text: 'r2 crashes and restarts. Its memory is gone, but it wrote the promise **to disk before sending it**, so it still knows that it promised view 1.',
-				textbook: 'Papers call the disk **stable storage**. In code, it means waiting for fsync.',
+				textbook: 'Papers call the disk **stable storage**. In code, it means waiting until the system reports that the data is on the disk (fsync).',
 			},
 			{
 				moves: [deliver('accept', 0, 2)],
@@ -253,7 +253,7 @@ export const chapters: readonly Chapter[] = [
 				],
 				text: 'r1 strikes back with view 4, and r2 refuses {A}. Such **duelling leaders** can go on forever: every rule is kept, and nothing is chosen.',
 				textbook:
-					'If delays have no bound and one replica may crash, no deterministic algorithm is both safe and sure to finish. This is the **FLP** result.',
+					'If delays have no bound and one replica may crash, no deterministic algorithm is both safe and sure to finish. This is the **FLP** result, named after Fischer, Lynch and Paterson.',
 				challenge: 6,
 			},
 			{
