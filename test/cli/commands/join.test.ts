@@ -138,7 +138,7 @@ describe('a closed chat', () => {
 			[
 				encodeInvitation({...cluster, f: 0, replicas}, invitation),
 				3,
-				`no replica is responding (127.0.0.1:${port} refused); ask the person who invited you`,
+				`no replica is responding (127.0.0.1:${port} is not running); ask the person who invited you`,
 			],
 		] as const)
 			expect(await run('tim', ['join'], input)).toEqual(failure(code, reason));
