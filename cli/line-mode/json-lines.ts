@@ -48,50 +48,47 @@ export function toJsonEvent(message: ShownMessage): object {
 }
 
 const position = v.custom<number>(isCount);
-const referenceKeys = ['replyTo', 'edit', 'delete', 'react'];
-const referenceInput = v.union([
-	v.strictObject({
-		replyTo: position,
-		text: v.string(),
-		room: v.exactOptional(v.string()),
-		notice: v.exactOptional(v.boolean()),
-	}),
-	v.strictObject({edit: position, text: v.string()}),
-	v.strictObject({delete: position}),
-	v.strictObject({react: position, emoji: v.picklist(emojiNames)}),
-]);
+const optionalRoom = v.exactOptional(v.string());
+const flag = v.exactOptional(v.boolean());
 
-/** Parses an input line such as `{"edit": 12, "text": "hello"}`. Throws if it is invalid. */
-function parseReference(data: unknown): LineResult {
-	const input = v.parse(referenceInput, data);
+/** The forms of an input line. They are strict, because ignoring a misspelled `room` would publish the text. */
+const inputLine = v.pipe(
+	v.string(),
+	v.parseJson(),
+	v.union([
+		v.strictObject({text: v.string(), room: optionalRoom, topic: flag, notice: flag}),
+		v.strictObject({replyTo: position, text: v.string(), room: optionalRoom, notice: flag}),
+		v.strictObject({edit: position, text: v.string()}),
+		v.strictObject({delete: position}),
+		v.strictObject({react: position, emoji: v.picklist(emojiNames)}),
+		v.strictObject({away: v.nullable(v.pipe(v.string(), v.maxLength(maxAwayLength)))}),
+		v.strictObject({read: v.nullable(v.looseObject({}))}),
+	]),
+);
+
+/**
+ * Parses an input line such as `{"text": "hello", "room": "#ops"}`, `{"edit": 12, "text": "hello"}` or
+ * `{"read": {"room": "#ops"}}`. Returns an empty result if the line is invalid.
+ */
+export function parseJsonInput(line: string): LineResult {
+	const {success, output: input} = v.safeParse(inputLine, line);
+	if (!success) return {};
+	if ('away' in input) return {state: input};
+	if ('read' in input) {
+		const wanted = decodeRangeRequest({after: 0, by: -1, limit: defaultReadLimit, ...input.read});
+		return wanted?.room === undefined ? {wanted} : {wanted: {...wanted, room: toRoomName(wanted.room)}};
+	}
+
 	const send = (reference: Reference, text = '') => ({message: {text, kind: {reference}}});
 	if ('edit' in input) return send({kind: 'edit', position: input.edit}, input.text);
 	if ('delete' in input) return send({kind: 'delete', position: input.delete});
 	if ('react' in input) return send({kind: 'react', position: input.react, emoji: input.emoji});
-	const {notice, replyTo, ...message} = input;
-	const reference = {kind: 'reply', position: replyTo} as const;
-	return {message: {...message, kind: {reference, ...(notice && {isNotice: true})}}};
-}
-
-/**
- * Parses an input line such as `{"text": "hello", "room": "#ops"}`, `{"away": "lunch"}` or `{"read": {"room":
- * "#ops"}}`. Returns an empty result if the line is invalid.
- */
-export function parseJsonInput(line: string): LineResult {
-	try {
-		const input = JSON.parse(line) as Readonly<Record<string, unknown>>;
-		if (referenceKeys.some(key => key in input)) return parseReference(input);
-		const {text, room = mainRoom, topic = false, notice = false, away, read} = input;
-		if (away === null || (typeof away === 'string' && away.length <= maxAwayLength)) return {state: {away}};
-		if (typeof read === 'object') {
-			const wanted = decodeRangeRequest({after: 0, by: -1, limit: defaultReadLimit, ...read});
-			return wanted?.room === undefined ? {wanted} : {wanted: {...wanted, room: toRoomName(wanted.room)}};
-		}
-
-		if (typeof text !== 'string' || typeof room !== 'string') return {};
-		if (typeof topic !== 'boolean' || typeof notice !== 'boolean') return {};
-		return {message: {text, room, kind: topic ? {isTopic: true} : notice ? {isNotice: true} : undefined}};
-	} catch {
-		return {};
+	if ('replyTo' in input) {
+		const {notice, replyTo, ...message} = input;
+		const reference = {kind: 'reply', position: replyTo} as const;
+		return {message: {...message, kind: {reference, ...(notice && {isNotice: true})}}};
 	}
+
+	const {text, room = mainRoom, topic, notice} = input;
+	return {message: {text, room, kind: topic ? {isTopic: true} : notice ? {isNotice: true} : undefined}};
 }

@@ -170,7 +170,8 @@ export const chapters: readonly Chapter[] = [
 			{
 				moves: [crash(2), restart(2)],
 				text: 'r2 crashes and restarts. Its memory is gone, but it wrote the promise **to disk before sending it**, so it still knows that it promised view 1.',
-				textbook: 'Papers call the disk **stable storage**. In code, it means waiting until the system reports that the data is on the disk (fsync).',
+				textbook:
+					'Papers call the disk **stable storage**. In code, it means waiting until the system reports that the data is on the disk (fsync).',
 			},
 			{
 				moves: [deliver('accept', 0, 2)],

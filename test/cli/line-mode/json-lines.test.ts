@@ -1,0 +1,28 @@
+import {describe, expect, test} from '@jest/globals';
+import {parseJsonInput} from '../../../cli/line-mode/json-lines.ts';
+
+describe('parseJsonInput', () => {
+	test.each([
+		['{"text":"hi"}', {message: {text: 'hi', room: '#main'}}],
+		[
+			'{"text":"hi","room":"@bob","notice":true}',
+			{message: {text: 'hi', room: '@bob', kind: {isNotice: true}}},
+		],
+		['{"delete":3}', {message: {text: '', kind: {reference: {kind: 'delete', position: 3}}}}],
+		['{"away":null}', {state: {away: null}}],
+	])('accepts %s', (line, result) => {
+		expect(parseJsonInput(line)).toEqual(result);
+	});
+
+	test.each([
+		'{"text":"the password","to":"bob"}',
+		'{"text":"the password","Room":"@bob"}',
+		'{"type":"edit","position":3,"text":"the password"}',
+		'{"away":7,"text":"hi"}',
+		'"hi"',
+		'null',
+		'{',
+	])('sends nothing for %s', line => {
+		expect(parseJsonInput(line)).toEqual({});
+	});
+});
