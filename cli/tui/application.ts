@@ -194,6 +194,7 @@ export class Application {
 				}),
 				chatView,
 				hasNotices: saved.hasNotices ?? true,
+				hasSidebar: saved.hasSidebar ?? true,
 				notifier: saved.notifier ?? null,
 				...(load === undefined ? {} : {load: startedLoad(load)}),
 			},

@@ -10,6 +10,7 @@ const schema = v.partial(
 		chatView: v.picklist(['chat', 'split']),
 		theme: v.picklist(themeChoices),
 		hasNotices: v.boolean(),
+		hasSidebar: v.boolean(),
 		notifier: v.nullable(v.string()),
 	}),
 );

@@ -21,9 +21,9 @@ await bob.waitUntil(/● online/);
 
 try {
 	await submit(bob, 'hey, is everyone here?');
-	await submit(alice, "yes, all five replicas. let's skip a slot");
+	await submit(alice, "yes, all five. let's skip a slot");
 	await runAndConfirm('/skip', /its next free slot/);
-	await alice.waitUntil(/skips slot \d+:/);
+	await alice.waitUntil(/will skip slot \d+/);
 	await submit(bob, 'what happens now?', false);
 	await submit(alice, 'everything waits for the hole', false);
 	await alice.waitUntil(text => /waiting: slot \d+ is a hole/.test(text) && /○ +▓ +▓/.test(text));
@@ -100,7 +100,7 @@ async function capture(
 async function submit(screen: TestTerminal, text: string, isDecided = true): Promise<void> {
 	await screen.type(`${text}\r`);
 	const shown = text.replace(/[.*+?]/g, '\\$&');
-	await screen.waitUntil(new RegExp(isDecided ? `✓ ${shown} +(decided )?#\\d+` : shown));
+	await screen.waitUntil(new RegExp(isDecided ? `✓ ${shown}` : shown));
 }
 
 async function runAndConfirm(text: string, question: RegExp): Promise<void> {

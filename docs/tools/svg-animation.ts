@@ -23,7 +23,7 @@ function cssOf({foreground, background, normal, bright}: (typeof palettes)['dark
 	return `
 svg{fill:${foreground};font:14px ui-monospace,Menlo,Consolas,'DejaVu Sans Mono',monospace}
 ${colors.join('')}
-.bold{font-weight:bold}.dim{opacity:.6}.underline{text-decoration:underline}svg text.inverse{fill:${background}}
+.bold{font-weight:bold}.dim{opacity:.6}.underline{text-decoration:underline}text.inverse{fill:${background}}
 `;
 }
 

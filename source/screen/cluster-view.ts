@@ -3,7 +3,7 @@ import {diagnoseCluster} from '../chat/monitor/cluster-health.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
 import {neededVoters} from '../chat/monitor/needed-voters.ts';
 import type {Outage} from '../chat/protocol/diagnosis.ts';
-import {isCutOff, type ReplicaEvent} from '../chat/protocol/events.ts';
+import {isCutOff} from '../chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 
 export type SessionInfo = {
@@ -69,6 +69,12 @@ export function connectionText({client: {connection}, info}: ScreenInput): strin
 	if (!info.isMember || isDenied) return description;
 	return state === 'online' ? 'online' : 'the chat is unavailable; your messages are queued';
 }
+
+/** Describes a divergence of the replicas' logs. */
+export const divergenceText = ({monitor, info}: ScreenInput): string =>
+	info.isMember
+		? 'the servers disagree about the messages: tell whoever runs the chat'
+		: monitor.agreement.description;
 
 export const isUp = ({state, status}: MonitoredReplica): boolean => state !== 'down' && status !== null;
 export const isIsolated = (replica: MonitoredReplica): boolean =>
@@ -222,16 +228,3 @@ export function formatDate(at: number): string {
 	const [weekday, month, day, year] = new Date(at).toDateString().split(' ');
 	return `${weekday} ${Number(day)} ${month} ${year}`;
 }
-
-/** Whether an event also appears as a chat notice. Recovery from an empty disk is a normal first start. */
-export const isShownInChat = (event: ReplicaEvent): boolean =>
-	event.type === 'recovered' ? event.ownSlot > 0 : chatEventTypes.has(event.type);
-const chatEventTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
-	'noOpProposed',
-	'votersProposed',
-	'leading',
-	'faultInjected',
-	'lossInjected',
-	'skipRequested',
-	'skipMissed',
-]);

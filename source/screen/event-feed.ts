@@ -3,7 +3,7 @@ import type {ReplicaEvent} from '../chat/protocol/events.ts';
 import {searchable} from '../common/searchable.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {viewName} from '../consensus/index.ts';
-import {isShownInChat, replicaNames, type ScreenInput} from './cluster-view.ts';
+import {replicaNames, type ScreenInput} from './cluster-view.ts';
 import type {LocalEvent, UiState} from './state.ts';
 
 /** An entry in the events pane. Identical reports from several replicas are merged into one entry. */
@@ -13,8 +13,6 @@ export type FeedEvent = {
 	/** The replicas that reported the event or were affected by it; empty for the user's fault commands. */
 	readonly replicas: readonly ReplicaId[];
 	readonly kind: string;
-	/** Short label: `hole 5`, `view 1`. */
-	readonly topic: string;
 	readonly text: string;
 	readonly slot: Slot | null;
 	/** Whether the event is also listed in the load view. */
@@ -30,11 +28,9 @@ export function eventsOf({localEvents, events}: UiState, {monitor, info}: Screen
 	const all = combineEvents(monitor.events, localEvents);
 	const filter = searchable(events.filter);
 	if (filter === '') return all;
-	const textOf = ({replicas, kind, topic, text}: FeedEvent) =>
-		searchable(
-			`${sourceLabel(replicas, info.replicaCount)} ${replicaNames(replicas)} ${kind} ${topic} ${text}`,
-		);
-	return all.filter(event => textOf(event).includes(filter));
+	const wordsOf = ({replicas, kind, text}: FeedEvent) =>
+		searchable(`${sourceLabel(replicas, info.replicaCount)} ${replicaNames(replicas)} ${kind} ${text}`);
+	return all.filter(event => wordsOf(event).includes(filter));
 }
 
 export const allReplicaEvents = ({monitor}: ScreenInput): readonly FeedEvent[] =>
@@ -83,14 +79,34 @@ const fromLocalEvent = ({at, replica, kind, text}: LocalEvent): FeedEvent => ({
 	at,
 	replicas: replica === null ? [] : [replica],
 	kind,
-	topic: kind,
 	text,
 	slot: null,
 	isImportant: true,
 });
 
-/** Kinds of events that do not belong to a view. */
-const viewlessKinds: ReadonlySet<string> = new Set(['fault', 'start', 'busy']);
+/** Describes an event in full: if its sentence does not name the slot or view that it is about, a prefix does. */
+function textOf(event: ReplicaEvent, replicaCount: number): string {
+	const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
+	const sentence = describeEvent(event, slotName, replicaCount);
+	if (event.type === 'holeFilled' || event.type === 'reproposed') return `${slotName}: ${sentence}`;
+	const isAboutView = ['election', 'leader'].includes(eventKind(event));
+	return isAboutView ? `view ${viewName(event.view)}: ${sentence}` : sentence;
+}
+
+/** Whether the load view lists an event. Recovery from an empty disk is a normal first start. */
+const isImportant = (event: ReplicaEvent): boolean =>
+	event.type === 'recovered' ? event.ownSlot > 0 : importantTypes.has(event.type);
+const importantTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
+	'leaderSuspected',
+	'leading',
+	'holeFound',
+	'noOpProposed',
+	'votersProposed',
+	'faultInjected',
+	'lossInjected',
+	'skipRequested',
+	'skipMissed',
+]);
 
 /** Merges identical reports, for example from five replicas that enter the same view. */
 function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
@@ -104,7 +120,7 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 		const {at, replica, view} = event;
 		const slot = 'slot' in event ? event.slot : null;
 		const kind = eventKind(event);
-		const text = describeEvent(event);
+		const text = textOf(event, 1);
 		// A candidate reports every promise it receives; list only the latest count.
 		const isCount = event.type === 'promiseReceived';
 		const key = isCount ? `count ${view} ${replica}` : `${kind} ${view} ${slot} ${text}`;
@@ -120,23 +136,14 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 			if (isCount) Object.assign(same, {at, text});
 			else {
 				same.replicas.push(replica);
-				same.text = describeEvent(event, undefined, same.replicas.length);
+				same.text = textOf(event, same.replicas.length);
 			}
 
 			continue;
 		}
 
 		indexByKey.set(key, all.length);
-		const topic =
-			slot !== null
-				? `${kind} ${slot}`
-				: viewlessKinds.has(kind)
-					? kind
-					: kind === 'view'
-						? `view ${viewName(view)}`
-						: `${kind} v${viewName(view)}`;
-		const isImportant = isShownInChat(event) || ['hole', 'suspect', 'voters'].includes(kind);
-		all.push({at, replicas: [replica], kind, topic, text, slot, isImportant});
+		all.push({at, replicas: [replica], kind, text, slot, isImportant: isImportant(event)});
 	}
 
 	for (const {replicas} of all) replicas.sort((one, other) => one - other);

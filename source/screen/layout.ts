@@ -1,4 +1,5 @@
 import type {ScreenInput} from './cluster-view.ts';
+import {sidebarWidths} from './panes/conversation-list.ts';
 import {type InputBox, inputBox} from './panes/input.ts';
 import {innerSize, type Size} from './panes/pane.ts';
 import {type ScreenView, shownView, showsChat} from './screen-size.ts';
@@ -21,7 +22,8 @@ export type Layout = {
 
 const borderRows = 2;
 const maxInputRows = 6;
-const roomListWidth = 22;
+/** The width that the sidebar must leave to the chat pane: 55 columns of text, with time, nick and border. */
+const minChatWidth = 76;
 /** The smallest window in which the cluster's panes fit beside the chat. */
 const sideBySide = {columns: 110, rows: 28};
 const clusterPercent = 45;
@@ -36,9 +38,9 @@ export function layoutOf(state: UiState, input: ScreenInput): Layout {
 		return {sizes: clusterSizes(view, {width, height}, info.replicaCount), isStacked: true, input: null};
 	const line = inputBox(state, input, width - 2, Math.max(1, Math.min(maxInputRows, height - 6)));
 	const body = {width, height: height - line.rows.length - borderRows};
-	if (view === 'chat') return {sizes: chatSizes(body, width >= 76), isStacked: true, input: line};
+	if (view === 'chat') return {sizes: chatSizes(body, state, input), isStacked: true, input: line};
 	const isStacked = width < sideBySide.columns || rows < sideBySide.rows;
-	return {sizes: splitSizes(body, isStacked, state, info.replicaCount), isStacked, input: line};
+	return {sizes: splitSizes(body, isStacked, state, input), isStacked, input: line};
 }
 
 /** Returns the size of the message area, or null in views without the chat. */
@@ -47,13 +49,16 @@ export function messageArea(state: UiState, input: ScreenInput): Size | null {
 	return chat ? {width: innerSize(chat).width - 2, height: Math.max(1, innerSize(chat).height)} : null;
 }
 
-function chatSizes({width, height}: Size, hasRoomList: boolean): PaneSizes {
-	if (!hasRoomList || height < 8) return {chat: {width, height}};
+function chatSizes({width, height}: Size, state: UiState, input: ScreenInput): PaneSizes {
+	const {min, wanted} = sidebarWidths(state, input);
+	const sidebarWidth = Math.min(wanted, width - minChatWidth);
+	const isWanted = state.hasSidebar && (state.view === 'chat' || state.conversations.length > 1);
+	if (!isWanted || sidebarWidth < min || height < 8) return {chat: {width, height}};
 	const roomsHeight = Math.floor(height / 2);
 	return {
-		rooms: {width: roomListWidth, height: roomsHeight},
-		people: {width: roomListWidth, height: height - roomsHeight},
-		chat: {width: width - roomListWidth, height},
+		rooms: {width: sidebarWidth, height: roomsHeight},
+		people: {width: sidebarWidth, height: height - roomsHeight},
+		chat: {width: width - sidebarWidth, height},
 	};
 }
 
@@ -61,19 +66,19 @@ function splitSizes(
 	{width, height}: Size,
 	isStacked: boolean,
 	state: UiState,
-	replicaCount: number,
+	input: ScreenInput,
 ): PaneSizes {
-	const hasRoomList = (chatWidth: number) => state.conversations.length > 1 && chatWidth >= 90;
+	const {replicaCount} = input.info;
 	if (isStacked) {
 		// Show up to five replicas, a heading and a warning row, provided that the chat keeps three rows.
 		const maxHeight = Math.max(Math.floor(height / 2), Math.min(9, height - 5));
 		const monitor = {width, height: Math.min(replicaCount + 2 + borderRows, maxHeight)};
-		return {monitor, ...chatSizes({width, height: height - monitor.height}, hasRoomList(width))};
+		return {monitor, ...chatSizes({width, height: height - monitor.height}, state, input)};
 	}
 
 	const clusterWidth = Math.max(minClusterWidth, Math.floor((width * clusterPercent) / 100));
 	return {
-		...chatSizes({width: width - clusterWidth, height}, hasRoomList(width - clusterWidth)),
+		...chatSizes({width: width - clusterWidth, height}, state, input),
 		...overviewSizes({width: clusterWidth, height}, replicaCount, false),
 	};
 }

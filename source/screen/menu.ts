@@ -15,6 +15,7 @@ import {
 	usageOf,
 } from './slash-commands.ts';
 import type {UiState} from './state.ts';
+import {hidesCluster} from './update/display.ts';
 import type {Binding} from './update/key-table.ts';
 import {plainBindings} from './update/keys.ts';
 
@@ -49,12 +50,16 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		const refusal = refusalOfCommand(name, {state, input, numbers: {}, texts: {}});
 		return {group, usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
 	};
-	const isListed = (name: SlashName) => !(input.info.isMember && commandOf(name).needsSecret);
+	const isQuiet = hidesCluster(state, input);
+	const isListed = (name: SlashName) => {
+		const {needsSecret, isAboutCluster} = commandOf(name);
+		return !(input.info.isMember && needsSecret) && !(isQuiet && isAboutCluster);
+	};
 	const commands = commandGroups.flatMap(([group, names]) =>
 		names.filter(isListed).map(name => entryOf(group, name)),
 	);
 	const keys = plainBindings
-		.filter(({scope}) => scopes.includes(scope))
+		.filter(({scope, keys}) => scopes.includes(scope) && !(isQuiet && keys.includes('shift+tab')))
 		.map(
 			(binding): MenuEntry => ({
 				group: 'Keys',

@@ -1,4 +1,4 @@
-import type {ScreenInput} from './cluster-view.ts';
+import {divergenceText, type ScreenInput} from './cluster-view.ts';
 import {notifyLevelOf} from './conversations.ts';
 import {layoutOf, type PaneSizes} from './layout.ts';
 import {entriesOf} from './menu.ts';
@@ -71,7 +71,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const inputTop = rows - 1 - inputSize.height;
 	const isSearching = state.held === null && (state.overlay?.type === 'history' || state.search !== null);
 	const isTyping = state.held === null && state.overlay === null && state.selectedPosition === null;
-	const warning = [span(`  !! ${monitor.agreement.description}`.padEnd(columns), 'alarm')];
+	const warning = [span(`  !! ${divergenceText(input)}`.padEnd(columns), 'alarm')];
 	return {
 		...emptyScreen(state, input),
 		header: header(state, input),
@@ -79,7 +79,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 		panes: {
 			rooms: sizes.rooms && roomsPane(state, input, sizes.rooms),
 			people: sizes.people && peoplePane(state, input, sizes.people),
-			chat: sizes.chat && chatPane(state, input, sizes.chat, sizes.rooms !== undefined),
+			chat: sizes.chat && chatPane(state, input, sizes.chat, sizes),
 			...clusterPanes(state, input, sizes),
 			input: line
 				? createPane(
@@ -93,7 +93,7 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 			dialog: dialogPane(state, input),
 		},
 		isStacked,
-		hints: fitWidth(isSearching ? searchRow(state) : hintBar(state, input), columns),
+		hints: fitWidth(isSearching ? searchRow(state, input) : hintBar(state, input), columns),
 		cursor: line && isTyping ? {x: line.cursor.x + 1, y: inputTop + 1 + line.cursor.y} : null,
 	};
 }

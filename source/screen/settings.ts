@@ -24,10 +24,16 @@ const settings = {
 		set: (_, value) => ({theme: value as ThemeChoice}),
 	},
 	notices: {
-		description: 'show replica events, joins and leaves in the chat',
+		description: 'show joins, leaves and server incidents in the chat',
 		values: onOff,
 		get: ({hasNotices}) => switchText(hasNotices),
 		set: (_, value) => ({hasNotices: value === 'on'}),
+	},
+	sidebar: {
+		description: 'list rooms and people beside the chat, if the window is wide enough',
+		values: onOff,
+		get: ({hasSidebar}) => switchText(hasSidebar),
+		set: (_, value) => ({hasSidebar: value === 'on'}),
 	},
 	notify: {
 		description: 'which messages ring the bell and notify you; set per room',

@@ -21,13 +21,13 @@ import type {Completion, UiState, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
-const onlyForOperators = 'only operators of the cluster can do that';
+const onlyForOperators = 'only operators of the chat can do that';
 
 const helpCommands = {
 	help: {
 		description: 'all commands and keys; or one command',
 		arguments: [{name: 'command', isOptional: true, choices: commandChoices}],
-		example: '/help kill',
+		example: '/help join',
 		aliases: ['keys'],
 		keys: {panes: ['?', '/'], anywhere: ['ctrl+g']},
 		hint: 'commands',
@@ -92,10 +92,10 @@ export const commandGroups = Object.entries(groups).map(
 	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
 );
 
-/** Whether a command is available to this user at all, given their role and --read-only. */
+/** Whether a command is offered to this user at all, given their role and --read-only. */
 export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo): boolean {
-	const {needsSecret, isWrite} = commandOf(name);
-	return !(needsSecret && isMember) && !(isWrite && isReadOnly);
+	const {needsSecret, isAboutCluster, isWrite} = commandOf(name);
+	return !((needsSecret || isAboutCluster) && isMember) && !(isWrite && isReadOnly);
 }
 
 export const offeredCommands = (info: SessionInfo): readonly SlashName[] =>

@@ -2,7 +2,7 @@ import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {Renames} from '../chat/client/names.ts';
 import type {MachineChange} from '../chat/cluster.ts';
 import type {MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
-import type {MessageRange, Presence, Profile, ReadRequest, ReplicaEvent} from '../chat/protocol/events.ts';
+import type {MessageRange, Presence, Profile, ReadRequest} from '../chat/protocol/events.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
 import type {ChatMessage, Destination, Target} from '../chat/state/types.ts';
 import {type SafeText, safeLine} from '../common/safe-text.ts';
@@ -24,17 +24,31 @@ export type Notice = {
 	readonly conversation: string;
 	readonly at: number;
 	readonly text: string;
-	/** Set on a replica event. Reports with the same `key` are merged into one notice for all `replicas`. */
-	readonly report?: {readonly key: string; readonly replicas: readonly ReplicaId[]};
 	/**
 	 * Set on a presence notice: the presence list before the change, and the time at which the notice was
 	 * created.
 	 */
 	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
 	readonly isError: boolean;
-	/** `event`: reported by a replica, and also listed in the events pane. `answer`: output of a command. */
-	readonly kind?: 'event' | 'answer';
+	/** `incident`: the summary of an `Incident`. `answer`: output of a command. */
+	readonly kind?: 'incident' | 'answer';
 };
+
+/** What a fact about the cluster is about: a replica, the leadership, or a skipped slot. */
+export type Subject = ReplicaId | 'leader' | 'skip';
+/** A phrase for each subject, which is empty if nothing is wrong with it. */
+export type ClusterFacts = ReadonlyMap<Subject, string>;
+
+/** Changes in the cluster that follow each other closely; see `update/incidents.ts`. */
+export type Incident = {
+	readonly startedAt: number;
+	/** Changes from this time on start a new incident. It is infinite for as long as the chat is held up. */
+	readonly endsAt: number;
+	readonly clauses: ClusterFacts;
+	/** The latest period in which the chat was unavailable. */
+	readonly outage: {readonly sinceMs: number; readonly text: string; readonly isOver: boolean} | null;
+};
+
 /** An event recorded by the TUI itself: the user's fault command, or a replica state change it observed. */
 export type LocalEvent = {
 	readonly at: number;
@@ -237,9 +251,13 @@ export type UiState = {
 	readonly notices: readonly Notice[];
 	/** Whether to show informational notices. Errors and command answers are always shown. */
 	readonly hasNotices: boolean;
+	/** Whether to show the lists of rooms and people if the window has room for them. */
+	readonly hasSidebar: boolean;
 	readonly localEvents: readonly LocalEvent[];
-	/** The newest replica event that has been considered for a notice. */
-	readonly lastNotifiedEvent: ReplicaEvent | null;
+	/** What was last known of the cluster, against which incidents are detected. */
+	readonly clusterFacts: ClusterFacts;
+	readonly incident: Incident | null;
+	readonly hasBeenOnline: boolean;
 	/** The words that are highlighted in the chat, normalized by `searchable`. */
 	readonly searchText: string;
 	/** The search whose result the user last jumped to. */
@@ -282,7 +300,8 @@ export type UiState = {
 	readonly replicaStates: ReadonlyArray<ReplicaState | null>;
 	/** Whether the terminal has focus; null if it does not report focus. */
 	readonly hasTerminalFocus: boolean | null;
-	readonly lastConnectionDescription: string;
+	/** The loss of access that the chat has explained; null while the user has access. */
+	readonly denial: string | null;
 };
 
 /** What it takes to tell the user's messages and conversations from those of others. */
@@ -479,8 +498,11 @@ export const initialUiState = ({
 	logEnd: {position: 0, sinceMs: null},
 	notices: [],
 	hasNotices: true,
+	hasSidebar: true,
 	localEvents: [],
-	lastNotifiedEvent: null,
+	clusterFacts: new Map(),
+	incident: null,
+	hasBeenOnline: false,
 	searchText: '',
 	lastSearch: null,
 	search: null,
@@ -495,7 +517,7 @@ export const initialUiState = ({
 	sawDivergence: false,
 	replicaStates: [],
 	hasTerminalFocus: null,
-	lastConnectionDescription: '',
+	denial: null,
 });
 
 /** The message that triggers a desktop notification. */

@@ -55,7 +55,7 @@ export class UserActions {
 				const second = isBlocked && session.hasPendingMessage ? this.#secondSession : null;
 				if (second !== null) {
 					this.#secondSession = null;
-					dispatch(outcome(true, 'a second client sends this message: the first still waits for its answer'));
+					dispatch(outcome(true, 'a second client sends this message: the first is waiting'));
 				}
 
 				await (second ?? session).submit(action.text, action.target);
@@ -83,7 +83,7 @@ export class UserActions {
 				return executeFault(action.fault, faults).then(
 					({text, skippedSlot}) => {
 						this.#skippedSlot = skippedSlot ?? this.#skippedSlot;
-						dispatch(outcome(true, text));
+						dispatch({type: 'toast', text});
 					},
 					error => dispatch(outcome(false, `${describeFault(action.fault)}: ${messageOf(error)}`)),
 				);

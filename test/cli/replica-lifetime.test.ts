@@ -94,7 +94,7 @@ test('replicas can be left running at /quit, and another user can restart and st
 	await bob.waitUntil(/up 0\/3/);
 	await bob.waitUntil(/\/restart[\s│]+starts[\s│]+them[\s│]+again/);
 	await bob.type('/restart\r');
-	await bob.waitUntil(/restarted: r0 r1 r2/);
+	await bob.waitUntil(() => bob.rawOutput.includes('restarted: r0 r1 r2'));
 	await bob.type('and again\r');
 	await bob.waitUntil(/bob ✓ and again/);
 	expect(await directory.run(['kill', 'all'])).toEqual(
@@ -129,7 +129,7 @@ test('replicas restarted by a command stop with the TUI that first started them'
 	await alice.type('/restart r1\r');
 	await alice.waitUntil(/\[ restart r1 \]/);
 	await alice.confirm(/▸\[ restart r1 \]/);
-	await alice.waitUntil(/restarted: r1/);
+	await alice.waitUntil(() => alice.rawOutput.includes('restarted: r1'));
 	expect(await directory.run(['restart', '0'])).toMatchObject({code: 0});
 	expect(await directory.run(['restart', 'all'])).toMatchObject({code: 0});
 	alice.write('\u0003');
@@ -289,7 +289,7 @@ test('joining from another directory reports the data directory of the replicas,
 	await bob.type('/restart r1\r');
 	await bob.waitUntil(/\[ restart r1 \]/);
 	await bob.confirm(/▸\[ restart r1 \]/);
-	await bob.waitUntil(/restarted: r1/);
+	await bob.waitUntil(() => bob.rawOutput.includes('restarted: r1'));
 	const advice: ReadonlyArray<readonly [args: readonly string[], advice: string]> = [
 		[['cluster'], `use --data ${data} to chat there or to stop it`],
 		[['restart', '1'], `the replicas run with --data ${data}`],

@@ -53,7 +53,7 @@ describe('conversations', () => {
 		expect(scrolled.anchor).not.toBeNull();
 		const inOps = press(scrolled, "alt+down 'for ops'", input).state;
 		expect([inOps.conversation, inOps.line.text, inOps.anchor]).toEqual(['#ops', 'for ops', null]);
-		expect(rowsOf(inOps, input)[1]).toContain('╭─ #ops ');
+		expect(rowsOf(inOps, input)[1]).toContain('[#ops]');
 		expect(rowsOf(inOps, input).join()).not.toContain('main 60');
 		const back = press(inOps, 'alt+up', input).state;
 		expect([back.line.text, back.anchor, back.firstUnread]).toEqual(['for main', scrolled.anchor, 55]);
@@ -182,7 +182,7 @@ describe('conversations', () => {
 		expect([listOf(state), effects]).toEqual(['[#main]  #ops', []]);
 		const jump = press(state, "'/goto 2' enter", inputOf(messages)).state;
 		expect(jump.toast?.text).toBe(
-			'#2 is not shown: it is an edit or a reaction, private, or from before this log',
+			'#2 is not shown: it is an edit or a reaction, private, or no longer stored',
 		);
 	});
 
@@ -285,7 +285,7 @@ describe('room commands', () => {
 		const opened = enter('/msg bob');
 		expect(opened.effects.some(({type}) => type === 'say')).toBe(false);
 		expect(paneText('chat', opened.state, input).replace(/\s+/g, ' ')).toContain(
-			"They are stored in every replica's log",
+			'They are stored on the servers',
 		);
 		expect(enter('/msg b;b x').state.toast?.text).toBe('invalid nick: b;b');
 	});

@@ -22,9 +22,9 @@ describe('eventsOf', () => {
 		expect(rest).toEqual([]);
 		expect(event).toMatchObject({
 			replicas: [0, 1, 3, 4],
-			topic: 'hole 5',
+			kind: 'hole',
 			slot: 5,
-			text: 'blocked on this slot: it is undecided, but slot 6 is decided',
+			text: 'blocked on slot 5: it is undecided, but slot 6 is decided',
 		});
 		// Reports stay separate if slot, view, text or time differ, or if they come from the same replica.
 		expect(eventsFrom([eventOf(0), eventOf(1, {slot: 6})])).toHaveLength(2);
@@ -53,9 +53,9 @@ describe('eventsOf', () => {
 				({text}) => text,
 			);
 		expect([textOf(0), textOf(0, 2), textOf(0, 2, 3)]).toEqual([
-			['follows r1'],
-			['follow r1'],
-			['follow r1'],
+			['view 1: follows r1'],
+			['view 1: follow r1'],
+			['view 1: follow r1'],
 		]);
 	});
 
@@ -70,7 +70,7 @@ describe('eventsOf', () => {
 				at: noon + promises,
 			}),
 		);
-		expect(eventsFrom(gains).map(({text}) => text)).toEqual(['has 3 of 3 required promises']);
+		expect(eventsFrom(gains).map(({text}) => text)).toEqual(['view 1: has 3 of 3 required promises']);
 	});
 
 	test("orders replica events and the operator's fault commands by time", () => {
@@ -89,17 +89,18 @@ describe('eventsOf', () => {
 			...[0, 1, 2, 3].map(id => eventOf(id)),
 			{type: 'leaderSuspected', view: 1, reason: {type: 'silent'}, replica: 4, at: noon} as const,
 		];
-		for (const filter of ['r2', 'hole 5', 'UNDECIDED']) expect(eventsFrom(events, filter)).toHaveLength(1);
+		for (const filter of ['r2', 'hole', 'slot 5', 'UNDECIDED'])
+			expect(eventsFrom(events, filter)).toHaveLength(1);
 		expect(eventsFrom(events, 'r4')).toMatchObject([{kind: 'suspect'}]);
 	});
 
-	test('shows replicas, topic and the whole text, wrapped in a narrow pane', () => {
-		const text = 'blocked on this slot: it is undecided, but slot 6 is decided';
+	test('shows replicas, kind and the whole text, wrapped in a narrow pane', () => {
+		const text = 'blocked on slot 5: it is undecided, but slot 6 is decided';
 		const input = screenInputOf({monitor: {events: [0, 1, 2].map(id => eventOf(id))}});
 		const shown = (columns: number, rows: number) =>
 			pictureOf(uiStateOf({view: 'events'}), {...input, columns, rows});
-		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole 5 +blocked on .* slot 6 is decided/);
-		expect(shown(80, 24)).toMatch(/r0 \+2 +hole 5/);
+		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole +blocked on .* slot 6 is decided/);
+		expect(shown(80, 24)).toMatch(/r0 \+2 +hole/);
 		expect(shown(60, 20).replace(/[\s│]+/g, ' ')).toContain(text);
 		expect(shown(40, 12).replace(/[\s│]+/g, ' ')).toContain(text.slice(0, 60));
 	});

@@ -175,7 +175,7 @@ describe('searching', () => {
 		}
 
 		await screen.press("'/goto 5999' enter");
-		expect(screen.state.toast?.text).toContain('from before this log');
+		expect(screen.state.toast?.text).toContain('no longer stored');
 		const slot = messages[6100]!.slot;
 		const search: HistorySearch = {goal: {type: 'slot', slot}, from: 0, by: 1};
 		const {signal} = new AbortController();

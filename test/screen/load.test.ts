@@ -106,7 +106,7 @@ describe('load view', () => {
 		expect(text).toMatch(/1ms +2ms +5ms +10ms +20ms/);
 		const meanwhile = text.slice(text.indexOf('Events during the load'));
 		expect(meanwhile).toMatch(
-			/you +command +kill r1 .*\n.*r1 +down +refused .*\n.*r2 +leader v2 +leads from slot 9 with/,
+			/you +command +kill r1 .*\n.*r1 +down +refused .*\n.*r2 +leader +view 2: leads from slot 9 with/,
 		);
 		// Events before the load, and the steps of an election, are left out.
 		expect(meanwhile).not.toMatch(/from slot 1|requests promises/);

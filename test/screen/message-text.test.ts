@@ -25,7 +25,7 @@ import {
 } from './fixtures.ts';
 
 const render = (text: string, options: Partial<Parameters<typeof renderText>[1]> = {}) =>
-	renderText(text, {width: 80, tone: 'plain', format: 'folded', searchText: '', ...options});
+	renderText(text, {width: 80, head: [], tone: 'plain', format: 'folded', searchText: '', ...options});
 /** Writes styled spans as `<tone:text>`. */
 const tagged = (rows: readonly Row[]) =>
 	rows
@@ -199,21 +199,21 @@ describe('links', () => {
 		expect(rows.map(targetsOf)).toEqual([[], [address], [address], [address]]);
 	});
 
+	const twoRows = `${address}&tab=readme#usage`;
+
 	test('are not clickable while a part is folded away, scrolled out or covered', () => {
 		const targets = (texts: readonly string[], script = '') => {
 			const input = chatOf(texts);
 			return targetsOf(spansOf(press(uiStateOf({view: 'chat'}), script, input).state, input));
 		};
-		expect(targets([address])).toEqual([address]);
-		expect(targets([address], "'/'")).toEqual([]);
-		expect(targets([`${numbered(9)}\n${address}\n${numbered(9)}`])).toEqual([]);
-		expect(targets([`${numbered(9)}\n${address}\nend\nend\nend`], 'alt+m')).toEqual([address]);
+		expect(targets([twoRows])).toEqual([twoRows]);
+		expect(targets([twoRows], "'/'")).toEqual([]);
+		expect(targets([`${numbered(9)}\n${twoRows}\n${numbered(9)}`])).toEqual([]);
+		expect(targets([`${numbered(9)}\n${twoRows}\nend\nend\nend`], 'alt+m')).toEqual([twoRows]);
 		const filler = (count: number) => Array.from({length: count}, () => 'x');
-		expect(targets([address, ...filler(15)])).toEqual([address]);
-		expect(paneText('chat', uiStateOf({view: 'chat'}), chatOf([address, ...filler(16)]))).toContain(
-			'plain=1',
-		);
-		expect(targets([address, ...filler(16)])).toEqual([]);
+		expect(targets([twoRows, ...filler(14)])).toEqual([twoRows]);
+		expect(paneText('chat', uiStateOf({view: 'chat'}), chatOf([twoRows, ...filler(16)]))).toContain('#usage');
+		expect(targets([twoRows, ...filler(16)])).toEqual([]);
 	});
 
 	test('always lead to the text that is shown, in rows that fit and have no control characters', () => {
@@ -234,7 +234,7 @@ describe('links', () => {
 
 	test('reach the terminal as OSC 8, closed in every row, without moving the frame', async () => {
 		const terminal = new FakeTerminal(80, 24, 'current');
-		const input = chatOf([`👍 漢字 ${address} 👍 **end**`]);
+		const input = chatOf([`👍 漢字 ${twoRows} 👍 **end**`]);
 		const screen = createScreen(input);
 		// Stop the screen's clock, whose first tick would draw the message again.
 		screen.close();
@@ -242,9 +242,9 @@ describe('links', () => {
 		onCleanup(() => app.unmount());
 		await terminal.waitFor(text => text.includes('end'));
 		const links = [...terminal.rawOutput.matchAll(/\u001b\]8;id=chat;(.*?)\u0007(.*?)\u001b\]8;;\u0007/g)];
-		expect(links.map(([, target]) => target)).toEqual([address, address]);
-		expect(links.map(([, , text]) => text!.replace(/\u001b\[[\d;]*[mG]/g, '')).join('')).toBe(address);
-		const rows = terminal.lines.flatMap((line, y) => (/github|plain=1/.test(line) ? [y] : []));
+		expect(links.map(([, target]) => target)).toEqual([twoRows, twoRows]);
+		expect(links.map(([, , text]) => text!.replace(/\u001b\[[\d;]*[mG]/g, '')).join('')).toBe(twoRows);
+		const rows = terminal.lines.flatMap((line, y) => (/github|#usage/.test(line) ? [y] : []));
 		expect(rows.map(y => terminal.cell(79, y))).toEqual(['│', '│']);
 	});
 });

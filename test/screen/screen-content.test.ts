@@ -383,7 +383,7 @@ describe('an invited member', () => {
 	const textAfter = (script: string) => pictureOf(press(state, script, input).state, input);
 
 	test('sees rooms, chat and people, and a single indicator for the cluster', () => {
-		expect(textAfter('')).toMatch(
+		expect(pictureOf(state, {...input, columns: 100})).toMatch(
 			/^ paxos-chat +● online {2}alice {2}12:00\n╭─ Rooms .*╭─ #main [\s\S]*╭─ People /,
 		);
 		expect(textAfter('')).not.toMatch(/replica|leader|\/kill|\br\d/i);
@@ -406,17 +406,17 @@ describe('an invited member', () => {
 	test('is told in plain words that the chat is unavailable', () => {
 		const connection = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
 		const broken = screenInputOf({info: {isMember: true}, connection});
-		const before = {...state, lastConnectionDescription: 'online'};
+		const before = {...state, hasBeenOnline: true};
 		const text = pictureOf(applyEvents(before, [{type: 'storeUpdate'}], broken).state, broken);
-		expect(text.match(/the chat is unavailable/g)).toHaveLength(2);
+		expect(text.match(/the chat is unavailable/g)).toHaveLength(1);
 		expect(text).not.toContain('view 1');
 	});
 
 	test('is offered no command that needs the secret, and is told why', () => {
 		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact|\/remove/);
 		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');
-		expect(textAfter('shift+tab')).not.toContain('K kill');
-		expect(textAfter("'/kill' enter")).toContain('only operators of the cluster can do that');
+		expect(textAfter("'/monitor ' enter")).not.toContain('K kill');
+		expect(textAfter("'/kill' enter")).toContain('only operators of the chat can do that');
 	});
 });
 
@@ -484,7 +484,7 @@ test('a small window limits consecutive notices to two rows, but shows all answe
 	];
 	const notices = [
 		{...notice, text: 'no majority', isError: true},
-		...events.map(text => ({...notice, text, kind: 'event'}) as const),
+		...events.map(text => ({...notice, text, kind: 'incident'}) as const),
 		...['ann is here', 'bob is away'].map(text => ({...notice, text, kind: 'answer'}) as const),
 	];
 	const input = screenInputOf({client: {messages: [chatMessageOf(1)]}, columns: 60, rows: 20});

@@ -261,7 +261,7 @@ describe('/resend and /cancel by id', () => {
 describe('/set', () => {
 	test('shows all settings or one, and changes one', () => {
 		expect(enterAsTyped('/set').state.notices.at(-1)?.text).toMatch(
-			/^theme dark, notices on, notify mentions, notifier off, mouse off;/,
+			/^theme dark, notices on, sidebar on, notify mentions, notifier off, mouse off;/,
 		);
 		expect(enterAsTyped('/set theme').state.notices.at(-1)?.text).toBe(
 			'theme dark (auto, dark, light, contrast, mono): colours; auto follows the background of the terminal',

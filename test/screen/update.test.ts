@@ -32,7 +32,7 @@ test('advises once what to do if no replica answers, but not while replicas are 
 	const offline = update(starting, news, inputWith('offline: r0 is not running', null)).state;
 	const later = update(offline, news, inputWith('offline: r0 unreachable', null)).state;
 	expect(later.notices.map(({text}) => text)).toEqual([
-		'offline: r0 is not running; start one: paxos-chat cluster',
+		'offline: r0 unreachable; start one: paxos-chat cluster',
 	]);
 });
 
@@ -504,66 +504,6 @@ describe('chat view', () => {
 			{type: 'say', text: 'again'},
 		]);
 		expect(enterLine('/cancel', input).effects.slice(1)).toEqual([{type: 'forget', key: 7}]);
-	});
-
-	test('places earlier cluster events by time', () => {
-		const leads = (at: number, view: number) =>
-			({type: 'leading', view, replica: view, at, fromSlot: view, promises: 2}) as const;
-		const messages = [chatMessageOf(1, {at: noon - 60_000}), chatMessageOf(2, {at: noon - 20_000})];
-		const events = [leads(noon - 10_000, 3), leads(noon - 30_000, 2), leads(noon - 100, 4)];
-		const input = screenInputOf({client: {messages}, monitor: {events}});
-		const shown = pictureOf(
-			applyEvents(uiStateOf({view: 'chat', lastPosition: 2}), [news], input).state,
-			input,
-		);
-		const order = ['message 1', 'slot 2 with', 'message 2', 'slot 3 with', 'slot 4 with'].map(text =>
-			shown.indexOf(text),
-		);
-		expect(order).toEqual(order.toSorted((one, other) => one - other));
-		expect(order[0]).toBeGreaterThan(0);
-	});
-
-	test('shows a skipped slot only once to the user who skipped it', () => {
-		const event = {type: 'skipRequested', view: 6, by: 'alice', slot: 21, replica: 1} as const;
-		const ordered = pressAt(0, 'S right enter').state;
-		const noticesOf = (uiState: typeof ordered, at: number) => {
-			const {state} = update(uiState, news, screenInputOf({monitor: {events: [{...event, at}]}, now: at}));
-			return state.notices.filter(({text}) => text.includes('slot 21'));
-		};
-		expect(noticesOf(ordered, noon + 900)).toHaveLength(0);
-		expect(noticesOf(ordered, noon + 60_000)).toHaveLength(1);
-		expect(noticesOf(uiStateOf(), noon)).toHaveLength(1);
-	});
-
-	test('shows a hole, and the no-op that fills it', () => {
-		const events = [
-			{type: 'skipRequested', view: 6, by: 'ta', slot: 21, replica: 1, at: noon} as const,
-			{type: 'noOpProposed', view: 7, slot: 21, replica: 2, at: noon} as const,
-		];
-		const input = screenInputOf({monitor: {events}});
-		const {state} = applyEvents(uiStateOf(), [news, news], input);
-		expect(state.notices.map(({text}) => text)).toEqual([
-			'r1: will skip slot 21, as requested by ta',
-			'r2, view 7: proposes a no-op: no promise reported slot 21',
-		]);
-	});
-
-	test('shows one notice for a fault that several replicas report in turn', () => {
-		const healed = {type: 'faultInjected', fault: 'heal', by: 'ta'} as const;
-		const events = [2, 0, 1].map((replica, index) => ({...healed, view: index, replica, at: noon + index}));
-		let state = uiStateOf();
-		for (const count of [1, 2, 3])
-			({state} = applyEvents(state, [news], screenInputOf({monitor: {events: events.slice(0, count)}})));
-		expect(state.notices.map(({text}) => text)).toEqual(['r0 r1 r2: healed by ta']);
-	});
-
-	test('names every recovered replica, even in a window with room for only two notices', () => {
-		const events = [2, 0, 1].map(
-			replica => ({type: 'recovered', ownSlot: 20, appliedSlot: 20, view: 7, replica, at: noon}) as const,
-		);
-		const input = screenInputOf({monitor: {events}, columns: 80, rows: 24});
-		const {state} = applyEvents(uiStateOf({view: 'chat'}), [news], input);
-		expect(pictureOf(state, input)).toContain('r0 r1 r2, view 7: have recovered');
 	});
 });
 

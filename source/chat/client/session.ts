@@ -334,7 +334,7 @@ export class Session {
 					break;
 				}
 
-				const reason = 'the session expired: the message may or may not be in the log';
+				const reason = 'the session expired: the message may or may not be in the chat';
 				this.#complete({...facts, status: 'unknown', reason});
 				break;
 			}
@@ -345,7 +345,7 @@ export class Session {
 				this.#complete({
 					...this.#attemptInfo(),
 					status: 'unknown',
-					reason: 'the message arrived out of order: it may or may not be in the log',
+					reason: 'the message arrived out of order: it may or may not be in the chat',
 				});
 				break;
 		}

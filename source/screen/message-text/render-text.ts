@@ -5,7 +5,7 @@
 import {safeText} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {formatKey} from '../key-names.ts';
-import {fill, type Row, span, wrapText} from '../text-rows.ts';
+import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
 
@@ -16,39 +16,59 @@ import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} fro
 export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 
 type TextOptions = {
-	/** Available columns. */
+	/** Available columns, including those of `head`. */
 	readonly width: number;
+	/** What precedes the text, such as time and nick. Only code and links that need them use the columns below. */
+	readonly head: Row;
 	readonly tone: Tone;
 	readonly format: TextFormat;
 	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
 };
 
+/** A row of text. It starts to the right of the head, or else at the left edge (`isWide`). */
+type TextRow = {readonly row: Row; readonly isWide: boolean};
+
 export const foldKey = 'alt+m';
 /** A message of more than `maxRows` rows is folded to its first `foldedRows`. */
 const maxRows = 12;
 const foldedRows = 10;
 const minWidth = 8;
+const gutterWidth = 2;
 
 /**
- * Sanitizes and lays out the untrusted text of one message. Every line after the first starts with a gutter,
- * so that the text cannot imitate another message. A folded message still shows its best search match.
+ * Sanitizes and lays out the untrusted text of one message. Every line after the first, and every row below the
+ * head, starts with a gutter, so that the text cannot imitate another message.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
-	const {width, tone, format} = options;
-	const rows = styledLines(text, options).flatMap((line, index) => wrapLine(line, index === 0, width, tone));
+	const {head, format} = options;
+	const lines = styledLines(text, options);
+	const wideCode = wideCodeOf(lines, options.width - rowWidth(head) - gutterWidth);
+	const rows = lines.flatMap((line, index) =>
+		line.isCode ? codeRows(line, wideCode.has(line), options) : proseRows(line, index === 0, options),
+	);
+	const margin = head.length === 0 ? [] : [fill(rowWidth(head))];
+	return folded(rows, format).flatMap(({row, isWide}, index) => {
+		if (index === 0) return isWide ? [head, row] : [[...head, ...row]];
+		return [isWide ? row : [...margin, ...row]];
+	});
+}
+
+/** Folds a long message. A folded message still shows its best search match. */
+function folded(rows: readonly TextRow[], format: TextFormat): readonly TextRow[] {
 	if (format === 'plain' || rows.length <= maxRows) return rows;
-	if (format === 'expanded') return [...rows, [span(`fold (${formatKey(foldKey)})`, 'accent')]];
-	const foldRows = (count: number): readonly Row[] => {
+	const hint = (text: string): TextRow => ({row: [span(text, 'accent')], isWide: false});
+	if (format === 'expanded') return [...rows, hint(`fold (${formatKey(foldKey)})`)];
+	const foldRows = (count: number): readonly TextRow[] => {
 		const key = format === 'pending' ? '' : ` (${formatKey(foldKey)})`;
-		return count <= 0 ? [] : [[span(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`, 'accent')]];
+		return count <= 0 ? [] : [hint(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`)];
 	};
-	const head = rows.slice(0, foldedRows);
-	const match = bestMatch(rows);
-	if (match < foldedRows) return [...head, ...foldRows(rows.length - foldedRows)];
+	const start = rows.slice(0, foldedRows);
+	const match = bestMatch(rows.map(({row}) => row));
+	if (match < foldedRows) return [...start, ...foldRows(rows.length - foldedRows)];
 	const from = Math.max(foldedRows, match - 1);
 	const to = match + 2;
-	return [...head, ...foldRows(from - foldedRows), ...rows.slice(from, to), ...foldRows(rows.length - to)];
+	return [...start, ...foldRows(from - foldedRows), ...rows.slice(from, to), ...foldRows(rows.length - to)];
 }
 
 /** Returns the index of the first row from `renderText` with the most search words, or -1 if none has any. */
@@ -71,23 +91,63 @@ function styledLines(untrusted: string, {format, searchText}: TextOptions): read
 	return lines.map(line => withMatches(line, searchText));
 }
 
-/**
- * Wraps a line into rows. Code lines always get a gutter, even at the start of a message, and stay indented
- * when wrapped.
- */
-function wrapLine(line: StyledLine, isFirst: boolean, width: number, tone: Tone): readonly Row[] {
-	const hasGutter = line.isCode || !isFirst;
-	const room = Math.max(minWidth, width - (hasGutter ? 2 : 0));
-	const indent = line.isCode ? Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2)) : 0;
-	let end = indent;
-	return wrapText(line.text.slice(indent), room - indent).map((piece, index) => {
+/** Returns all lines of the code blocks that have a line wider than `width`. */
+function wideCodeOf(lines: readonly StyledLine[], width: number): ReadonlySet<StyledLine> {
+	const blocks: StyledLine[][] = [[]];
+	for (const line of lines) {
+		if (line.isCode) blocks.at(-1)!.push(line);
+		else blocks.push([]);
+	}
+
+	return new Set(blocks.filter(block => block.some(({text}) => widthOf(text) > width)).flat());
+}
+
+/** Wraps a line of code. It always has a gutter, even at the start of a message, and stays indented. */
+function codeRows(line: StyledLine, isWide: boolean, {width, head, tone}: TextOptions): readonly TextRow[] {
+	const room = Math.max(minWidth, width - (isWide ? 0 : rowWidth(head)) - gutterWidth);
+	const indent = Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2));
+	return wrapPart(line, indent, line.text.length, room - indent, tone).map((row, index) => ({
+		row: [
+			gutter(index === 0 ? glyphs.codeGutter : glyphs.gutter),
+			...(indent > 0 ? [fill(indent)] : []),
+			...row,
+		],
+		isWide: isWide && head.length > 0,
+	}));
+}
+
+/** Wraps a line of prose. A word that contains a link and is too long for the text column gets wide rows. */
+function proseRows(line: StyledLine, isFirst: boolean, {width, head, tone}: TextOptions): readonly TextRow[] {
+	const room = Math.max(minWidth, width - rowWidth(head) - (isFirst ? 0 : gutterWidth));
+	const rowsOf = (from: number, to: number, isWide: boolean) =>
+		wrapPart(line, from, to, isWide ? width - gutterWidth : room, tone).map(row => ({
+			row: isFirst && !isWide ? row : [gutter(glyphs.gutter), ...row],
+			isWide,
+		}));
+	const links = head.length === 0 ? [] : line.ranges.filter(({link}) => link);
+	const rows: TextRow[] = [];
+	let from = 0;
+	for (const {0: withSpaces, 1: word = '', index} of links.length === 0
+		? []
+		: line.text.matchAll(/(\S+)\s*/g)) {
+		const end = index + word.length;
+		if (widthOf(word) <= room || !links.some(({start}) => index <= start && start < end)) continue;
+		if (index > from) rows.push(...rowsOf(from, index, false));
+		rows.push(...rowsOf(index, end, true));
+		from = index + withSpaces.length;
+	}
+
+	return from > 0 && from === line.text.length ? rows : [...rows, ...rowsOf(from, line.text.length, false)];
+}
+
+const gutter = (glyph: string) => span(`${glyph} `, 'dim');
+
+/** Wraps the part of a line from `from` up to `to` into rows of at most `width` columns. */
+function wrapPart(line: StyledLine, from: number, to: number, width: number, tone: Tone): readonly Row[] {
+	let end = from;
+	return wrapText(line.text.slice(from, to), width).map(piece => {
 		const start = line.text.indexOf(piece, end);
 		end = start + piece.length;
-		const gutter = line.isCode && index === 0 ? glyphs.codeGutter : glyphs.gutter;
-		return [
-			...(hasGutter ? [span(`${gutter} `, 'dim')] : []),
-			...(indent > 0 ? [fill(indent)] : []),
-			...sliceLine(line, start, end, tone),
-		];
+		return sliceLine(line, start, end, tone);
 	});
 }

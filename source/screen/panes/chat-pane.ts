@@ -2,7 +2,7 @@ import {isUnloaded} from '../../chat/client/message-history.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {formatKey} from '../key-names.ts';
-import {messageArea} from '../layout.ts';
+import {messageArea, type PaneSizes} from '../layout.ts';
 import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
 import type {UiState} from '../state.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
@@ -15,7 +15,12 @@ import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 /**
  * Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms.
  */
-export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoomList: boolean): PaneContent {
+export function chatPane(
+	state: UiState,
+	input: ScreenInput,
+	size: Size,
+	{rooms, events}: PaneSizes,
+): PaneContent {
 	const {width, height} = messageArea(state, input)!;
 	const visible = new MessageList(state, input, width).visibleRows(state.anchor, height);
 	const rows = [
@@ -26,9 +31,11 @@ export function chatPane(state: UiState, input: ScreenInput, size: Size, hasRoom
 	const status = moreLabel(visible, state, input);
 	const titleWidth = labelWidth - (status.length === 0 ? 0 : rowWidth(status) + 3);
 	const pane = createPane(size, rows, {
-		title: conversationBar(state, input, titleWidth, !hasRoomList),
+		title: conversationBar(state, input, titleWidth, rooms === undefined),
 		status,
-		footer: connectionProblemSpans(input, labelWidth),
+		footer: connectionProblemSpans(input, labelWidth, events !== undefined),
+		footerRight:
+			state.selectedPosition === null ? [] : [span(`message #${state.selectedPosition}`, 'accent')],
 	});
 	const isCovered =
 		state.popup !== null ||

@@ -5,13 +5,33 @@ import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Conversation, UiState} from '../state.ts';
-import {type Row, rowWidth, selectedRow, span, truncate} from '../text-rows.ts';
+import {type Row, rowWidth, selectedRow, span, truncate, widthOf} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {windowOf} from './lists.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 import {participantsText} from './participants.ts';
 
 const minCaptionWidth = 15;
+/** The narrowest sidebar fits a row such as `12 more below`; the widest truncates longer names. */
+const sidebarLimits = {min: 18, max: 26};
+
+/**
+ * Returns the least width of the sidebar, and the width that its names need. Neither depends on the current
+ * conversation or on unread counts, so that the messages beside it stay in place.
+ */
+export function sidebarWidths(
+	{conversations}: UiState,
+	{client}: ScreenInput,
+): {readonly min: number; readonly wanted: number} {
+	const {min, max} = sidebarLimits;
+	const nicks = [...client.members, ...(client.people ?? []).map(({nick}) => nick)];
+	const labels = [
+		...conversations.map(({name}) => `  ${name} 99!`),
+		...nicks.map(nick => `  ${nick} (away)`),
+	];
+	const widest = labels.reduce((width, label) => Math.max(width, widthOf(label)), 0);
+	return {min, wanted: Math.max(min, Math.min(max, widest + 2))};
+}
 
 /** Builds the chat title: the conversation's name (all open ones if `listsAll`), followed by its caption. */
 export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
@@ -36,8 +56,8 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	const shownIndex = state.conversations.findIndex(({name}) => name === state.conversation);
 	const rows = state.conversations.map((each, index) =>
 		index === shownIndex
-			? selectedRow([span(`${glyphs.selected} ${each.name}`)], width)
-			: [span('  '), ...conversationSpans(each, state, input)],
+			? selectedRow([span(`${glyphs.selected} ${truncate(each.name, width - 2)}`)], width)
+			: [span('  '), ...conversationSpans(each, state, input, width - 2)],
 	);
 	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
 }
@@ -61,16 +81,19 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 	});
 }
 
-/** Lists the conversations that fit in `width`, giving priority to the current one and then unread ones. */
+/** Lists the conversations that fit in `width`, in this priority: the current one, mentions, unread ones. */
 function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 	const pieces = state.conversations.map(each => ({
 		isShown: each.name === state.conversation,
 		hasUnread: each.unreadCount > 0,
-		row: conversationSpans(each, state, input),
+		isMentioned: each.mentions.length > 0,
+		row: conversationSpans(each, state, input, width),
 	}));
 	const order = pieces.toSorted(
 		(one, other) =>
-			Number(other.isShown) - Number(one.isShown) || Number(other.hasUnread) - Number(one.hasUnread),
+			Number(other.isShown) - Number(one.isShown) ||
+			Number(other.isMentioned) - Number(one.isMentioned) ||
+			Number(other.hasUnread) - Number(one.hasUnread),
 	);
 	const fitting = new Set<(typeof pieces)[number]>();
 	let left = width - 3;
@@ -85,27 +108,28 @@ function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 	return shown.flatMap((row, index) => (index === 0 ? row : [span('  '), ...row]));
 }
 
+/** Shows a conversation's name and what is new in it, truncating the name to fit `width`. */
 function conversationSpans(
 	{name, unreadCount, mentions}: Conversation,
 	state: UiState,
 	{client}: ScreenInput,
+	width: number,
 ): Row {
 	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
 	const isMentioned = mentions.length > 0;
 	const hasFailed = client.pending.some(
 		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
 	);
-	return [
-		span(name, unreadCount === 0 ? 'dim' : isMentioned ? 'warn' : 'accent'),
-		...(unreadCount === 0
-			? []
-			: [span(` ${unreadCount}${isMentioned ? '!' : ''}`, isMentioned ? 'warn' : 'accent')]),
+	const tone = unreadCount === 0 ? 'dim' : isMentioned ? 'warn' : 'accent';
+	const badges = [
+		...(unreadCount === 0 ? [] : [span(` ${unreadCount}${isMentioned ? '!' : ''}`, tone)]),
 		...(hasFailed ? [span(' failed', 'bad')] : []),
 	];
+	return [span(truncate(name, width - rowWidth(badges)), tone), ...badges];
 }
 
 /** Returns the placeholder text for an empty conversation. */
 export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
 	conversation.startsWith('@')
-		? `Only you and ${conversation.slice(1)} receive these messages. They are stored in every replica's log, so anyone who runs a replica can read them.`
+		? `Only you and ${conversation.slice(1)} receive these messages. They are stored on the servers, so whoever runs one can read them.`
 		: `No messages in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;

@@ -1,7 +1,7 @@
 import {formatTime, formatTimeMs, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf, type FeedEvent, sourceLabel} from '../event-feed.ts';
 import type {UiState} from '../state.ts';
-import {fill, type Row, span, textOf, truncate, wrapText} from '../text-rows.ts';
+import {fill, type Row, rowWidth, span, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {firstRows} from './lists.ts';
 
@@ -18,8 +18,8 @@ const kindTones: Readonly<Record<string, Tone>> = {
 	back: 'good',
 };
 const maxEventRows = 4;
-/** Width of the topic column, enough for `election v999`. */
-const topicWidth = 13;
+/** Width of the column of kinds, enough for `reproposal`. */
+const kindWidth = 10;
 
 /** Renders the newest events that fit, or older ones if the user has scrolled back. */
 export function eventRows(state: UiState, input: ScreenInput, width: number, height: number): readonly Row[] {
@@ -56,31 +56,28 @@ export function lastRows(
 	return rows;
 }
 
-function rowsOf(
-	{at, replicas, kind, topic: fullTopic, text}: FeedEvent,
-	input: ScreenInput,
-	width: number,
-): readonly Row[] {
+function rowsOf({at, replicas, kind, text}: FeedEvent, input: ScreenInput, width: number): readonly Row[] {
 	const isNarrow = width < 70;
 	const isOwn = replicas.length === 0;
 	const {replicaCount} = input.info;
 	const maxNamed = width < 100 ? 2 : 4;
 	const column = isNarrow ? 5 : Math.max(6, Math.min(replicaCount - 1, maxNamed) * 3 - 1);
 	const names = sourceLabel(replicas, replicaCount, maxNamed).padEnd(column);
-	const topic = truncate(fullTopic, topicWidth, '.').padEnd(isNarrow ? 0 : topicWidth);
-	const time = isNarrow ? formatTime(at) : formatTimeMs(at);
+	const kindTone = kindTones[kind] ?? (isOwn ? 'accent' : undefined);
+	const time = span(` ${isNarrow ? formatTime(at) : formatTimeMs(at)} `, 'dim');
 	const head: Row = [
-		span(` ${time} `, 'dim'),
+		time,
 		span(`${names} `, isOwn ? 'accent' : 'bold'),
-		span(`${topic}${isNarrow ? ':' : ''} `, kindTones[kind] ?? (isOwn ? 'accent' : 'dim')),
+		...(isNarrow ? [] : [span(`${kind.padEnd(kindWidth)} `, kindTone ?? 'dim')]),
 	];
-	// In a narrow pane, continuation lines start below the replica names to use the full width.
-	const indent = isNarrow ? time.length + 2 : textOf(head).length;
-	const lead = textOf(head).slice(indent);
-	const [first = '', ...rest] = wrapText(lead + text, Math.max(lead.length + 1, width - indent - 1));
+	// A narrow pane shows the kind only as the colour of the text, and continues the text below the names.
+	const tone = isNarrow ? kindTone : undefined;
+	const indent = rowWidth(isNarrow ? [time] : head);
+	const lead = rowWidth(head) - indent;
+	const [first = '', ...rest] = wrapText(' '.repeat(lead) + text, Math.max(lead + 1, width - indent - 1));
 	const rows = [
-		[...head, span(first.slice(lead.length))],
-		...rest.map((line): Row => [fill(indent), span(line)]),
+		[...head, span(first.slice(lead), tone)],
+		...rest.map((line): Row => [fill(indent), span(line, tone)]),
 	];
 	return firstRows(rows, maxEventRows, width);
 }

@@ -38,7 +38,8 @@ function connectionSpans(input: ScreenInput): Row {
 	const {connection} = client;
 	const age = now - connection.sinceMs;
 	const ageText = age >= 1000 ? ` ${formatDuration(age)}` : '';
-	if (isStarting(input)) return [span(`${glyphs.electing} ${waitingText(info)}`)];
+	if (isStarting(input))
+		return [span(`${glyphs.electing} ${info.isMember ? 'connecting' : waitingText(info)}`)];
 	switch (connection.state) {
 		case 'online':
 			return isResponsive(monitor, connection.replica)
@@ -47,7 +48,7 @@ function connectionSpans(input: ScreenInput): Row {
 		case 'connecting':
 			return [span(`${glyphs.electing} connecting${ageText}`, 'warn')];
 		case 'electing':
-			return [span(`${glyphs.electing} electing${ageText}`, 'warn')];
+			return [span(`${info.isMember ? '! waiting' : `${glyphs.electing} electing`}${ageText}`, 'warn')];
 		case 'waiting':
 			return [span(`! waiting${ageText}`, 'warn')];
 		// A majority in another partition may have decided more messages, so show how stale the display is.
@@ -149,10 +150,13 @@ function clusterParts(input: ScreenInput): ReadonlyArray<readonly [name: string,
 	];
 }
 
-/** Describes a connection problem in at most `width` columns; empty if the connection is healthy. */
-export function connectionProblemSpans(input: ScreenInput, width: number): Row {
+/**
+ * Describes a connection problem in at most `width` columns; empty if the connection is healthy. Beside the
+ * events pane, which has the reasons, it gives the advice that the hidden notice of the incident would.
+ */
+export function connectionProblemSpans(input: ScreenInput, width: number, hasEvents: boolean): Row {
 	const {client, monitor, now} = input;
-	const {state, sinceMs} = client.connection;
+	const {state, sinceMs, isDenied} = client.connection;
 	if (isStarting(input)) return [];
 	// Failing over to another replica takes a moment and is not worth reporting.
 	if (state === 'online' || (state === 'connecting' && now - sinceMs < 500)) return [];
@@ -160,6 +164,8 @@ export function connectionProblemSpans(input: ScreenInput, width: number): Row {
 	const age = now - sinceMs;
 	const skipText = state === 'waiting' && !input.info.isMember ? requestedSkipText(monitor) : '';
 	const ageSpans = skipText === '' && age >= 1000 ? [span(` ${formatDuration(age)}`, 'dim')] : [];
-	const text = truncate(safeLine(connectionText(input)) + skipText, width - rowWidth(ageSpans));
+	const givesAdvice = hasEvents && state === 'offline' && !isDenied;
+	const problem = givesAdvice ? `offline; ${input.info.startAdvice}` : connectionText(input);
+	const text = truncate(safeLine(problem) + skipText, width - rowWidth(ageSpans));
 	return [span(text, tone), ...ageSpans];
 }

@@ -1,6 +1,6 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
-import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
@@ -16,6 +16,7 @@ import {
 	widthOf,
 } from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
+import {quotationOf} from './message-annotations.ts';
 import {createPane, type PaneContent} from './pane.ts';
 
 export type InputBox = {
@@ -75,7 +76,7 @@ export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, 
 	if (reference === null) return [];
 	const {kind, position} = reference;
 	const original = findOriginal(client, position);
-	const subject = original ? `${safeNick(original.nick)}: ${safeLine(original.text)}` : `#${position}`;
+	const subject = original ? `${safeNick(original.nick)}: ${quotationOf(original)}` : `#${position}`;
 	return [span(truncate(`${kind === 'edit' ? 'editing' : 'replying to'} ${subject}`, width), 'warn')];
 }
 

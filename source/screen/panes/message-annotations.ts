@@ -2,6 +2,7 @@ import type {ClientSnapshot} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {emojiByName, groupReactions} from '../../chat/state/amendments.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
+import {parseLines} from '../../chat/text/markdown.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {type Row, rowWidth, span, truncate} from '../text-rows.ts';
@@ -17,8 +18,18 @@ export function replyLine({target, text}: ChatMessage, client: ClientSnapshot): 
 	if (target?.reference === undefined || text === '') return undefined;
 	const {nick = '', position} = target.reference;
 	const original = findOriginal(client, position);
-	const quoted = original ? safeLine(original.text.replace(/\s+/g, ' ')) || '(deleted)' : `#${position}`;
-	return `${glyphs.reply} ${safeNick(nick)}: ${quoted}`;
+	return `${glyphs.reply} ${safeNick(nick)}: ${original ? quotationOf(original) : '(an earlier message)'}`;
+}
+
+/** Returns the text of a message as one safe line, without the fences of its code blocks. */
+export function quotationOf({text}: ChatMessage): string {
+	const lines = parseLines(text).filter(({kind}) => kind === 'prose' || kind === 'code');
+	const quoted =
+		lines
+			.map(line => line.text)
+			.join(' ')
+			.trim() || text;
+	return safeLine(quoted.replace(/\s+/g, ' ')) || '(deleted)';
 }
 
 /** Lays out the reactions to a message in rows of at most `width` columns, highlighting those of the user. */

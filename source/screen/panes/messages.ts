@@ -13,6 +13,7 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
+import {layoutOf} from '../layout.ts';
 import {mentions} from '../message-search.ts';
 import {bestMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
 import type {Anchor, Notice, UiState} from '../state.ts';
@@ -29,7 +30,6 @@ import {
 } from '../text-rows.ts';
 import {nickTone, type Tone} from '../theme.ts';
 import {introductionOf} from './conversation-list.ts';
-import {firstRows} from './lists.ts';
 import {reactionRows, replyLine} from './message-annotations.ts';
 
 /** A gap in the message numbers is annotated if it spans at least this many messages in other rooms. */
@@ -61,9 +61,10 @@ export class MessageList {
 		// order.
 		let index = this.#entries.length - 1;
 		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at;
+		const hasEvents = layoutOf(state, input).sizes.events !== undefined;
 		for (const notice of state.notices.toReversed()) {
 			const {at, afterPosition, conversation} = notice;
-			if (conversation !== state.conversation) continue;
+			if (conversation !== state.conversation || (hasEvents && notice.kind === 'incident')) continue;
 			while (index >= 0 && isLater(this.#entries[index]!, at)) index--;
 			// The message at `afterPosition` may belong to another conversation.
 			const above = indexOfPosition(this.#entries, afterPosition + 1) - 1;
@@ -219,8 +220,11 @@ export class MessageList {
 		const notices = this.#noticeRows(this.#notices.get(index));
 		// The first entry also carries any notices that precede it.
 		const rows: Row[] = before === undefined ? [...this.#noticeRows(this.#notices.get(-1))] : [];
-		if (isOmission(entry))
-			return [...rows, ...this.#gapRows(entry.first, entry.position, 'not loaded yet'), ...notices];
+		if (isOmission(entry)) {
+			const subject = this.#input.info.isMember ? 'messages' : `#${entry.first} to #${entry.position}`;
+			return [...rows, ...this.#indentedRows(`${subject} not loaded yet`, 'dim'), ...notices];
+		}
+
 		if (!isOmission(before))
 			rows.push(...this.#otherRoomRows((before?.position ?? 0) + 1, entry.position - 1));
 		if (before === undefined && this.#state.conversation.startsWith('@'))
@@ -238,14 +242,8 @@ export class MessageList {
 	}
 
 	#otherRoomRows(first: number, last: number): readonly Row[] {
-		if (last - first + 1 < minOthers) return [];
-		return this.#gapRows(first, last, `in other rooms; load messages go to ${loadRoom}`);
-	}
-
-	#gapRows(first: number, last: number, where: string): readonly Row[] {
-		return this.#textRows(`#${first} to #${last} ${where}`, 'dim', '').map(
-			(row): Row => [fill(this.#columns.prefixWidth), ...row],
-		);
+		if (last - first + 1 < minOthers || this.#input.info.isMember) return [];
+		return this.#indentedRows(`#${first} to #${last} in other rooms; load messages go to ${loadRoom}`, 'dim');
 	}
 
 	#messageRows(message: ChatMessage): readonly Row[] {
@@ -258,15 +256,16 @@ export class MessageList {
 		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
 		const isSelected = this.#state.selectedPosition === message.position;
 		const quoted = replyLine(message, this.#input.client);
-		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.ownNicks} ${this.#state.searchText} ${isFound} ${recentKey(pending, this.#input.now)}`;
+		const labels =
+			isOwn && !this.#input.info.isMember ? decidedLabels(message.position, pending, this.#input.now) : [];
+		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.ownNicks} ${this.#state.searchText} ${isFound} ${labels}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
-		const {nick, at, position} = message;
+		const {nick, at} = message;
 		const text = note ?? message.text;
 		const isByOther = !isOwn && !isByUser(message, this.#state, this.#input);
 		const isMention = isByOther && note === undefined && mentions(message, this.#state.ownNicks);
-		const labels = isOwn ? decidedLabels(position, pending, this.#input.now) : [];
-		const meta = message.lastEdit === undefined ? labels : [`edited ${labels.at(-1) ?? ''}`.trim()];
+		const isEdited = message.lastEdit !== undefined;
 		const [first = [], ...rest] = this.#layoutRows({
 			at,
 			...(note !== undefined ? {nick: '--', tone: 'dim'} : {nick: safeNick(nick), tone}),
@@ -275,8 +274,11 @@ export class MessageList {
 			text,
 			format,
 			textTone: isMention ? 'bold' : 'plain',
-			meta,
-			metaTone: 'dim',
+			label: {
+				texts: isEdited ? [...labels.slice(-1).map(each => `edited ${each}`), 'edited'] : labels,
+				tone: 'dim',
+				isNeeded: isEdited,
+			},
 		});
 		const {prefixWidth} = this.#columns;
 		const textWidth = this.#width - prefixWidth;
@@ -302,22 +304,26 @@ export class MessageList {
 			text: isAmendment(pending) ? `(${describeAmendment(pending)})` : pending.text,
 			format: 'pending',
 			textTone: 'plain',
-			meta: labels,
-			metaTone: tone,
+			// A label that is about to disappear gets no row, which would make the chat jump.
+			label: {
+				texts: labels,
+				tone,
+				isNeeded: pending.state === 'failed' || this.#input.now - pending.sinceMs >= 1000,
+			},
 		});
 		if (pending.state !== 'failed') return rows;
 		const advice = `${pending.isUnknown ? 'check the chat first; ' : ''}/resend ${pending.key}, /cancel ${pending.key}`;
 		const reason = `${safeLine(pending.reason ?? '')} (${advice})`;
-		const indent = fill(this.#columns.prefixWidth);
-		return [...rows, ...this.#textRows(reason, 'bad', '').map((row): Row => [indent, ...row])];
+		return [...rows, ...this.#indentedRows(reason, 'bad')];
 	}
 
 	/** Returns the "catching up" row, which keeps old messages from being mistaken for the latest ones. */
 	#catchUpRows(last: number): readonly Row[] {
 		const {position, sinceMs} = this.#state.logEnd;
-		const {now} = this.#input;
+		const {now, info} = this.#input;
 		if (last >= position || (sinceMs !== null && now - sinceMs < normalDelayMs)) return [];
-		const text = last === 0 ? `loading ${position} messages` : `catching up: #${last} of #${position}`;
+		const progress = info.isMember ? '' : `: #${last} of #${position}`;
+		const text = last === 0 ? `loading ${position} messages` : `catching up${progress}`;
 		return [[fill(this.#columns.prefixWidth), span(`${text}${glyphs.more}`, 'warn')]];
 	}
 
@@ -333,8 +339,8 @@ export class MessageList {
 	}
 
 	#noticeRows(notices: readonly Notice[] = []): readonly Row[] {
-		return notices.flatMap(({at, text, isError, kind}) => {
-			const rows = this.#layoutRows({
+		return notices.flatMap(({at, text, isError}) =>
+			this.#layoutRows({
 				at,
 				nick: '--',
 				tone: 'dim',
@@ -342,11 +348,8 @@ export class MessageList {
 				glyphTone: isError ? 'bad' : 'dim',
 				text: safeLine(text),
 				textTone: isError ? 'bad' : 'dim',
-				meta: [],
-				metaTone: 'dim',
-			});
-			return kind === 'event' ? firstRows(rows, maxNoticeRows(this.#input), this.#width) : rows;
-		});
+			}),
+		);
 	}
 
 	#layoutRows(message: {
@@ -358,9 +361,7 @@ export class MessageList {
 		readonly text: string;
 		readonly textTone: Tone;
 		readonly format?: TextFormat;
-		/** Variants of the right-hand label, longest first. Space is reserved for the shortest. */
-		readonly meta: readonly string[];
-		readonly metaTone: Tone;
+		readonly label?: Label;
 	}): readonly Row[] {
 		const columns = this.#columns;
 		const nick = truncate(message.nick, columns.nickWidth);
@@ -372,26 +373,38 @@ export class MessageList {
 			span(message.glyph, message.glyphTone),
 			span(' '),
 		];
-		const [first = [], ...rest] = this.#textRows(
-			message.text,
-			message.textTone,
-			message.meta.at(-1) ?? '',
-			message.format,
-		);
-		const below = rest.map((row): Row => [fill(columns.prefixWidth), ...row]);
-		const room = this.#width - columns.prefixWidth - rowWidth(first) - 2;
-		const meta = message.meta.find(label => widthOf(label) <= room);
-		const above: Row = [...head, ...first];
-		return [
-			meta === undefined ? above : justify(above, [span(meta, message.metaTone)], this.#width),
-			...below,
-		];
+		const rows = this.#textRows(head, message.text, message.textTone, message.format);
+		return message.label ? withLabel(rows, message.label, this.#width) : rows;
 	}
 
-	#textRows(text: string, tone: Tone, meta: string, format: TextFormat = 'plain'): readonly Row[] {
-		const width = this.#width - this.#columns.prefixWidth - (meta === '' ? 0 : widthOf(meta) + 2);
-		return renderText(text, {width, tone, format, searchText: this.#state.searchText});
+	#indentedRows(text: string, tone: Tone): readonly Row[] {
+		return this.#textRows([fill(this.#columns.prefixWidth)], text, tone);
 	}
+
+	#textRows(head: Row, text: string, tone: Tone, format: TextFormat = 'plain'): readonly Row[] {
+		return renderText(text, {width: this.#width, head, tone, format, searchText: this.#state.searchText});
+	}
+}
+
+/** The status at the right edge of a message. */
+type Label = {
+	/** The variants, longest first. */
+	readonly texts: readonly string[];
+	readonly tone: Tone;
+	/** Whether the label gets a row of its own if the text leaves no room for it. */
+	readonly isNeeded: boolean;
+};
+
+/** Adds the longest variant of a label that fits after the text. */
+function withLabel(rows: readonly Row[], {texts, tone, isNeeded}: Label, width: number): readonly Row[] {
+	const labeled = (row: Row) => {
+		const text = texts.find(each => rowWidth(row) + 2 + widthOf(each) <= width);
+		return text === undefined ? undefined : justify(row, [span(text, tone)], width);
+	};
+	const last = labeled(rows.at(-1)!);
+	if (last !== undefined) return rows.with(-1, last);
+	const below = isNeeded ? labeled([]) : undefined;
+	return below === undefined ? rows : [...rows, below];
 }
 
 function dividerRow(text: string, width: number, line: string, tone: Tone): Row {
@@ -402,10 +415,7 @@ function dividerRow(text: string, width: number, line: string, tone: Tone): Row 
 
 /** Maximum number of consecutive command outputs shown in the chat. */
 export const noticeLimit = ({rows}: ScreenInput): number => Math.max(1, Math.floor(rows / 4));
-/**
- * Maximum number of rows for consecutive notices, excluding command output. Replica events that do not fit
- * are still listed in the events pane.
- */
+/** Maximum number of rows for consecutive notices, excluding command output. */
 const maxNoticeRows = ({rows}: ScreenInput): number => (rows < 30 ? 2 : Math.floor(rows / 4));
 
 function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {
@@ -415,7 +425,7 @@ function welcomeRows({info}: ScreenInput, width: number): readonly Row[] {
 		'Shift+Tab shows the replicas: there K kills one, and S makes the leader skip a slot. /kill and /skip do that here.',
 	];
 	const instructions = info.isReadOnly
-		? ['Read-only: nothing is sent.', 'Shift+Tab shows the replicas.']
+		? ['Read-only: nothing is sent.', ...(info.isMember ? [] : ['Shift+Tab shows the replicas.'])]
 		: [
 				'Type a message, and press Enter.',
 				...(info.isMember ? [aboutRooms] : aboutPaxos),
@@ -445,14 +455,14 @@ function columnsOf(width: number): MessageColumns {
  */
 const normalDelayMs = 300;
 const recentMs = 10_000;
-const recentKey = (pending: PendingMessage | undefined, now: number): string =>
-	pending?.completedAt !== undefined && now - pending.completedAt < recentMs ? 'fresh' : '';
 const decidedLabels = (
 	position: number,
 	pending: PendingMessage | undefined,
 	now: number,
 ): readonly string[] =>
-	recentKey(pending, now) === '' ? [`#${position}`] : [`decided #${position}`, `#${position}`];
+	pending?.completedAt !== undefined && now - pending.completedAt < recentMs
+		? [`decided #${position}`, `#${position}`]
+		: [`#${position}`];
 
 /** Returns the status labels of a pending message, longest first, and their tone. */
 function pendingStatus(
@@ -468,6 +478,7 @@ function pendingStatus(
 			labels: [`sending${ageText}`, 'sending'],
 			tone: pending.state === 'sent' ? 'accent' : 'warn',
 		};
+	if (info.isMember && pending.state === 'decided') return {labels: [], tone: 'good'};
 	const last = pending.replicas.at(-1);
 	const hole = connection.state === 'waiting' ? serviceState?.hole : null;
 	// The client retries a message that is blocked by a hole even though nothing was lost, so show it as

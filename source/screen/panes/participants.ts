@@ -4,7 +4,7 @@ import {annotatedText} from '../../chat/state/amendments.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {formatDate, formatTime} from '../cluster-view.ts';
+import {formatDate, formatTime, type SessionInfo} from '../cluster-view.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Reader} from '../state.ts';
 
@@ -93,7 +93,7 @@ function sentence(people: readonly Presence[], predicate: string): string {
 }
 
 /** Formats messages as plain text without control characters. */
-export function transcript(messages: readonly ChatMessage[]): string {
+export function transcript(messages: readonly ChatMessage[], {isMember}: SessionInfo): string {
 	return messages
 		.map(message => {
 			const {position, slot, nick, at} = message;
@@ -101,7 +101,7 @@ export function transcript(messages: readonly ChatMessage[]): string {
 				.split('\n')
 				.map(row => safeLine(row, {keepsTabs: true}))
 				.join('\n\t');
-			return `#${position} slot ${slot} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rows}\n`;
+			return `#${position}${isMember ? '' : ` slot ${slot}`} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rows}\n`;
 		})
 		.join('');
 }

@@ -121,9 +121,9 @@ function coverageOf(search: SearchState, count: number, {client}: ScreenInput): 
 }
 
 /** Builds the bottom row while the input history is searched, or while a message is being looked for. */
-export function searchRow(state: UiState): Row {
+export function searchRow(state: UiState, input: ScreenInput): Row {
 	const {overlay} = state;
-	if (overlay?.type !== 'history') return [span(` ${searchProgress(state)}`, 'accent')];
+	if (overlay?.type !== 'history') return [span(` ${searchProgress(state, input)}`, 'accent')];
 	const match = historyMatches(state, overlay.query)[overlay.index];
 	return [
 		span(' earlier input: ', 'accent'),
@@ -136,13 +136,14 @@ export function searchRow(state: UiState): Row {
 }
 
 /** Describes the progress of the running history search; empty if there is none. */
-function searchProgress({search}: UiState): string {
+function searchProgress({search}: UiState, {info}: ScreenInput): string {
 	if (search === null) return '';
 	const {goal, by, reached} = search;
-	if (goal.type === 'position') return `loading #${goal.position}; Esc stops`;
+	if (goal.type === 'position')
+		return `loading ${info.isMember ? 'the message' : `#${goal.position}`}; Esc stops`;
 	if (goal.type === 'slot') return `looking for slot ${goal.slot}; Esc stops`;
 	if (goal.type === 'first') return 'looking for the first message; Esc stops';
-	return reached === null
+	return reached === null || info.isMember
 		? 'looking for a mention; Esc stops'
 		: `searched ${by < 0 ? 'back' : 'forward'} to #${reached}: no mention yet; Esc stops`;
 }

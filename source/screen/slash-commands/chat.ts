@@ -1,6 +1,6 @@
 import {nick as nickType} from '../../chat/argument-types.ts';
 import {maxAwayLength} from '../../chat/protocol/events.ts';
-import {isUp} from '../cluster-view.ts';
+import {connectionText, isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {foldKey} from '../message-text/render-text.ts';
 import {participantsText, transcript} from '../panes/participants.ts';
@@ -67,10 +67,14 @@ export const chatCommands = {
 		arguments: [{name: 'file', rest: 'text'}],
 		example: '/save chat.txt',
 		run: ({state, input, texts}) =>
-			withEffects(state, {type: 'save', path: texts.file ?? '', text: transcript(messagesIn(state, input))}),
+			withEffects(state, {
+				type: 'save',
+				path: texts.file ?? '',
+				text: transcript(messagesIn(state, input), input.info),
+			}),
 	},
 	copy: {
-		description: 'copy the message that was found, or the last one; in the monitor, the state hash',
+		description: 'copy the message that was found, or the last one; in the monitor, the checksum',
 		keys: {panes: ['y']},
 		run: ({state, input}) => copySelection(state, input),
 	},
@@ -87,6 +91,7 @@ export const chatCommands = {
 		description: 'connect to another replica',
 		arguments: [{name: 'replica', number: replicaNumber, choices: (_, input) => replicaChoices(input)}],
 		example: '/connect r1',
+		isAboutCluster: true,
 		refusal: ({input: {monitor}, numbers: {replica: id}}) =>
 			id === undefined || monitor.replicas.some(each => each.id === id && isUp(each))
 				? null
@@ -97,9 +102,13 @@ export const chatCommands = {
 		},
 	},
 	status: {
-		description: 'the connection, and whether the replicas agree',
-		run: ({state, input: {client, monitor, now}}) =>
-			showNotice(state, `${client.connection.description}; ${monitor.agreement.description}`, {now}),
+		description: 'the connection, and whether the servers agree',
+		run: ({state, input}) => {
+			const servers = input.info.isMember
+				? '/monitor shows the servers'
+				: input.monitor.agreement.description;
+			return showNotice(state, `${connectionText(input)}; ${servers}`, input);
+		},
 		runInLineMode: ({client, monitorAdvice}) => ({
 			lines: [`${client.connection.description}; for all replicas ${monitorAdvice}`],
 		}),

@@ -80,6 +80,8 @@ export type SlashCommand = {
 	readonly isWrite?: true;
 	/** The command requires the cluster secret, so it is hidden from members. */
 	readonly needsSecret?: true;
+	/** The command shows or exercises the replicas. It is not offered to members, but they can enter it. */
+	readonly isAboutCluster?: true;
 	/** Returns why the command is currently unavailable, or null if it can run. */
 	readonly refusal?: (context: CommandContext) => string | null;
 	readonly run: (context: CommandContext) => UpdateResult;

@@ -36,7 +36,7 @@ export const displayCommands = {
 		run: ({state}) => withEffects({...state, firstUnread: null, anchor: null, notices: []}, {type: 'redraw'}),
 	},
 	quit: {
-		description: 'quit; the TUI asks whether to stop the replicas that it started',
+		description: 'quit; the TUI asks whether to stop the servers that it started',
 		run: ({state, input}) => confirmQuit(state, input),
 		runInLineMode: () => ({quits: true}),
 	},

@@ -34,7 +34,7 @@ export const roomCommands = {
 					),
 	},
 	msg: {
-		description: 'send a private message; every replica stores it',
+		description: 'send a private message; every server stores it',
 		aliases: ['query'],
 		arguments: [
 			{name: 'nick', choices: nickChoices},

@@ -19,6 +19,7 @@ const viewCommand = (
 	more?: Pick<SlashCommand, 'aliases'>,
 ): SlashCommand => ({
 	description,
+	...(view !== 'chat' && {isAboutCluster: true}),
 	...more,
 	refusal: ({state, input}) => refusalOfView(view, state, input),
 	run: ({state}) => withEffects(showView(state, view)),
@@ -29,6 +30,7 @@ export const viewCommands = {
 	monitor: viewCommand('monitor', 'the state of all replicas', {aliases: ['mon', 'replicas']}),
 	log: {
 		description: 'the logs of all replicas, slot by slot',
+		isAboutCluster: true,
 		arguments: [{name: 'slot', number: wholeNumber, isOptional: true}],
 		example: '/log 12',
 		run: ({state, numbers}) =>
@@ -36,6 +38,7 @@ export const viewCommands = {
 	},
 	events: {
 		description: 'what happened, and why',
+		isAboutCluster: true,
 		arguments: [{name: 'filter', rest: 'text', isOptional: true}],
 		example: '/events view',
 		run: ({state, texts}) =>
@@ -52,6 +55,7 @@ export const viewCommands = {
 	load: viewCommand('batch', 'progress and result of /batch'),
 	demo: {
 		description: 'present the cases of the assignment, or one scenario, on a cluster of its own',
+		isAboutCluster: true,
 		arguments: [{name: 'scenario', choices: () => scenarioNames.map(name => choice(name)), isOptional: true}],
 		example: '/demo skip-slot',
 		run: ({state, input, texts: {scenario}}) =>
@@ -69,11 +73,13 @@ export const viewCommands = {
 export const paneCommands = {
 	pause: {
 		description: 'pause the monitor, or resume it',
+		isAboutCluster: true,
 		keys: {panes: ['p', ' ']},
 		run: ({state, input}) => withEffects(togglePause(state, input)),
 	},
 	holes: {
 		description: 'only holes and no-ops in the log, or all slots',
+		isAboutCluster: true,
 		keys: {log: ['o']},
 		refusal: ({state, input}) =>
 			state.log.isIrregularOnly || irregularSlots(state, input).length > 0
@@ -103,7 +109,7 @@ export const searchCommands = {
 	search: {
 		description: 'list the messages with all these words; from:NICK and in:#ROOM narrow the list',
 		arguments: [{name: 'words', rest: 'text', isOptional: true}],
-		example: '/search leader from:bob',
+		example: '/search release from:bob',
 		keys: {line: ['ctrl+s']},
 		run: ({state, texts}) => openSearch(state, safeLine(texts.words ?? '')),
 	},

@@ -13,7 +13,7 @@ export function plainChat(state: UiState, input: ScreenInput): string {
 	const {anchor} = state;
 	const messages = messagesIn(state, input);
 	const end = anchor === null ? messages.length : indexOfPosition(messages, anchor.position) + 1;
-	return transcript(messages.slice(Math.max(0, end - maxPlainMessages), end));
+	return transcript(messages.slice(Math.max(0, end - maxPlainMessages), end), input.info);
 }
 
 /** Copies the search match or the last message; in a cluster view, the selected replica's state hash. */

@@ -11,7 +11,7 @@ import {
 	type UpdateResult,
 } from '../state.ts';
 import {showView} from './display.ts';
-import {maxNotices, showError, withEffects, withNotice, withoutReference, withToast} from './results.ts';
+import {maxNotices, showError, withEffects, withoutReference, withToast} from './results.ts';
 
 const quitConfirmMs = 2000;
 
@@ -87,14 +87,16 @@ export function chooseReplicas(
 
 function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateResult {
 	const fault = applicablePart(asked, input);
-	const withFault = withNotice(state, `${state.nick}: ${describeFault(fault)}`, input);
 	const event = {at: input.now, replica: null, kind: 'command', text: describeFault(fault)} as const;
-	const localEvents = [...withFault.localEvents, event].slice(-maxNotices);
-	const next: UiState = {...withFault, localEvents, followsLeader: true};
+	const localEvents = [...state.localEvents, event].slice(-maxNotices);
+	const next: UiState = {...state, localEvents, followsLeader: true};
 	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
 }
 
-/** Handles Ctrl+C: moves a draft to the history, cancels a reply or an edit, or else quits if pressed twice within `quitConfirmMs`. */
+/**
+ * Handles Ctrl+C: moves a draft to the history, cancels a reply or an edit, or else quits if pressed twice
+ * within `quitConfirmMs`.
+ */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (state.line.text !== '' && showsChat(state.view)) {
 		const cleared = withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input);
@@ -107,7 +109,7 @@ export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 		return ask(state, quitDialog(state, input), input, dependentClientCount(state, input) === 0);
 	const undecided = undecidedMessages(input.client).length;
 	const stop = input.info.ownsReplicas ? ' and stops the replicas; /quit can leave them running' : '';
-	const warning = undecided === 0 ? stop : ` (${undecided} of your messages not decided yet)`;
+	const warning = undecided === 0 ? stop : ` (${undecided} of your messages not delivered yet)`;
 	return withEffects({
 		...withToast(state, `Ctrl+C again quits${warning}`, input),
 		quitArmedUntil: input.now + quitConfirmMs,
@@ -167,7 +169,7 @@ function quitDialog(state: UiState, input: ScreenInput): ActionDialog {
 					]),
 			...(undecided === 0
 				? []
-				: [`${undecided} of your messages ${undecided === 1 ? 'is' : 'are'} not decided yet.`]),
+				: [`${undecided} of your messages ${undecided === 1 ? 'is' : 'are'} not delivered yet.`]),
 		],
 		confirmLabel: ownsReplicas ? 'stop them' : 'quit',
 		onConfirm: {type: 'quit'},

@@ -101,7 +101,7 @@ export function refusalToLeave(state: UiState, {client}: ScreenInput): string | 
 	if (open === undefined) return null;
 	return open.state === 'failed'
 		? 'a message failed here: /resend or /cancel it first'
-		: 'one of your messages is not decided yet';
+		: 'one of your messages is not delivered yet';
 }
 
 /** Closes the current conversation and switches to the previous one in the list. */

@@ -5,7 +5,7 @@ import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
 import {showConversation, showNextConversation} from './conversations.ts';
-import {leaveView, refusalOfView, showNextView} from './display.ts';
+import {hidesCluster, leaveView, refusalOfView, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
@@ -38,6 +38,7 @@ const quitHint: Hint = (_, {info}) => (info.isMonitor ? 'quit' : undefined);
 const stopHint: Hint = ({load}) => (isRunning(load) && !load?.isStopping ? 'stop' : 'close');
 const chatHint: Hint = (state, input) =>
 	refusalOfView(state.chatView, state, input) === null ? 'chat' : undefined;
+const nextViewHint: Hint = (state, input) => (hidesCluster(state, input) ? undefined : 'next screen');
 /** Returns a hint that depends on whether the input line accepts messages or only commands. */
 const lineHint =
 	(forMessages: string, forCommands?: string): Hint =>
@@ -55,7 +56,7 @@ const keyTable: KeyTable = {
 			['shift+tab'],
 			'next screen: chat, monitor, log, events',
 			(state, input) => withEffects(showNextView(state, input)),
-			'next screen',
+			nextViewHint,
 		],
 		[
 			['alt+down'],

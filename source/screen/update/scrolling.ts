@@ -165,4 +165,4 @@ function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
 }
 
 const privateText = (position: number): string =>
-	`#${position} is not shown: it is an edit or a reaction, private, or from before this log`;
+	`#${position} is not shown: it is an edit or a reaction, private, or no longer stored`;

@@ -1,17 +1,13 @@
 import {isUnloaded} from '../../chat/client/message-history.ts';
-import {describeEvent} from '../../chat/protocol/event-text.ts';
-import type {ReplicaEvent} from '../../chat/protocol/events.ts';
 import {safeLine} from '../../common/safe-text.ts';
-import {type ReplicaId, viewName} from '../../consensus/index.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
 import {
-	connectionText,
 	currentLeader,
 	describeProblem,
+	divergenceText,
 	hasQuorum,
-	isShownInChat,
 	isUp,
 	type ReplicaState,
-	replicaNames,
 	type ScreenInput,
 	stateOf,
 } from '../cluster-view.ts';
@@ -21,6 +17,7 @@ import {type Effect, joinedRooms, type LocalEvent, type UiState, type UpdateResu
 import {assignNickTones} from '../theme.ts';
 import {refreshDialog} from './confirmations.ts';
 import {isReading, withMissed} from './conversations.ts';
+import {withIncident} from './incidents.ts';
 import {withPeople, withRenames} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
 import {andThen, maxNotices, withNotice} from './results.ts';
@@ -29,10 +26,8 @@ import {findNotification, mentionedByEdit, withoutWithdrawnMentions, withUnread}
 
 /** The maximum number of messages, across all rooms, to scan when loading history to fill the screen. */
 const maxBackfill = 200_000;
-/** Maximum expected delay between a fault command and the replicas' events that report it. */
-const commandEventWindowMs = 5000;
 
-/** Reacts to store changes: new messages, mentions, replica events, divergence and connection state. */
+/** Reacts to store changes: new messages, mentions, incidents, divergence and the loss of access. */
 export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult {
 	const state = withRenames(before, input);
 	const effects: Effect[] = [];
@@ -62,11 +57,9 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 
 	next = withNickTones(withReadElsewhere(withoutWithdrawnMentions(next, input), input), input);
 	if (joinedRooms(next).join() !== joinedRooms(state).join()) effects.push({type: 'presence'});
-	next = withReplicaStates(withReplicaEvents(withLogEnd(next, input), input), input);
+	next = withReplicaStates(withIncident(withLogEnd(next, input), input), input);
 	if (input.monitor.agreement.state === 'diverged' && !state.sawDivergence) {
-		next = withNotice({...next, sawDivergence: true}, input.monitor.agreement.description, input, {
-			isError: true,
-		});
+		next = withNotice({...next, sawDivergence: true}, divergenceText(input), input, {isError: true});
 		effects.push({type: 'bell'});
 	}
 
@@ -79,7 +72,7 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 	)
 		effects.push({type: 'loadHistory', position: gap.position + 1, by: -1});
 	if (next.followsLeader) next = {...next, selectedReplica: leaderOrOther(next.selectedReplica, input)};
-	next = withPeople(withConnection(refreshDialog(next, input), input), input);
+	next = withPeople(withDenial(refreshDialog(next, input), input), input);
 	return andThen({state: next, effects}, updated => beginWaitingSearch(updated, input));
 }
 
@@ -147,67 +140,10 @@ function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState
 	return {...state, replicaStates, localEvents: [...state.localEvents, ...changes].slice(-maxNotices)};
 }
 
-/** Adds notices for important replica events (operators only), sorted by time because some arrive late. */
-function withReplicaEvents(state: UiState, {monitor, info, now}: ScreenInput): UiState {
-	const {events} = monitor;
-	const newest = events.at(-1);
-	if (info.isMember || newest === undefined || newest === state.lastNotifiedEvent) return state;
-	const from = state.lastNotifiedEvent === null ? 0 : events.lastIndexOf(state.lastNotifiedEvent) + 1;
-	const notices = [...state.notices];
-	for (const event of events.slice(from)) {
-		if (!isShownInChat(event) || isOwnCommand(state, event)) continue;
-		const {replica, view} = event;
-		const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
-		// Injected faults are not tied to a view.
-		const viewText = 'by' in event ? '' : `, view ${viewName(view)}`;
-		const key = `${viewText}: ${describeEvent(event, slotName)}`;
-		const at = Math.min(event.at, now);
-		const earlier = notices.findIndex(
-			({report, at: reportedAt}) =>
-				report?.key === key && !report.replicas.includes(replica) && at - reportedAt < commandEventWindowMs,
-		);
-		const replicas = [...(notices[earlier]?.report?.replicas ?? []), replica].sort(
-			(one, other) => one - other,
-		);
-		if (earlier !== -1) notices.splice(earlier, 1);
-		notices.push({
-			afterPosition: 0,
-			conversation: state.conversation,
-			at,
-			text: `${replicaNames(replicas)}${viewText}: ${describeEvent(event, slotName, replicas.length)}`,
-			report: {key, replicas},
-			isError: false,
-			kind: 'event',
-		});
-	}
-
-	notices.sort((one, other) => one.at - other.at);
-	return {...state, lastNotifiedEvent: newest, notices: notices.slice(-maxNotices)};
-}
-
-/** Whether an event reports a fault injected from this TUI, whose outcome has already been shown. */
-const isOwnCommand = ({localEvents, nick}: UiState, event: ReplicaEvent): boolean =>
-	'by' in event &&
-	event.by === nick &&
-	localEvents.some(
-		({kind, at: requestedAt}) =>
-			kind === 'command' && Math.abs(event.at - requestedAt) < commandEventWindowMs,
-	);
-
-function withConnection(state: UiState, input: ScreenInput): UiState {
-	const {client, info, now} = input;
-	const {state: connectionState, isDenied} = client.connection;
-	const description = connectionText(input);
-	const isOffline = connectionState === 'offline';
-	// The reason can differ between reconnect attempts, so leave it to the status line and notify once.
-	const changing = isOffline && !isDenied ? connectionState : description;
-	const reported = connectionState === 'connecting' ? state.lastConnectionDescription : changing;
-	if (reported === state.lastConnectionDescription) return state;
-	// Before the first successful connection, the status line is enough.
-	const isExpected = info.startupStatus !== null || !isOffline;
-	if (state.lastConnectionDescription === '' && connectionState !== 'online' && isExpected) return state;
-	const next = {...state, lastConnectionDescription: reported};
-	if (state.lastConnectionDescription === '' && !isOffline) return next;
-	const text = isOffline && !isDenied ? `${description}; ${info.startAdvice}` : description;
-	return withNotice(next, text, {now}, {isError: connectionState === 'no quorum' || isOffline});
+/** Explains a loss of access in the chat, because the status line may cut the explanation short. */
+function withDenial(state: UiState, input: ScreenInput): UiState {
+	const {state: connectionState, isDenied, description} = input.client.connection;
+	if (connectionState === 'online' && state.denial !== null) return {...state, denial: null};
+	if (!isDenied || description === state.denial) return state;
+	return withNotice({...state, denial: description}, description, input, {isError: true});
 }

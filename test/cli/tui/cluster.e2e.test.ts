@@ -129,7 +129,7 @@ describe('TUI on a running cluster', () => {
 		await screen.waitUntil(/alice> first[\s│]+second[\s│]+third/);
 		screen.write('\r');
 		await waitUntil(() => lastMessage() === 'first\nsecond\nthird', 'what was typed');
-		await screen.waitUntil(/alice ✓ first.*#\d+[\s│]+┊ second[\s│]+┊ third /);
+		await screen.waitUntil(/alice ✓ first[\s│]+┊ second[\s│]+┊ third .*#\d+/);
 		screen.write(`${escapeByte}[200~a\r\nb\rc${escapeByte}[201~`);
 		await screen.waitUntil(/alice> a[\s│]+b[\s│]+c/);
 		screen.write('\r');
@@ -208,7 +208,7 @@ describe('TUI on a running cluster', () => {
 		await Promise.all([0, 1, 2].filter(id => id !== next).map(id => replicas.kill(id)));
 		await screen.waitUntil(/✗ offline/);
 		await screen.waitUntil(/retry in \ds/);
-		expect(screen.text).toMatch(/offline: no replica can be reached \(r0/);
+		await screen.waitUntil(/offline; \/restart starts them again/);
 		await screen.type('is anybody there?\r');
 		await screen.waitUntil(/is anybody there\? +queued/);
 		await Promise.all([0, 1, 2].map(id => replicas.launch(id)));
@@ -260,9 +260,9 @@ describe('TUI on a running cluster', () => {
 		await screen.type('before the skip\r');
 		await screen.waitUntil(/✓ before the skip/);
 		await screen.type('/skip!\r');
-		await screen.waitUntil(/skips slot \d+:/);
+		await screen.waitUntil(/skips slot \d+/);
 		await screen.type('/heal\r');
-		await screen.waitUntil(/healed/);
+		await screen.waitUntil(() => screen.rawOutput.includes('healed'));
 		await screen.type('no hole\r');
 		await screen.waitUntil(/✓ no hole/);
 		expect(await directory.run(['skip'])).toMatchObject({code: 0});
@@ -353,7 +353,7 @@ describe('TUI on a running cluster', () => {
 		const next = open(['--plain', '--nick', 'alice']);
 		await next.waitUntil(/#\d+ @alice alice: also to myself\n[\s\S]*you are alice, in #main/);
 		expect(next.text).not.toMatch(/in ops|load/);
-	}, 20_000);
+	}, 60_000);
 
 	test('shows --batch in the TUI, and prints the summary when it ends or is interrupted', async () => {
 		const short = open(['--batch', '200', '--clients', '4']);

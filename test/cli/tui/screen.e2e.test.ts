@@ -25,12 +25,14 @@ describe('TUI', () => {
 		await first.waitUntil(/notices: off/);
 		await first.type('/chat\r');
 		await first.waitUntil(/─ Rooms/);
+		await first.type('/set sidebar off\r');
+		await first.waitUntil(/^╭─ #main ─+╮$/m);
 		await first.type('/quit\r');
 		await first.waitForExit();
 		const second = open(['--read-only']);
-		await second.waitUntil(/─ Rooms/);
+		await second.waitUntil(/^╭─ #main ─+╮$/m);
 		await second.type('/set \r');
-		await second.waitUntil(/theme light, notices off/);
+		await second.waitUntil(/theme light, notices off, sidebar off/);
 	}, 30_000);
 
 	test('supports chat, faults, resizing and exit with two users', async () => {
@@ -87,12 +89,11 @@ describe('TUI', () => {
 		await alice.type('said to nobody\r');
 		await alice.waitUntil(/said to nobody +(queued|sent|retry)/);
 		await bob.waitUntil(/no quorum/);
-		for (const id of [leader, other]) {
+		for (const [index, id] of [leader, other].entries()) {
 			await alice.type(`/restart r${id}\r`);
-			await alice.waitUntil(new RegExp(`restarted: r${id}`));
+			await alice.waitUntil(new RegExp(`up ${2 + index}/3`));
 		}
 
-		await alice.waitUntil(/up 3\/3/);
 		await alice.waitUntil(/said to nobody +(decided )?#\d+/);
 		await bob.waitUntil(/said to nobody/);
 		expect(bob.text.match(/said to nobody/g)).toHaveLength(1);
@@ -101,13 +102,13 @@ describe('TUI', () => {
 		await alice.type('/skip\r');
 		await alice.waitUntil(/skips its next free slot/);
 		await alice.confirm();
-		const slot = Number(/skips slot (\d+):/.exec(await alice.waitUntil(/skips slot \d+:/))?.[1]);
+		const slot = Number(/will skip slot (\d+)/.exec(await alice.waitUntil(/will skip slot \d+/))?.[1]);
 		await alice.type('above the hole\r');
 		await alice.waitUntil(new RegExp(`waiting: slot ${slot} is a hole`));
 		await alice.waitUntil(/r0 .*○ +▓[\s\S]*r1 .*○ +▓[\s\S]*r2 .*○ +▓/);
 		await alice.waitUntil(/above the hole +(decided )?#\d+/);
 		await alice.waitUntil(/r0 .*■ +∅ +■[\s\S]*r1 .*■ +∅ +■[\s\S]*r2 .*■ +∅ +■/);
-		await alice.waitUntil(new RegExp(`proposes a no-op: no promise .*\\n.*reported slot ${slot}`));
+		await alice.waitUntil(new RegExp(`proposes a no-op: no promise.*\\n.* slot ${slot}\\b`));
 
 		await alice.type('my draft');
 		expect([alice.overflowCount, bob.overflowCount]).toEqual([0, 0]);

@@ -183,7 +183,7 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 	screen.write('\u0015');
 	for (const [index, text] of wide.entries()) {
 		screen.write(`${text.slice(0, 40).toWellFormed()}\r`);
-		await screen.waitUntil(shown => (shown.match(/alice ✓ .*#\d+/g) ?? []).length === index + 1);
+		await screen.waitUntil(shown => (shown.match(/alice ✓ /g) ?? []).length === index + 1);
 	}
 
 	expectAlignedBorders(screen);

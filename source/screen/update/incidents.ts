@@ -1,0 +1,133 @@
+/**
+ * Sums up each incident in the cluster as one notice, which is rewritten as the incident goes on. The details
+ * are in the events pane. Members are told only how long the chat was unavailable.
+ */
+import type {MonitoredReplica} from '../../chat/monitor/monitor-store.ts';
+import {viewName} from '../../consensus/index.ts';
+import {
+	currentLeader,
+	formatDuration,
+	isIsolated,
+	isOutdated,
+	replicaNames,
+	type ScreenInput,
+	stateOf,
+} from '../cluster-view.ts';
+import type {ClusterFacts, Incident, Subject, UiState} from '../state.ts';
+import {withNotice} from './results.ts';
+
+/** An incident ends when the chat has been available, and nothing has changed, for this long. */
+const settleMs = 10_000;
+/** How long the chat must wait, for example for an election, before a member is told. */
+const noticeableMs = 2000;
+
+/** Starts, updates or ends the current incident. */
+export function withIncident(state: UiState, input: ScreenInput): UiState {
+	const {client, now} = input;
+	const isOnline = client.connection.state === 'online';
+	const observed = factsOf(input);
+	const changes = [...observed].filter(([subject, fact]) => fact !== state.clusterFacts.get(subject));
+	const open = state.incident !== null && now < state.incident.endsAt ? state.incident : null;
+	const outage = outageAfter(open?.outage ?? null, state.hasBeenOnline, input);
+	if (changes.length === 0 && open === null && outage === null && (state.hasBeenOnline || !isOnline))
+		return state;
+
+	const clauses = withChanges(open?.clauses ?? new Map(), state.clusterFacts, changes);
+	const next: UiState = {
+		...state,
+		clusterFacts: new Map([...state.clusterFacts, ...changes]),
+		hasBeenOnline: state.hasBeenOnline || isOnline,
+	};
+	if (clauses.size === 0 && outage === null) return next;
+	const startedAt = open?.startedAt ?? now;
+	const isSettling = isOnline && !observed.get('skip');
+	const earlierEnd = open === null || changes.length > 0 ? Number.POSITIVE_INFINITY : open.endsAt;
+	const endsAt = isSettling ? Math.min(earlierEnd, now + settleMs) : Number.POSITIVE_INFINITY;
+	const updated = {...next, incident: {startedAt, endsAt, clauses, outage}};
+	const text = describeIncident(clauses, outage);
+	if (text === (open === null ? '' : describeIncident(open.clauses, open.outage))) return updated;
+	const notice = {at: startedAt, text, isError: outage?.isOver === false, kind: 'incident'} as const;
+	const index = state.notices.findLastIndex(({kind, at}) => kind === 'incident' && at === startedAt);
+	return index === -1
+		? withNotice(updated, text, input, notice)
+		: {...updated, notices: state.notices.with(index, {...state.notices[index]!, ...notice})};
+}
+
+/** Returns what is known of the cluster now. Subjects that are unknown for the moment are left out. */
+function factsOf({monitor, info}: ScreenInput): ClusterFacts {
+	if (info.isMember) return new Map();
+	const {id: leader, view} = currentLeader(monitor);
+	const skipper = monitor.replicas.find(each => !isOutdated(each) && each.status!.skippedSlot !== null);
+	const facts: ReadonlyArray<readonly [Subject, string | null]> = [
+		['skip', skipper ? `r${skipper.id} skips slot ${skipper.status!.skippedSlot!.slot}` : ''],
+		...monitor.replicas.map(replica => [replica.id, conditionOf(replica)] as const),
+		['leader', leader === null || view === null ? null : `r${leader} leads view ${viewName(view)}`],
+	];
+	return new Map(facts.flatMap(([subject, fact]) => (fact === null ? [] : [[subject, fact]])));
+}
+
+/** Describes what is wrong with a replica: empty if nothing is, and null if that is unknown. */
+function conditionOf(replica: MonitoredReplica): string | null {
+	const {status, killedBy} = replica;
+	const state = stateOf(replica);
+	// A restarting replica reaches its peers before this monitor, so it briefly appears as `unseen`.
+	if (status === null || state === 'unknown' || state === 'unseen' || state === 'denied') return null;
+	if (state === 'down' || state === 'silent') return killedBy === null ? state : `killed by ${killedBy}`;
+	if (isIsolated(replica)) return 'isolated';
+	const loss = status.faults?.loss ?? 0;
+	return loss > 0 ? `at ${Math.round(loss * 100)}% loss` : '';
+}
+
+/** Adds changes to the clauses of an incident. The first thing that is learned about a subject is no change. */
+function withChanges(
+	clauses: ClusterFacts,
+	known: ClusterFacts,
+	changes: ReadonlyArray<readonly [Subject, string]>,
+): ClusterFacts {
+	const next = new Map(clauses);
+	for (const [subject, fact] of changes) {
+		const before = known.get(subject);
+		if (before === undefined) continue;
+		if (fact !== '') next.set(subject, fact);
+		else if (subject !== 'skip') next.set(subject, clauses.has(subject) ? `${before}, up again` : 'up again');
+	}
+
+	return next;
+}
+
+/** Starts, updates or ends the period in which the chat is unavailable. */
+function outageAfter(
+	before: Incident['outage'],
+	hasBeenOnline: boolean,
+	input: ScreenInput,
+): Incident['outage'] {
+	const {client, info, now} = input;
+	const {state, sinceMs, isDenied, description} = client.connection;
+	const running = before?.isOver === false ? before : null;
+	if (state === 'online' || isDenied) {
+		if (running === null) return before;
+		const text = `the chat was unavailable for ${formatDuration(now - running.sinceMs)}`;
+		return {...running, text, isOver: true};
+	}
+
+	const isLasting = info.isMember ? now - sinceMs >= noticeableMs : state === 'no quorum';
+	// Until the first connection, the status line is enough, unless nothing answers at all.
+	const starts = state === 'offline' ? info.startupStatus === null : hasBeenOnline && isLasting;
+	if (state === 'connecting' || (running === null && !starts)) return before;
+	const advice = state === 'offline' ? `; ${info.startAdvice}` : '';
+	// The status line already tells a member all there is to know.
+	const text = info.isMember ? '' : description + advice;
+	return {sinceMs: running?.sinceMs ?? sinceMs, text, isOver: false};
+}
+
+/** Joins the clauses in the order in which they arose. Replicas in the same condition share a clause. */
+function describeIncident(clauses: ClusterFacts, outage: Incident['outage']): string {
+	const texts = Array.from(
+		Map.groupBy(clauses.keys(), subject => clauses.get(subject)!),
+		([fact, subjects]) => {
+			const ids = subjects.filter(subject => typeof subject === 'number').sort((one, other) => one - other);
+			return ids.length === 0 ? fact : `${replicaNames(ids)} ${fact}`;
+		},
+	);
+	return [...texts, ...(outage === null ? [] : [outage.text])].join('; ');
+}

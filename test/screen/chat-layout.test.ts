@@ -1,0 +1,128 @@
+import {describe, expect, test} from '@jest/globals';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {drawScreen} from '../../source/screen/screen-content.ts';
+import {newConversation, type UiState} from '../../source/screen/state.ts';
+import {textOf} from '../../source/screen/text-rows.ts';
+import {
+	chatMessageOf,
+	expectWholeScreen,
+	noon,
+	paneText,
+	pendingOf,
+	pictureOf,
+	press,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+const own = {client: 'a'.repeat(32), nick: 'alice'};
+const chat = uiStateOf({view: 'chat'});
+const inputOf = (messages: readonly Partial<ChatMessage>[], columns = 80, isMember = true) =>
+	screenInputOf({
+		info: {isMember},
+		client: {messages: messages.map((message, index) => chatMessageOf(index + 1, message))},
+		columns,
+		rows: 24,
+	});
+/** Returns the rows below the date. */
+const rowsOf = (input: ReturnType<typeof inputOf>, state = chat) =>
+	paneText('chat', state, input).split('─\n').at(-1)!.trimEnd().split('\n');
+const withRooms = (...names: readonly string[]): UiState => ({
+	...chat,
+	conversations: [...chat.conversations, ...names.map(name => ({...newConversation(name), unreadCount: 3}))],
+});
+
+describe('the sidebar', () => {
+	const long = `#${'long'.repeat(7)}`;
+
+	test('leaves at least 55 columns for text in every window of 80 columns or more', () => {
+		const text = 'x'.repeat(55);
+		for (let columns = 80; columns <= 130; columns++)
+			for (const view of ['chat', 'split'] as const) {
+				const input = inputOf([{...own, text}], columns);
+				const content = drawScreen({...withRooms(long), view}, input);
+				expect(content.panes.chat!.rows.map(textOf).join('\n')).toContain(text);
+				if (columns % 10 === 2) expectWholeScreen(content);
+			}
+	});
+
+	test('is as wide as its names need, up to a limit at which unread counts stay visible', () => {
+		const input = inputOf([], 120);
+		const widthWith = (name: string) => drawScreen(withRooms(name), input).panes.rooms?.width;
+		expect(['#ops', '#release-notes', long].map(widthWith)).toEqual([18, 22, 26]);
+		expect(paneText('rooms', withRooms(long), input)).toMatch(/#long\w+… 3\n/);
+	});
+
+	test('is replaced by a list in the title if the window is narrow, or after /set sidebar off', () => {
+		const wide = inputOf([], 120);
+		const hidden = press(withRooms('#ops'), "'/set sidebar off' enter", wide).state;
+		for (const text of [pictureOf(withRooms('#ops'), inputOf([])), pictureOf(hidden, wide)]) {
+			expect(text).toContain('╭─ [#main]  #ops 3 ');
+			expect(text).not.toContain('Rooms');
+		}
+	});
+
+	test('gives mentions priority in a title that cannot list all unread rooms', () => {
+		const {conversations} = withRooms(...Array.from({length: 12}, (_, index) => `#room${index}`));
+		const mentioned = {
+			...newConversation('#late'),
+			unreadCount: 1,
+			mentions: [{position: 1, author: 'bob', since: 1}],
+		};
+		expect(pictureOf({...chat, conversations: [...conversations, mentioned]}, inputOf([]))).toContain(
+			'#late 1!',
+		);
+	});
+});
+
+describe('the label of a message', () => {
+	const full = 'x'.repeat(59);
+
+	test('takes no width from the text', () => {
+		expect(rowsOf(inputOf([{...own, text: `${full} end`}], 80, false))).toEqual([
+			` 11:58    alice ✓ ${full}`,
+			expect.stringMatching(/^ {18}end +#1$/),
+		]);
+	});
+
+	test('gets a row of its own after a full one, once the message has waited', () => {
+		const rowsAt = (now: number) =>
+			rowsOf(screenInputOf({client: {pending: [pendingOf({text: full})]}, columns: 80, now})).slice(-2);
+		expect(rowsAt(noon + 10)).toEqual(['', ` 12:00    alice … ${full}`]);
+		expect(rowsAt(noon + 3000)).toEqual([` 12:00    alice … ${full}`, 'queued, 3s'.padStart(77)]);
+	});
+});
+
+describe('the columns under time and nick', () => {
+	const code = 'const total = items.filter(item => item.visible).map(({price}) => price);';
+	const link = 'https://git.example.com/shop/backend/pull/1482/files#diff-0123456789';
+
+	test('are used by a whole code block if one of its lines needs them', () => {
+		expect(rowsOf(inputOf([{text: `\`\`\`\n${code}\n  more\n\`\`\`\nor\n\`\`\`\nshort\n\`\`\``}]))).toEqual([
+			' 11:58      bob',
+			` │ ${code}`,
+			' │   more',
+			'                  ┊ or',
+			'                  │ short',
+		]);
+	});
+
+	test('are used by a link that would otherwise be split, behind a gutter', () => {
+		const input = inputOf([{text: `PR is up: ${link} please review`}]);
+		expect(rowsOf(input)).toEqual([
+			' 11:58      bob   PR is up:',
+			` ┊ ${link}`,
+			'                  please review',
+		]);
+		const spans = drawScreen(chat, input).panes.chat!.rows.flat();
+		expect(spans.flatMap(each => each.link?.href ?? [])).toEqual([link]);
+	});
+});
+
+test('quotes a code block without its fences', () => {
+	const reference = {kind: 'reply', position: 1, nick: 'bob'} as const;
+	const input = inputOf([{text: '```js\nlet a;\nlet b;\n```'}, {text: 'why?', target: {reference}}]);
+	const text = pictureOf(press(chat, 'shift+up up r', input).state, input);
+	expect(text).toContain('↱ bob: let a; let b; ');
+	expect(text).toContain('replying to bob: let a; let b; ─');
+});

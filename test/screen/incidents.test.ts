@@ -1,0 +1,160 @@
+import {describe, expect, test} from '@jest/globals';
+import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
+import type {UiState} from '../../source/screen/state.ts';
+import {
+	applyEvents,
+	chatMessageOf,
+	downReplica,
+	news,
+	noon,
+	paneText,
+	pictureOf,
+	press,
+	reporting,
+	screenInputOf,
+	uiStateOf,
+} from './fixtures.ts';
+
+type Change = NonNullable<Parameters<typeof screenInputOf>[0]>;
+
+/** Describes three replicas that follow the leader of `view`, except for `others`. */
+const cluster = (view: number, ...others: readonly MonitoredReplica[]): Change => ({
+	monitor: {
+		replicas: [0, 1, 2].map(
+			id => others.find(other => other.id === id) ?? reporting(id, {view, leader: view % 3}),
+		),
+	},
+});
+const killed = (id: number): MonitoredReplica => ({...downReplica(id), killedBy: 'ta'});
+const electing = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
+const offline = {state: 'offline', description: 'offline: no replica can be reached'} as const;
+
+/** Applies each change at its second. The window first sees a healthy cluster. */
+function stateAfter(steps: ReadonlyArray<readonly [second: number, Change]>, isMember = false): UiState {
+	return [[0, cluster(0)] as const, ...steps].reduce(
+		(state, [second, change]) => {
+			const now = noon + second * 1000;
+			const connection = {sinceMs: now, ...change.connection};
+			return applyEvents(state, [news], screenInputOf({...change, connection, now, info: {isMember}})).state;
+		},
+		uiStateOf({view: 'chat'}),
+	);
+}
+
+const linesOf = ({notices}: UiState) => notices.map(({text}) => text);
+const failover = [
+	[1, {...cluster(0, killed(0)), connection: electing}],
+	[2, cluster(1, killed(0))],
+] as const;
+
+describe('an incident', () => {
+	test('is one line, from the fault to the new leader', () => {
+		expect(linesOf(stateAfter([]))).toEqual([]);
+		expect(linesOf(stateAfter(failover))).toEqual(['r0 killed by ta; r1 leads view 1']);
+	});
+
+	test('includes a quick return, whereas a later one is a line of its own', () => {
+		expect(linesOf(stateAfter([...failover, [5, cluster(1)]]))).toEqual([
+			'r0 killed by ta, up again; r1 leads view 1',
+		]);
+		expect(linesOf(stateAfter([...failover, [60, cluster(1)]]))).toEqual([
+			'r0 killed by ta; r1 leads view 1',
+			'r0 up again',
+		]);
+	});
+
+	test('lasts for as long as a skipped slot holds up the chat', () => {
+		const skipping = cluster(
+			0,
+			reporting(0, {view: 0, leader: 0, skippedSlot: {slot: 21, remainingMs: null}}),
+		);
+		const waiting = {state: 'waiting', description: 'waiting: slot 21 is a hole'} as const;
+		const state = stateAfter([
+			[1, skipping],
+			[30, {...skipping, connection: waiting}],
+			[50, cluster(1, killed(0))],
+		]);
+		expect(linesOf(state)).toEqual(['r0 skips slot 21; r0 killed by ta; r1 leads view 1']);
+	});
+
+	test('gives advice during an outage, and its duration afterwards', () => {
+		const down = {...cluster(0, killed(0), killed(1), killed(2)), connection: offline};
+		expect(stateAfter([[1, down]]).notices).toMatchObject([
+			{
+				text: 'r0 r1 r2 killed by ta; offline: no replica can be reached; start one: paxos-chat cluster',
+				isError: true,
+			},
+		]);
+		const {notices} = stateAfter([
+			[1, down],
+			[41, cluster(1)],
+		]);
+		expect(notices).toMatchObject([
+			{
+				text: 'r0 r1 r2 killed by ta, up again; r1 leads view 1; the chat was unavailable for 40s',
+				isError: false,
+			},
+		]);
+	});
+
+	test('reaches a member only if the chat was unavailable for long enough to notice', () => {
+		expect(linesOf(stateAfter(failover, true))).toEqual([]);
+		const stuck = {...cluster(0, killed(0)), connection: {...electing, sinceMs: noon + 1000}};
+		expect(linesOf(stateAfter([[4, stuck]], true))).toEqual([]);
+		const ended = stateAfter(
+			[
+				[4, stuck],
+				[9, cluster(1)],
+			],
+			true,
+		);
+		expect(linesOf(ended)).toEqual(['the chat was unavailable for 8s']);
+	});
+
+	test('is hidden exactly where Events is visible', () => {
+		const state = stateAfter(failover);
+		const chatIn = (view: 'chat' | 'split', columns: number) =>
+			paneText('chat', {...state, view}, screenInputOf({columns, client: {messages: [chatMessageOf(1)]}}));
+		expect(chatIn('chat', 120)).toContain('r0 killed by ta');
+		expect(chatIn('split', 80)).toContain('r0 killed by ta');
+		expect(chatIn('split', 120)).not.toContain('r0');
+	});
+
+	test('leaves its advice in the border where Events is visible', () => {
+		const input = screenInputOf({...cluster(0, killed(0), killed(1), killed(2)), connection: offline});
+		expect(pictureOf(uiStateOf(), input)).toContain('╰─ offline; start one: paxos-chat cluster');
+	});
+});
+
+test('a fault command adds no line to the chat', () => {
+	const {state, effects} = press(uiStateOf(), "'/kill r1!' enter");
+	expect(effects).toContainEqual({type: 'fault', fault: {kind: 'kill', ids: [1]}});
+	expect(state.notices).toEqual([]);
+});
+
+test('a loss of access is explained once, also where Events is visible', () => {
+	const connection = {state: 'offline', isDenied: true, description: 'this invitation was revoked'} as const;
+	const input = screenInputOf({connection});
+	const {state} = applyEvents(uiStateOf(), [news, news], input);
+	expect(paneText('chat', state, input).match(/this invitation was revoked/g)).toHaveLength(1);
+});
+
+test('Events names a view or a slot once in each entry', () => {
+	const at = {at: noon, replica: 1, view: 2};
+	const events = [
+		{...at, type: 'viewEntered', reason: {type: 'message', peer: 0}},
+		{...at, type: 'following', leader: 2},
+		{...at, type: 'skipRequested', slot: 21, by: 'ta'},
+		{...at, type: 'holeFilled', slot: 21},
+	] as const;
+	expect(paneText('events', uiStateOf(), screenInputOf({monitor: {events}, columns: 150}))).toContain(
+		[
+			'enters view 2: learned of it from r0',
+			'view 2: follows r2',
+			'will skip slot 21, as requested by ta',
+			'slot 21: the hole is filled',
+		]
+			.map(text => ` 12:00:00 r1    ${text}\n`)
+			.join(''),
+	);
+});
