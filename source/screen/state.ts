@@ -155,7 +155,7 @@ export const startedLoad = ({
 /** Maximum frame rate for updates that the user did not cause. */
 export const refreshHz = 5;
 
-export type UnreadMention = Pick<ChatMessage, 'position' | 'author'> & {
+type UnreadMention = Pick<ChatMessage, 'position' | 'author'> & {
 	/** The position of the edit that added the mention, or else of the message. */
 	readonly since: number;
 };

@@ -20,10 +20,13 @@ export const addressedNicks = (text: string): ReadonlySet<string> =>
 export const nicksAfterAt = (text: string): ReadonlySet<string> =>
 	new Set(addressesIn(text).flatMap(([, at]) => at ?? []));
 
+/** Parsing a crafted text takes milliseconds, and the IRC gateway asks about each message once for every user. */
+const addressedByMessage = new WeakMap<ChatMessage, ReadonlySet<string>>();
+
 /** Whether a message is public, was written by someone else, and explicitly mentions one of a person's nicks. */
 export function isMentionOf(message: ChatMessage, nicks: readonly string[]): boolean {
 	if (isPrivate(message) || message.target?.isTopic || nicks.includes(message.nick)) return false;
-	// Parsing Markdown is slow, so first look for the nick in the raw text.
-	const text = searchable(message.text);
-	return nicks.map(searchable).some(nick => text.includes(nick) && addressedNicks(message.text).has(nick));
+	const addressed = addressedByMessage.get(message) ?? addressedNicks(message.text);
+	addressedByMessage.set(message, addressed);
+	return nicks.some(nick => addressed.has(searchable(nick)));
 }

@@ -88,7 +88,7 @@ const placeholder = '\ufffc';
 export function proseOf(message: string): string {
 	if (!message.includes('`') && !message.includes('://')) return message;
 	const withoutCode = (line: string) =>
-		line.includes('`')
+		/`.*`/.test(line)
 			? parseInline(line)
 					.map(({text, style}) => (style === 'code' ? placeholder : text))
 					.join('')
