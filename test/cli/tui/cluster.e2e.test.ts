@@ -351,7 +351,7 @@ describe('TUI on a running cluster', () => {
 		expect(screen.rawOutput).toMatch(withoutControls);
 		// A new session replays private messages, which may have arrived while the user was offline.
 		const next = open(['--plain', '--nick', 'alice']);
-		await next.waitUntil(/#\d+ @alice alice: also to myself\n[\s\S]*you are alice, in #main/);
+		await next.waitUntil(/#\d+ @ann alice: also to myself\n[\s\S]*you are ann, in #main/);
 		expect(next.text).not.toMatch(/in ops|load/);
 	}, 60_000);
 
