@@ -46,7 +46,13 @@ export type Incident = {
 	readonly endsAt: number;
 	readonly clauses: ClusterFacts;
 	/** The latest period in which the chat was unavailable. */
-	readonly outage: {readonly sinceMs: number; readonly text: string; readonly isOver: boolean} | null;
+	readonly outage: {
+		readonly sinceMs: number;
+		/** The duration of all periods of this incident that are over. */
+		readonly totalMs: number;
+		readonly text: string;
+		readonly isOver: boolean;
+	} | null;
 };
 
 /** An event recorded by the TUI itself: the user's fault command, or a replica state change it observed. */

@@ -111,6 +111,16 @@ describe('an incident', () => {
 		expect(linesOf(ended)).toEqual(['the chat was unavailable for 8s']);
 	});
 
+	test('adds up outages that follow each other, and leaves no blank line during the second', () => {
+		const steps = [
+			[1, {connection: offline}],
+			[4, {}],
+			[6, {connection: offline}],
+		] as const;
+		expect(linesOf(stateAfter(steps, true))).toEqual(['the chat was unavailable for 3s']);
+		expect(linesOf(stateAfter([...steps, [8, {}]], true))).toEqual(['the chat was unavailable for 5s']);
+	});
+
 	test('is hidden exactly where Events is visible', () => {
 		const state = stateAfter(failover);
 		const chatIn = (view: 'chat' | 'split', columns: number) =>

@@ -45,7 +45,7 @@ export function withIncident(state: UiState, input: ScreenInput): UiState {
 	const endsAt = isSettling ? Math.min(earlierEnd, now + settleMs) : Number.POSITIVE_INFINITY;
 	const updated = {...next, incident: {startedAt, endsAt, clauses, outage}};
 	const text = describeIncident(clauses, outage);
-	if (text === (open === null ? '' : describeIncident(open.clauses, open.outage))) return updated;
+	if (text === '' || (open !== null && text === describeIncident(open.clauses, open.outage))) return updated;
 	const notice = {at: startedAt, text, isError: outage?.isOver === false, kind: 'incident'} as const;
 	const index = state.notices.findLastIndex(({kind, at}) => kind === 'incident' && at === startedAt);
 	return index === -1
@@ -106,8 +106,13 @@ function outageAfter(
 	const running = before?.isOver === false ? before : null;
 	if (state === 'online' || isDenied) {
 		if (running === null) return before;
-		const text = `the chat was unavailable for ${formatDuration(now - running.sinceMs)}`;
-		return {...running, text, isOver: true};
+		const totalMs = running.totalMs + now - running.sinceMs;
+		return {
+			...running,
+			totalMs,
+			text: `the chat was unavailable for ${formatDuration(totalMs)}`,
+			isOver: true,
+		};
 	}
 
 	const isLasting = info.isMember ? now - sinceMs >= noticeableMs : state === 'no quorum';
@@ -117,7 +122,7 @@ function outageAfter(
 	const advice = state === 'offline' ? `; ${info.startAdvice}` : '';
 	// The status line already tells a member all there is to know.
 	const text = info.isMember ? '' : description + advice;
-	return {sinceMs: running?.sinceMs ?? sinceMs, text, isOver: false};
+	return {sinceMs: running?.sinceMs ?? sinceMs, totalMs: before?.totalMs ?? 0, text, isOver: false};
 }
 
 /** Joins the clauses in the order in which they arose. Replicas in the same condition share a clause. */
