@@ -260,7 +260,7 @@ describe('TUI on a running cluster', () => {
 		await screen.type('before the skip\r');
 		await screen.waitUntil(/✓ before the skip/);
 		await screen.type('/skip!\r');
-		await screen.waitUntil(/skips slot \d+/);
+		await screen.waitUntil(() => /skips slot \d+/.test(screen.rawOutput));
 		await screen.type('/heal\r');
 		await screen.waitUntil(() => screen.rawOutput.includes('healed'));
 		await screen.type('no hole\r');
