@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import {newConversation, type UiState} from '../../source/screen/state.ts';
+import {type Conversation, newConversation, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
 import {
 	chatMessageOf,
@@ -72,6 +72,23 @@ describe('the sidebar', () => {
 		expect(pictureOf({...chat, conversations: [...conversations, mentioned]}, inputOf([]))).toContain(
 			'#late 1!',
 		);
+	});
+
+	test('counts the unread rooms that do not fit in the title, and marks a mention among them', () => {
+		const names = Array.from({length: 12}, (_, index) => `#room${index}`);
+		const titleOf = (change: Partial<Conversation>, columns = 80) => {
+			const rooms = names.map(name => ({...newConversation(name), ...change}));
+			const state = {...chat, conversations: [...chat.conversations, ...rooms]};
+			return pictureOf(state, inputOf([], columns)).split('\n')[1]!;
+		};
+		const mentions = [{position: 1, author: 'bob', since: 1}];
+		expect(titleOf({unreadCount: 3})).toContain('#room4 3  +7 unread ');
+		expect(titleOf({})).toMatch(/#room\d {2}… /);
+		for (let columns = 40; columns <= 90; columns++) {
+			const title = titleOf({unreadCount: 1, mentions}, columns);
+			const listed = title.match(/#room\d+ 1!/g)?.length ?? 0;
+			expect(title).toContain(`  +${names.length - listed} unread! `);
+		}
 	});
 });
 

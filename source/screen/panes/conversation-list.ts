@@ -95,17 +95,34 @@ function listSpans(state: UiState, input: ScreenInput, width: number): Row {
 			Number(other.isMentioned) - Number(one.isMentioned) ||
 			Number(other.hasUnread) - Number(one.hasUnread),
 	);
-	const fitting = new Set<(typeof pieces)[number]>();
-	let left = width - 3;
-	for (const piece of order) {
-		left -= rowWidth(piece.row) + 2;
-		if (left < -2) break;
-		fitting.add(piece);
+	const listOf = (count: number): Row => {
+		const listed = new Set(order.slice(0, count));
+		const rows = pieces.filter(piece => listed.has(piece)).map(({row}) => row);
+		if (count < order.length) rows.push(hiddenSpans(order.slice(count)));
+		return rows.flatMap((row, index) => (index === 0 ? row : [span('  '), ...row]));
+	};
+
+	let count = 0;
+	let used = -2;
+	for (const {row} of order) {
+		used += rowWidth(row) + 2;
+		if (count > 0 && used > width) break;
+		count++;
 	}
 
-	const shown = pieces.filter(piece => fitting.has(piece)).map(({row}) => row);
-	if (shown.length < pieces.length) shown.push([span(glyphs.more, 'dim')]);
-	return shown.flatMap((row, index) => (index === 0 ? row : [span('  '), ...row]));
+	// Make room for the summary of the others.
+	while (count > 1 && rowWidth(listOf(count)) > width) count--;
+	return listOf(count);
+}
+
+/** Sums up the conversations that are not listed: how many are unread, and whether one has a mention. */
+function hiddenSpans(
+	hidden: ReadonlyArray<{readonly hasUnread: boolean; readonly isMentioned: boolean}>,
+): Row {
+	const unread = hidden.filter(({hasUnread}) => hasUnread);
+	if (unread.length === 0) return [span(glyphs.more, 'dim')];
+	const isMentioned = unread.some(each => each.isMentioned);
+	return [span(`+${unread.length} unread${isMentioned ? '!' : ''}`, isMentioned ? 'warn' : 'accent')];
 }
 
 /** Shows a conversation's name and what is new in it, truncating the name to fit `width`. */
