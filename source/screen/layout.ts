@@ -49,10 +49,14 @@ export function messageArea(state: UiState, input: ScreenInput): Size | null {
 	return chat ? {width: innerSize(chat).width - 2, height: Math.max(1, innerSize(chat).height)} : null;
 }
 
+/** Whether the view has a use for the sidebar. The split view does without it for a single conversation. */
+export const needsSidebar = ({view, conversations}: UiState): boolean =>
+	view === 'chat' || conversations.length > 1;
+
 function chatSizes({width, height}: Size, state: UiState, input: ScreenInput): PaneSizes {
 	const {min, wanted} = sidebarWidths(state, input);
 	const sidebarWidth = Math.min(wanted, width - minChatWidth);
-	const isWanted = state.hasSidebar && (state.view === 'chat' || state.conversations.length > 1);
+	const isWanted = state.hasSidebar && needsSidebar(state);
 	if (!isWanted || sidebarWidth < min || height < 8) return {chat: {width, height}};
 	const roomsHeight = Math.floor(height / 2);
 	return {

@@ -90,6 +90,16 @@ describe('the sidebar', () => {
 			expect(title).toContain(`  +${names.length - listed} unread! `);
 		}
 	});
+
+	test.each([
+		['chat', 120, 'sidebar: on'],
+		['chat', 80, 'sidebar: on, but this window has no room for it'],
+		['split', 200, 'sidebar: on; it appears with a second conversation, if there is room'],
+	] as const)('in the %s view at %d columns, is confirmed with %j', (view, columns, text) => {
+		const hidden = {...chat, view, hasSidebar: false};
+		const {state} = press(hidden, "'/set sidebar on' enter", inputOf([], columns, false));
+		expect(state).toMatchObject({hasSidebar: true, toast: {text}});
+	});
 });
 
 describe('the label of a message', () => {

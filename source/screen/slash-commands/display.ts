@@ -1,7 +1,9 @@
 import {oneOf} from '../../chat/argument-types.ts';
 import {suggestion} from '../../common/suggestion.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import {layoutOf, needsSidebar} from '../layout.ts';
 import {isSetting, type SettingName, settingNames, settingOf, shownValuesOf} from '../settings.ts';
-import type {UpdateResult} from '../state.ts';
+import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
 import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
@@ -63,6 +65,17 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 	if (placeholder === undefined && !values.includes(value))
 		return showError(state, `${name} is ${oneOf(...values).expected}`, input);
 	if (name === 'mouse') return setMouse(state, value === 'on', input);
+	const next = {...state, ...set(state, value)};
 	const place = name === 'notify' ? ` in ${state.conversation}` : '';
-	return withEffects(withToast({...state, ...set(state, value)}, `${name}: ${value}${place}`, input));
+	const caveat = name === 'sidebar' ? sidebarCaveat(next, input) : '';
+	return withEffects(withToast(next, `${name}: ${value}${place}${caveat}`, input));
+}
+
+/** Explains why the chat has no sidebar although it is switched on; empty in all other cases. */
+function sidebarCaveat(state: UiState, input: ScreenInput): string {
+	const {chat, rooms} = layoutOf(state, input).sizes;
+	if (!state.hasSidebar || chat === undefined || rooms !== undefined) return '';
+	return needsSidebar(state)
+		? ', but this window has no room for it'
+		: '; it appears with a second conversation, if there is room';
 }
