@@ -77,9 +77,9 @@ export class LocalReplicas {
 	/**
 	 * Starts the whole cluster if it is local to this machine and not already running; starts nothing with
 	 * --read-only. Resolves with the ids of the started replicas. Throws a UserError if another cluster's
-	 * replicas respond.
+	 * replicas respond. `logStart` gets the line that announces the start, and `logLine` all others.
 	 */
-	async start(logLine: (line: string) => void): Promise<readonly ReplicaId[]> {
+	async start(logLine: (line: string) => void, logStart = logLine): Promise<readonly ReplicaId[]> {
 		const {data, readOnly} = this.#flags;
 		const ids = localReplicaIds(this.#cluster, this.#flags);
 		if (ids.length < this.#cluster.replicas.length) return [];
@@ -96,7 +96,7 @@ export class LocalReplicas {
 		await refuseOtherVersion(data);
 		await ensureDataDirectory(data);
 		const names = ids.map(id => `r${id}`).join(' ');
-		logLine(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
+		logStart(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If the cluster cannot be bootstrapped, the replicas report the reason when they start.
 		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);

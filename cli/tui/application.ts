@@ -252,11 +252,12 @@ export class Application {
 		if (existsSync(secretPath(replicas.flags))) await enableFaults();
 		if (initialView === 'chat') {
 			await opened;
-			started = await replicas.start(line => {
+			const report = (type: 'notice' | 'replicasStarting') => (line: string) => {
 				isStarting = true;
 				screen.updateInfo({startupStatus: 'starting'});
-				this.#notify(line);
-			});
+				screen.dispatch({type, text: safeLine(line)});
+			};
+			started = await replicas.start(report('notice'), report('replicasStarting'));
 		}
 
 		// A new cluster's secret is created only when its replicas start.

@@ -10,7 +10,7 @@ import type {LocalEvent, UiState} from './state.ts';
 export type FeedEvent = {
 	/** Time of the first report, in Unix milliseconds. */
 	readonly at: number;
-	/** The replicas that reported the event or were affected by it; empty for the user's fault commands. */
+	/** The replicas that reported the event or were affected by it; empty for what the user did. */
 	readonly replicas: readonly ReplicaId[];
 	readonly kind: string;
 	readonly text: string;

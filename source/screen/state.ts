@@ -30,7 +30,7 @@ export type Notice = {
 	 */
 	readonly people?: {readonly before: readonly Presence[]; readonly sinceMs: number};
 	readonly isError: boolean;
-	/** `incident`: the summary of an `Incident`. `answer`: output of a command. */
+	/** `incident`: news of the cluster, which the events pane has too. `answer`: output of a command. */
 	readonly kind?: 'incident' | 'answer';
 };
 
@@ -55,10 +55,10 @@ export type Incident = {
 	} | null;
 };
 
-/** An event recorded by the TUI itself: the user's fault command, or a replica state change it observed. */
+/** An event recorded by the TUI itself: something the user did to the cluster, or a change it observed. */
 export type LocalEvent = {
 	readonly at: number;
-	/** The replica whose state changed; null for a fault command. */
+	/** The replica whose state changed; null for something the user did. */
 	readonly replica: ReplicaId | null;
 	readonly kind: 'command' | 'down' | 'silent' | 'unseen' | 'back';
 	readonly text: string;
@@ -341,6 +341,8 @@ export type UiEvent =
 	  }
 	/** A notice to show in the chat pane. */
 	| {readonly type: 'notice'; readonly text: SafeText}
+	/** This process is starting the replicas. */
+	| {readonly type: 'replicasStarting'; readonly text: SafeText}
 	| {readonly type: 'batch'; readonly load: Partial<LoadState>}
 	/** The message that a command refers to has been loaded. */
 	| {readonly type: 'originalLoaded'; readonly command: WaitingCommand}

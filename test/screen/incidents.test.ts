@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
+import {safeLine} from '../../source/common/safe-text.ts';
 import type {UiState} from '../../source/screen/state.ts';
 import {
 	applyEvents,
@@ -134,6 +135,15 @@ describe('an incident', () => {
 		const input = screenInputOf({...cluster(0, killed(0), killed(1), killed(2)), connection: offline});
 		expect(pictureOf(uiStateOf(), input)).toContain('╰─ offline; start one: paxos-chat cluster');
 	});
+});
+
+test('the start of the replicas is shown once: under Events if that is visible, and else in the chat', () => {
+	const event = {type: 'replicasStarting', text: safeLine('starting r0 r1 r2')} as const;
+	const {state} = applyEvents(uiStateOf(), [event], screenInputOf());
+	const wide = screenInputOf({columns: 120});
+	expect(paneText('chat', state, wide)).not.toContain(event.text);
+	expect(paneText('events', state, wide)).toContain(event.text);
+	expect(paneText('chat', state, screenInputOf({columns: 80}))).toContain(event.text);
 });
 
 test('a fault command adds no line to the chat', () => {

@@ -11,7 +11,7 @@ import {
 	type UpdateResult,
 } from '../state.ts';
 import {showView} from './display.ts';
-import {maxNotices, showError, withEffects, withoutReference, withToast} from './results.ts';
+import {showError, withCommandEvent, withEffects, withoutReference, withToast} from './results.ts';
 
 const quitConfirmMs = 2000;
 
@@ -87,9 +87,7 @@ export function chooseReplicas(
 
 function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateResult {
 	const fault = applicablePart(asked, input);
-	const event = {at: input.now, replica: null, kind: 'command', text: describeFault(fault)} as const;
-	const localEvents = [...state.localEvents, event].slice(-maxNotices);
-	const next: UiState = {...state, localEvents, followsLeader: true};
+	const next = withCommandEvent({...state, followsLeader: true}, describeFault(fault), input);
 	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
 }
 

@@ -64,5 +64,11 @@ export function withNotice(state: UiState, text: string, {now}: Clock, more?: Pa
 	return {...state, notices: [...state.notices, notice].slice(-maxNotices)};
 }
 
+/** Records something that the user did to the cluster, for the events pane. */
+export function withCommandEvent(state: UiState, text: string, {now}: Clock): UiState {
+	const event = {at: now, replica: null, kind: 'command', text} as const;
+	return {...state, localEvents: [...state.localEvents, event].slice(-maxNotices)};
+}
+
 export const showNotice = (state: UiState, text: string, clock: Clock): UpdateResult =>
 	withEffects(withNotice(state, text, clock, {kind: 'answer'}));

@@ -13,7 +13,7 @@ import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {withProfile} from './people.ts';
-import {andThen, withEffects, withLine, withNotice, withToast} from './results.ts';
+import {andThen, withCommandEvent, withEffects, withLine, withNotice, withToast} from './results.ts';
 import {endSearch, loadQuotations} from './scrolling.ts';
 import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
@@ -67,6 +67,10 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 			const next = withNotice(state, event.text, input);
 			// Also show the notice as a toast if the chat is not visible.
 			return withEffects(showsChat(state.view) ? next : withToast(next, event.text, input));
+		}
+		case 'replicasStarting': {
+			const next = withCommandEvent(state, event.text, input);
+			return withEffects(withNotice(next, event.text, input, {kind: 'incident'}));
 		}
 		case 'edited': {
 			// Editors usually append a trailing newline.

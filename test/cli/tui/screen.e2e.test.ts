@@ -42,6 +42,8 @@ describe('TUI', () => {
 		await alice.waitUntil(/alice>/);
 		await alice.waitUntil(/up 3\/3/);
 		expect(alice.rawOutput).not.toMatch(/NO QUORUM|\bdown\b/);
+		// The start of the replicas is reported under Events, and not as a notice in the chat.
+		expect(alice.text).not.toMatch(/-- +no replica is responding/);
 		expect(alice.isAlternate).toBe(true);
 		const bob = open(['--nick', 'bob'], {columns: 80, rows: 24});
 		await bob.waitUntil(/● online/);
