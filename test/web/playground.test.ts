@@ -261,7 +261,7 @@ describe('the playground in a browser', () => {
 			for (const [name, text] of Object.entries({
 				Log: 'latest slot',
 				Monitor: 'LOG HASH',
-				Events: 'start:',
+				Events: 'start',
 			})) {
 				await page.getByRole('button', {name, exact: true}).click();
 				await waitForScreen(page, text);

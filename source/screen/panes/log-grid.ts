@@ -305,12 +305,8 @@ function slotDetailRows(
 	const above = [...rows, ...factRows('value', describeValue(state, input, slot), width)];
 	const below = [
 		...factRows('votes', votesOf(input, slot), width),
-		...eventsOfSlot(input, slot).flatMap(({at, replicas, kind, text}) =>
-			factRows(
-				'why',
-				`${formatTimeMs(at)} ${sourceLabel(replicas, input.info.replicaCount)} ${kind}: ${text}`,
-				width,
-			),
+		...eventsOfSlot(input, slot).flatMap(({at, replicas, text}) =>
+			factRows('why', `${formatTimeMs(at)} ${sourceLabel(replicas, input.info.replicaCount)} ${text}`, width),
 		),
 	];
 	return [...above, ...messageRows(state, slot, width, height - above.length - below.length), ...below];
