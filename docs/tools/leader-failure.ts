@@ -26,6 +26,7 @@ try {
 	await say(carol, 'one moment, the tests are still running', 0);
 	await say(carol, 'all green', 1);
 	await type('before we do: what if the leader dies?');
+	await screen.waitUntil(/✓ before we do/);
 	await say(bob, "try it, we'll keep talking", 1.5);
 	await type('/kill r0');
 	await show(/Kill replica r0\?/, 2);

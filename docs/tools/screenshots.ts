@@ -25,14 +25,14 @@ try {
 	await runAndConfirm('/skip', /its next free slot/);
 	await alice.waitUntil(/will skip slot \d+/);
 	await submit(bob, 'what happens now?', false);
-	await submit(alice, 'everything waits for the hole', false);
+	await submit(alice, 'we wait for the hole', false);
 	await alice.waitUntil(text => /waiting: slot \d+ is a hole/.test(text) && /○ +▓ +▓/.test(text));
 	await capture('The split view, with messages waiting for a skipped slot', 'split', alice);
 	await alice.type('/kill r0\r');
 	await alice.waitUntil(/After: 4 of 5/);
 	await capture('Confirming a fault', 'confirm', alice);
 	await alice.confirm();
-	await alice.waitUntil(/everything waits for the hole +(decided )?#\d+/);
+	await alice.waitUntil(/we wait for the hole +(decided )?#\d+/);
 	await submit(bob, '@alice the new leader filled it with a no-op');
 	await alice.type('/log\r');
 	await alice.waitUntil(/no-ops slot/);
@@ -74,13 +74,13 @@ async function captureMember(): Promise<void> {
 	await carol.waitUntil(/● online[\s\S]*hey, is everyone/);
 	for (const room of ['#ops', '#main']) {
 		await carol.type(`/join ${room}\r`);
-		await carol.waitUntil(new RegExp(`▸ ${room} `));
+		await carol.waitUntil(new RegExp(`╮╭─ ${room} `));
 	}
 
 	await submit(carol, 'hello! what did I miss?');
 	await submit(alice, 'only a dead leader');
 	await carol.waitUntil(/only a dead leader[\s\S]*Enter send/);
-	await capture('An invited member, using the light theme', 'member', carol, 'light');
+	await capture('An invited member, in a terminal with a light background', 'member', carol, 'light');
 	await carol.dispose();
 }
 
