@@ -159,7 +159,8 @@ function follow(url: string): void {
 		isLost = true;
 		draw();
 		if (source.readyState !== EventSource.CLOSED) return;
-		// The browser gives up on any error status without revealing it. A proxy sends one while the server is down.
+		// The browser gives up on any error status without revealing it. A proxy sends one while the server is
+		// down.
 		const response = await fetch(source.url).catch(() => undefined);
 		void response?.body?.cancel();
 		if (response?.status === 403)

@@ -61,8 +61,8 @@ export class LocalReplicas {
 	}
 
 	/**
-	 * Updates `stopAtEnd` from the process files, which tell who owns the replicas. Once they have all exited, `paxos-chat cluster`
-	 * may restart them and take ownership.
+	 * Updates `stopAtEnd` from the process files, which tell who owns the replicas. Once they have all exited,
+	 * `paxos-chat cluster` may restart them and take ownership.
 	 */
 	async checkOwner(): Promise<void> {
 		this.#isOwner = await this.#supervisor.isOwner();

@@ -17,8 +17,8 @@ type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'> &
 	Partial<Pick<UiState, 'devices'>>;
 
 /**
- * Persists open conversations, drafts and unread counts across restarts, and the user's devices, so that changes
- * to them are reported at the next start. I/O errors are ignored.
+ * Persists open conversations, drafts and unread counts across restarts, and the user's devices, so that
+ * changes to them are reported at the next start. I/O errors are ignored.
  */
 export class ConversationFile {
 	readonly path: string;

@@ -19,13 +19,19 @@ export class NotifierRunner {
 	#waiting: Notification | undefined;
 	#lastFailure: string | undefined;
 
-	/** `onFailure` gets a line for the user. It is not called again while the program keeps failing in the same way. */
+	/**
+	 * `onFailure` gets a line for the user. It is not called again while the program keeps failing in the same
+	 * way.
+	 */
 	constructor(onFailure: (line: string) => void, run = runNotifier) {
 		this.#onFailure = onFailure;
 		this.#run = run;
 	}
 
-	/** Announces a message. Of those that arrive during the pause after a run, the last is announced when it ends. */
+	/**
+	 * Announces a message. Of those that arrive during the pause after a run, the last is announced when it
+	 * ends.
+	 */
 	notify(program: string, message: NotifiedMessage): void {
 		this.#waiting = {program, message};
 		if (this.#timer === undefined) this.#runWaiting();
@@ -51,9 +57,9 @@ export class NotifierRunner {
 }
 
 /**
- * Runs `program` without a shell. Its one argument starts with a fixed word, so that no nick can turn it into an
- * option, and the text goes to its standard input, where other users of the machine cannot see it. Resolves with
- * what went wrong, or with undefined.
+ * Runs `program` without a shell. Its one argument starts with a fixed word, so that no nick can turn it into
+ * an option, and the text goes to its standard input, where other users of the machine cannot see it.
+ * Resolves with what went wrong, or with undefined.
  */
 export function runNotifier(program: string, message: NotifiedMessage): Promise<string | undefined> {
 	const nick = safeNick(message.nick);

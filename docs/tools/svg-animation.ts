@@ -69,7 +69,10 @@ export class SvgAnimation {
 	}
 }
 
-/** Renders one row, which must not contain wide characters. Explicit text lengths align the columns in any font. */
+/**
+ * Renders one row, which must not contain wide characters. Explicit text lengths align the columns in any
+ * font.
+ */
 function drawRow(terminal: TestTerminal, text: string, y: number): string {
 	const styles = Array.from(text, (_, x) => styleOf(terminal, x, y));
 	const starts = styles.flatMap((style, x) => (style === styles[x - 1] ? [] : [x]));

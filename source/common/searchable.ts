@@ -1,4 +1,6 @@
-/** Printable ASCII, and the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Japanese, Chinese and Korean. */
+/**
+ * Printable ASCII, and the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Japanese, Chinese and Korean.
+ */
 export const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
 export const simplePunctuation = '«»–—‘’“”、。';
 /**

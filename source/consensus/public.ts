@@ -1,4 +1,7 @@
-/** The entry point `paxos-chat/consensus`, whose `Replica` hides the Paxos roles; see README.md in this folder. */
+/**
+ * The entry point `paxos-chat/consensus`, whose `Replica` hides the Paxos roles; see README.md in this
+ * folder.
+ */
 
 export {InvariantError} from './assert.ts';
 export {defaultOptions} from './default-options.ts';

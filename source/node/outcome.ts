@@ -5,7 +5,8 @@ import {CommandError, NodeError} from './types.ts';
 
 /**
  * The outcome of a request: its serialized result, or why there is none. The fingerprint and the code are
- * identical on all nodes. The texts and `applyCode` may differ, so nothing in the replicated state may depend on them.
+ * identical on all nodes. The texts and `applyCode` may differ, so nothing in the replicated state may depend
+ * on them.
  */
 export type Outcome =
 	| ({readonly result: string} & Fingerprint)

@@ -67,7 +67,9 @@ export type NodeStatus = {
 		readonly address: string;
 		readonly isVoting: boolean;
 		readonly isLeaving: boolean;
-		/** The latest version that the member's code implements; undefined while this node does not hear from it. */
+		/**
+		 * The latest version that the member's code implements; undefined while this node does not hear from it.
+		 */
 		readonly version: number | undefined;
 	}>;
 	/** The version of the state machine that is in effect; 0 until a joining node has received the state. */

@@ -17,8 +17,9 @@ import {
 import type {Completion, Completions, UiState} from './state.ts';
 
 /**
- * Returns the completions of the word at the cursor, or null if there are none. Commands, their arguments and `@nick`
- * are offered while typing. Bare nicks, `#rooms` and `:emoji:` are offered only if Tab has requested them.
+ * Returns the completions of the word at the cursor, or null if there are none. Commands, their arguments and
+ * `@nick` are offered while typing. Bare nicks, `#rooms` and `:emoji:` are offered only if Tab has requested
+ * them.
  */
 export function completionsFor(state: UiState, input: ScreenInput, isRequested: boolean): Completions | null {
 	const {text, cursor} = state.line;

@@ -84,7 +84,9 @@ const fromLocalEvent = ({at, replica, kind, text}: LocalEvent): FeedEvent => ({
 	isImportant: true,
 });
 
-/** Describes an event in full: if its sentence does not name the slot or view that it is about, a prefix does. */
+/**
+ * Describes an event in full: if its sentence does not name the slot or view that it is about, a prefix does.
+ */
 function textOf(event: ReplicaEvent, replicaCount: number): string {
 	const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
 	const sentence = describeEvent(event, slotName, replicaCount);

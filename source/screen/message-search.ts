@@ -11,8 +11,8 @@ export type SearchGoal =
 	| {readonly type: 'slot'; readonly slot: number};
 
 /**
- * Whether a message replies to one of a person's nicks, or contains one as a whole word in any case, outside code
- * and links.
+ * Whether a message replies to one of a person's nicks, or contains one as a whole word in any case, outside
+ * code and links.
  */
 export const mentions = ({target, text}: ChatMessage, nicks: readonly string[]): boolean =>
 	nicks.some(nick => {

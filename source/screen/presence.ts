@@ -14,8 +14,8 @@ export const peopleIn = (
 		: people.filter(isIn(conversation));
 
 /**
- * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody belongs to
- * #main; which other rooms a person has joined is known only while they are online.
+ * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody
+ * belongs to #main; which other rooms a person has joined is known only while they are online.
  */
 export function offlineMembersIn(conversation: string, client: ClientSnapshot): readonly string[] {
 	if (conversation !== mainRoom || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];

@@ -24,7 +24,9 @@ export type ScreenControllerOptions = {
 	readonly initialState: UiState;
 	readonly size: () => {readonly columns: number; readonly rows: number};
 	readonly runEffect: (effect: OuterEffect) => void;
-	/** Called when a question appears. Keys that arrive before `onTypedAheadRead` is called count as type-ahead. */
+	/**
+	 * Called when a question appears. Keys that arrive before `onTypedAheadRead` is called count as type-ahead.
+	 */
 	readonly readTypedAhead?: () => void;
 	/** Receives fatal exceptions from the reducer or renderer. If omitted, they are rethrown. */
 	readonly onError?: (error: unknown) => void;

@@ -164,8 +164,8 @@ export type ParsedInput =
 	| {readonly type: 'wrong'; readonly reason: string};
 
 /**
- * Parses an entered line. `//` starts a message that begins with a slash. Only `offered` commands can be abbreviated,
- * or are suggested for a misspelled name.
+ * Parses an entered line. `//` starts a message that begins with a slash. Only `offered` commands can be
+ * abbreviated, or are suggested for a misspelled name.
  */
 export function parseInput(line: string, idLimit: number, offered = slashNames): ParsedInput {
 	if (!line.startsWith('/')) return {type: 'text', text: line};

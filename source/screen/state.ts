@@ -412,7 +412,10 @@ export type Effect =
 	| {readonly type: 'lookUp'; readonly slot: Slot}
 	/** Read one part of the results of the search `query`; results in a `matches` event. */
 	| {readonly type: 'readMatches'; readonly query: string; readonly request: ReadRequest}
-	/** Look for a message in the full history, cancelling any running search; results in `searched` and `found` events. */
+	/**
+	 * Look for a message in the full history, cancelling any running search; results in `searched` and `found`
+	 * events.
+	 */
 	| {readonly type: 'search'; readonly search: HistorySearch}
 	| {readonly type: 'stopSearch'}
 	/** The view is back at the newest message: cancel any search and release old history. */

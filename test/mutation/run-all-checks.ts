@@ -13,8 +13,8 @@ import {runScript} from '../simulation/script-runner.ts';
  *
  *   node run-all-checks.ts [CHECK]
  *
- * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over REPLICAS`, or `scope
- * NAME` for a scope of the model checker.
+ * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over
+ * REPLICAS`, or `scope NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
 const seedCount = 60;

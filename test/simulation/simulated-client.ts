@@ -34,7 +34,10 @@ export class SimulatedClient implements SessionClient {
 	unknownCount = 0;
 	/** The number of this client's first messages that have no references. */
 	plainCount = 8;
-	/** Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal short. */
+	/**
+	 * Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal
+	 * short.
+	 */
 	deletesMessages = false;
 	/**
 	 * Whether this client occasionally claims or revokes a name that others want too, and sends its private
@@ -245,7 +248,10 @@ export class SimulatedClient implements SessionClient {
 		void this.#move.session.change({type: 'link', invitation});
 	}
 
-	/** Takes the next step after a result: from the link to the new device, and on to the removal of the old one. */
+	/**
+	 * Takes the next step after a result: from the link to the new device, and on to the removal of the old
+	 * one.
+	 */
 	#continueMove(request: ClientRequest, result: RequestResult | Rejection): void {
 		const move = this.#move!;
 		this.#move = undefined;

@@ -244,9 +244,9 @@ describe('the address of a run', () => {
 });
 
 /**
- * Searches the offered moves breadth first for two values that are chosen or learned. The bounds are eight moves, views up
- * to 2, two proposals and one restart. Each reply is delivered right after its request and does not count as
- * a move. Drops are left out, because never delivering a message has the same effect.
+ * Searches the offered moves breadth first for two values that are chosen or learned. The bounds are eight
+ * moves, views up to 2, two proposals and one restart. Each reply is delivered right after its request and
+ * does not count as a move. Drops are left out, because never delivering a message has the same effect.
  */
 function searchForConflict(tampering: Tampering): readonly Move[] | undefined {
 	const seen = new Set<string>();

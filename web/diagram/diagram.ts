@@ -78,7 +78,8 @@ export class Diagram {
 	}
 
 	/**
-	 * Shows `content` and scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus survive.
+	 * Shows `content` and scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus
+	 * survive.
 	 */
 	show(content: DiagramContent): void {
 		const {lanes, rows, inFlight, highlightAfter} = content;

@@ -11,8 +11,8 @@ const statusReply = '\u001b[0n';
 type Receiver = Pick<Screen, 'dispatch' | 'onTypedAheadRead'>;
 
 /**
- * Reads the keyboard, and delivers its events to a screen in order. It captures the keyboard on construction, so
- * that nothing is echoed or lost before the TUI opens.
+ * Reads the keyboard, and delivers its events to a screen in order. It captures the keyboard on construction,
+ * so that nothing is echoed or lost before the TUI opens.
  */
 export class TerminalInput {
 	/** The stream that Ink reads. Ink switches raw mode through it, and gets only the reply to its own query. */

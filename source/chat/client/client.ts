@@ -176,7 +176,9 @@ export class Client implements SessionClient {
 		return this.#isAlias === true;
 	}
 
-	/** The credentials that the client uses. See `ClientOptions.nick` for when they differ from the given ones. */
+	/**
+	 * The credentials that the client uses. See `ClientOptions.nick` for when they differ from the given ones.
+	 */
 	get credentials(): Credentials {
 		return this.#credentials;
 	}
@@ -207,7 +209,8 @@ export class Client implements SessionClient {
 
 	/**
 	 * Submits an administrative change, such as inviting or revoking `nick`, which requires the cluster secret in
-	 * the credentials, or a change to the user's own devices. Resolves with undefined once the change is applied, or with the reason it failed.
+	 * the credentials, or a change to the user's own devices. Resolves with undefined once the change is
+	 * applied, or with the reason it failed.
 	 */
 	administer(change: AdminChange | DeviceChange, nick: string): Promise<OpenFailure | undefined> {
 		const session = this.session(nick);

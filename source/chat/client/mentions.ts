@@ -8,8 +8,8 @@ export const maxMentions = 20;
 const maxSearched = 1_000_000;
 
 /**
- * Reads the latest mentions of a person's `nicks` in all public rooms within the position range (`after`, `through`],
- * oldest first.
+ * Reads the latest mentions of a person's `nicks` in all public rooms within the position range (`after`,
+ * `through`], oldest first.
  */
 export async function readMentions(
 	read: ReadPart,

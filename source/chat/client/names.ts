@@ -77,7 +77,10 @@ export class Renames {
 		return name.startsWith('@') ? toRoomName(`@${this.nickOf(name.slice(1))}`) : name;
 	}
 
-	/** Lists each person once and under their current nick, even if one of their devices still uses a former one. */
+	/**
+	 * Lists each person once and under their current nick, even if one of their devices still uses a former
+	 * one.
+	 */
 	presenceOf(people: readonly Presence[]): readonly Presence[] {
 		const renamed = people.map(each => ({...each, nick: this.nickOf(each.nick)}));
 		return Array.from(Map.groupBy(renamed, ({nick}) => nick).values(), same =>

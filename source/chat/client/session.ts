@@ -46,7 +46,10 @@ export type SessionOptions = {
 	readonly onRenamed?: (nick: string, takenNick: string | null) => void;
 };
 
-/** The services that a session needs from its client. A session itself has no clock, socket or source of randomness. */
+/**
+ * The services that a session needs from its client. A session itself has no clock, socket or source of
+ * randomness.
+ */
 export type SessionClient = {
 	/** Returns 32 hex digits that never repeat and cannot be guessed, for use as a secret or a nonce. */
 	newNonce(): string;

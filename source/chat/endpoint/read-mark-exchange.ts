@@ -15,8 +15,8 @@ type ReadMarkExchangeOptions = {
 };
 
 /**
- * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so merging is
- * commutative and idempotent and does not need the replicated log.
+ * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so
+ * merging is commutative and idempotent and does not need the replicated log.
  */
 export class ReadMarkExchange {
 	readonly #options: ReadMarkExchangeOptions;

@@ -555,7 +555,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		);
 	}
 
-	/** Announces remote joins, parts and new nicks to IRC clients, and reports this gateway's users to the cluster. */
+	/**
+	 * Announces remote joins, parts and new nicks to IRC clients, and reports this gateway's users to the
+	 * cluster.
+	 */
 	#updatePeople(): void {
 		const {people, renames} = this.#client.store.getSnapshot();
 		for (const [connection, {speaker}] of this.#deliveries)

@@ -11,7 +11,8 @@ const shortPrefix = 'invitation-';
 
 /**
  * Derives credentials from an IRC password, which is either an identity's secret or an invitation. An
- * invitation keeps working as the password after it is redeemed. Returns undefined for any other password, including a link.
+ * invitation keeps working as the password after it is redeemed. Returns undefined for any other password,
+ * including a link.
  */
 export function credentialsOfPassword(password: string): Credentials | undefined {
 	if (isWord(password)) return {identity: createIdentity(password)};

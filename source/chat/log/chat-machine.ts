@@ -80,7 +80,9 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	readonly state: ReplicatedState;
 	readonly storage: Storage;
 	readonly listeners: ChatListener[] = [];
-	/** The hash chain after the first slot. The slot that `found` writes names the founder's random storage id. */
+	/**
+	 * The hash chain after the first slot. The slot that `found` writes names the founder's random storage id.
+	 */
 	founding: string | undefined;
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;

@@ -79,7 +79,10 @@ function signedBytes({version, cluster, rules, server, serverNonce, certificate}
 	return Buffer.from(JSON.stringify([...fields, certificate ?? null]));
 }
 
-/** Returns the id by which replicas know a device: the first 32 hex digits of the SHA-256 of its public key. A person has the id of their first device. */
+/**
+ * Returns the id by which replicas know a device: the first 32 hex digits of the SHA-256 of its public key. A
+ * person has the id of their first device.
+ */
 export const deviceIdOf = (publicKey: string): string => shortHash(publicKey);
 
 /** Hashes an invitation's word. The log stores only this hash. */

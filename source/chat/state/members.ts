@@ -103,9 +103,9 @@ export const noMembers: MembersState = {
 };
 
 /**
- * The part of the replicated state that tracks members, invitations, devices and name ownership. A name belongs to the
- * first person who uses it. To stay deterministic, names are compared by the keys stored in the log, because
- * the confusables table differs between versions.
+ * The part of the replicated state that tracks members, invitations, devices and name ownership. A name
+ * belongs to the first person who uses it. To stay deterministic, names are compared by the keys stored in
+ * the log, because the confusables table differs between versions.
  */
 export class Members {
 	readonly #members = new Map<string, Person>();
@@ -387,8 +387,8 @@ export class Members {
 	}
 
 	/**
-	 * Removes the owner of a name with all their devices or, if it has none, the people invited under it. Also cancels unused
-	 * invitations.
+	 * Removes the owner of a name with all their devices or, if it has none, the people invited under it. Also
+	 * cancels unused invitations.
 	 */
 	revoke(nameKey: string): Denial | undefined {
 		const owner = this.#owners.get(nameKey);

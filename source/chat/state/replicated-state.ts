@@ -242,7 +242,10 @@ export class ReplicatedState {
 		};
 	}
 
-	/** Whether a request refers to a position that exists, but was beyond the log of the replica that received it. */
+	/**
+	 * Whether a request refers to a position that exists, but was beyond the log of the replica that received
+	 * it.
+	 */
 	#lacksOriginal({target, original}: MessageRequest): boolean {
 		return (
 			target?.reference !== undefined && original === undefined && target.reference.position <= this.#position

@@ -20,10 +20,14 @@ export const addressedNicks = (text: string): ReadonlySet<string> =>
 export const nicksAfterAt = (text: string): ReadonlySet<string> =>
 	new Set(addressesIn(text).flatMap(([, at]) => at ?? []));
 
-/** Parsing a crafted text takes milliseconds, and the IRC gateway asks about each message once for every user. */
+/**
+ * Parsing a crafted text takes milliseconds, and the IRC gateway asks about each message once for every user.
+ */
 const addressedByMessage = new WeakMap<ChatMessage, ReadonlySet<string>>();
 
-/** Whether a message is public, was written by someone else, and explicitly mentions one of a person's nicks. */
+/**
+ * Whether a message is public, was written by someone else, and explicitly mentions one of a person's nicks.
+ */
 export function isMentionOf(message: ChatMessage, nicks: readonly string[]): boolean {
 	if (isPrivate(message) || message.target?.isTopic || nicks.includes(message.nick)) return false;
 	const addressed = addressedByMessage.get(message) ?? addressedNicks(message.text);

@@ -39,7 +39,8 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 				},
 				{pausesClients: true},
 			);
-			// Real replicas elect a new leader within milliseconds of the kill, so the election is explained beforehand.
+			// Real replicas elect a new leader within milliseconds of the kill, so the election is explained
+			// beforehand.
 			await cluster.explain(
 				{
 					now: `Once r${leader} is dead, may the next leader simply leave out slot ${slot}? No: it sees only its own log.`,

@@ -48,7 +48,9 @@ export type ReplicaSetup<Command, Transfer> = {
 	onPeerProblem(peer: string, problem: HandshakeError): void;
 	/** Called when an incoming connection is refused. */
 	onRefused?(address: string, problem: HandshakeError): void;
-	/** Creates the error with which this replica stops when no majority of the voters can agree with its state. */
+	/**
+	 * Creates the error with which this replica stops when no majority of the voters can agree with its state.
+	 */
 	diverged(divergence: Divergence): Error;
 	/**
 	 * Creates the error for a start whose replay up to `slot` gives another hash than the replica had recorded.

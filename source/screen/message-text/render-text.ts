@@ -18,7 +18,9 @@ export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 type TextOptions = {
 	/** Available columns, including those of `head`. */
 	readonly width: number;
-	/** What precedes the text, such as time and nick. Only code and links that need them use the columns below. */
+	/**
+	 * What precedes the text, such as time and nick. Only code and links that need them use the columns below.
+	 */
 	readonly head: Row;
 	readonly tone: Tone;
 	readonly format: TextFormat;

@@ -23,8 +23,9 @@ export const plainLines = (text: string): readonly StyledLine[] =>
 	text.split('\n').map(line => ({text: line, isCode: false, ranges: []}));
 
 /**
- * Styles the Markdown and the links in a sanitized text. Delimiters are dimmed but stay visible, because they may
- * be part of a command or a formula. Only a line that consists of a code fence gives way to the block's gutter.
+ * Styles the Markdown and the links in a sanitized text. Delimiters are dimmed but stay visible, because they
+ * may be part of a command or a formula. Only a line that consists of a code fence gives way to the block's
+ * gutter.
  */
 export function formattedLines(text: string): readonly StyledLine[] {
 	const lines = parseLines(text)

@@ -258,7 +258,10 @@ export function agreementRow({monitor}: ScreenInput, width: number): Row {
 	}
 }
 
-/** Lists the outage or the remaining fault tolerance, then holes and replica problems in at most `height` rows. */
+/**
+ * Lists the outage or the remaining fault tolerance, then holes and replica problems in at most `height`
+ * rows.
+ */
 export function warningRows(input: ScreenInput, width: number, height: number): readonly Row[] {
 	const {monitor} = input;
 	const spans = monitor.replicas.flatMap((replica): Row => {

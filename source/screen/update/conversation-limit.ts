@@ -5,8 +5,8 @@ const maxUnopened = 100;
 
 /**
  * Closes the conversations beyond `maxUnopened`, so that a flood displaces only itself. It takes them from the
- * people who have opened the most, and rooms before private conversations. Among equals it takes the middle one,
- * which spares what came before and after a flood from many identities.
+ * people who have opened the most, and rooms before private conversations. Among equals it takes the middle
+ * one, which spares what came before and after a flood from many identities.
  */
 export function withoutSurplus(conversations: readonly Conversation[]): readonly Conversation[] {
 	const unopened = conversations.filter(({isJoined}) => !isJoined);

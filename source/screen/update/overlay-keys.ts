@@ -126,7 +126,10 @@ function deleteCharacter(state: UiState): UpdateResult {
 	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''));
 }
 
-/** Moves down the command menu, or to an older match in the input history; a negative `by` moves the other way. */
+/**
+ * Moves down the command menu, or to an older match in the input history; a negative `by` moves the other
+ * way.
+ */
 function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResult {
 	const {overlay} = state;
 	if (overlay?.type !== 'menu' && overlay?.type !== 'history') return withEffects(state);

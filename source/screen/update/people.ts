@@ -16,7 +16,10 @@ import {withNotice} from './results.ts';
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
 const coalesceMs = 60_000;
 
-/** Adds a notice about joins, leaves, new nicks and away changes in this conversation, except for the initial list. */
+/**
+ * Adds a notice about joins, leaves, new nicks and away changes in this conversation, except for the initial
+ * list.
+ */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
 	const {hasAllPeople, people} = client;
 	const {conversation} = state;
@@ -45,7 +48,9 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 /** How many unknown names of one message are reported. */
 const maxUnknownNames = 3;
 
-/** Warns if a message to a room mentions a name that no member, nobody online and no loaded author has or had. */
+/**
+ * Warns if a message to a room mentions a name that no member, nobody online and no loaded author has or had.
+ */
 export function withUnknownNames(
 	state: UiState,
 	{target, text}: Effect & {type: 'say'},

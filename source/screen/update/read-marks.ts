@@ -6,8 +6,8 @@ import {joinedRooms, newConversation, type UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
 
 /**
- * Returns the last read position per conversation, and the rooms that the user is in. Messages that arrived after the user's last input count as
- * unread.
+ * Returns the last read position per conversation, and the rooms that the user is in. Messages that arrived
+ * after the user's last input count as unread.
  */
 export function readMarksOf(state: UiState, input: ScreenInput): ReadMarks {
 	const positions = new Map<string, number>();

@@ -74,7 +74,10 @@ const hintIf =
 		return (message && label({message, state, input})) || undefined;
 	};
 
-/** Runs a slash command on the selected message. It stays selected if the command is refused, or is a reaction. */
+/**
+ * Runs a slash command on the selected message. It stays selected if the command is refused, or is a
+ * reaction.
+ */
 function run(
 	{message, state, input}: Selection,
 	name: SlashName,

@@ -51,8 +51,8 @@ export function enterPopup(state: UiState, input: ScreenInput): UpdateResult {
 const enteredText = ({line}: UiState): string => line.text.trimEnd().replace(/^(?:[^\S\n]*\n)+/, '');
 
 /**
- * Sends the input line as a message or runs it as a command. Only a slash that was typed at the very start makes
- * a command; after a blank or in pasted text it could be meant either way, so the user is asked.
+ * Sends the input line as a message or runs it as a command. Only a slash that was typed at the very start
+ * makes a command; after a blank or in pasted text it could be meant either way, so the user is asked.
  */
 export function submitInput(state: UiState, input: ScreenInput): UpdateResult {
 	const text = enteredText(state);

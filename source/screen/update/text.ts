@@ -50,8 +50,8 @@ function typeIntoLine(state: UiState, text: string, input: ScreenInput): UpdateR
 }
 
 /**
- * Replaces a GitHub shortcode, such as `:tada:`, that has just been typed as a word of its own outside code. The
- * user sees the change and can undo it. Pasted text is never changed.
+ * Replaces a GitHub shortcode, such as `:tada:`, that has just been typed as a word of its own outside code.
+ * The user sees the change and can undo it. Pasted text is never changed.
  */
 function withEmoji(line: Line): Line {
 	const {text, cursor} = line;

@@ -92,7 +92,10 @@ export const mentionedByEdit = (state: UiState, last: number, input: ScreenInput
 		return mentions(message, state.ownNicks) && !(earlier && mentions(earlier, state.ownNicks));
 	});
 
-/** Forgets the unread mentions that were edited away or deleted, and closes the rooms that only they kept open. */
+/**
+ * Forgets the unread mentions that were edited away or deleted, and closes the rooms that only they kept
+ * open.
+ */
 export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: ScreenInput): UiState {
 	if (messages === state.messages) return state;
 	const conversations = state.conversations.flatMap(each => {
@@ -119,7 +122,10 @@ export function withMentionsRead(state: UiState): UiState {
 	};
 }
 
-/** Returns the message that the user should be notified of, if any. One that is meant for the user comes first. */
+/**
+ * Returns the message that the user should be notified of, if any. One that is meant for the user comes
+ * first.
+ */
 export function findNotification(
 	state: UiState,
 	{messages, edited = [], isWatching}: Arrivals,
