@@ -52,8 +52,8 @@ export class StatusReporter {
 	#announcedSkip: Slot = 0;
 	/** Whether the core's latest hole was only a slot that this replica had yet to fetch. */
 	#isHoleLag = false;
-	/** The uptime at which the replica last had a quorum; null until it has had one. */
-	#quorum: {readonly seenAtMs: number; readonly isLossLogged: boolean} | null = null;
+	/** Null until the replica has had a quorum. `lostAtMs` is the uptime at which it noticed the loss. */
+	#quorum: {readonly lostAtMs: number | null; readonly isLossLogged: boolean} | null = null;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;
 	/** When `#appliedSlot` last changed, in milliseconds on the monotonic clock. */
@@ -136,20 +136,21 @@ export class StatusReporter {
 		}
 	}
 
-	/** Logs when the replica has been without its quorum for an election timeout, and when it has one again. */
+	/**
+	 * Logs when the replica has been without its quorum for an election timeout, and when it has one again. The
+	 * time counts from when the loss is noticed, because a process that was suspended has heard nobody.
+	 */
 	#logQuorum(): void {
 		const {chat, cluster, log} = this.#sources;
-		const nowMs = chat.uptimeMs();
 		if (chat.voters.hasQuorum) {
 			if (this.#quorum?.isLossLogged) log('hears a majority of the voters again');
-			this.#quorum = {seenAtMs: nowMs, isLossLogged: false};
-		} else if (
-			this.#quorum?.isLossLogged === false &&
-			nowMs - this.#quorum.seenAtMs >= cluster.electionTimeoutMs
-		) {
-			const {outage} = this.diagnosis();
+			this.#quorum = {lostAtMs: null, isLossLogged: false};
+		} else if (this.#quorum?.isLossLogged === false) {
+			const nowMs = chat.uptimeMs();
+			const lostAtMs = this.#quorum.lostAtMs ?? nowMs;
+			this.#quorum = {lostAtMs, isLossLogged: nowMs - lostAtMs >= cluster.electionTimeoutMs};
+			const outage = this.#quorum.isLossLogged && this.diagnosis().outage;
 			if (outage) log(describeOutage(outage), 'warn');
-			this.#quorum = {...this.#quorum, isLossLogged: true};
 		}
 	}
 
