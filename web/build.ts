@@ -27,6 +27,15 @@ const withoutSystem: Plugin = {
 	},
 };
 
+const onlyEmojiNames: Plugin = {
+	name: 'only-emoji-names',
+	setup({onResolve}) {
+		onResolve({filter: /^gemoji$/}, ({kind}) =>
+			kind === 'require-call' ? {path: pathOf('emoji.ts')} : undefined,
+		);
+	},
+};
+
 const {metafile, outputFiles} = await build({
 	entryPoints: [pathOf('main.ts')],
 	bundle: true,
@@ -37,7 +46,7 @@ const {metafile, outputFiles} = await build({
 	target: ['chrome123', 'firefox128', 'safari18'],
 	metafile: true,
 	alias,
-	plugins: [withoutSystem],
+	plugins: [withoutSystem, onlyEmojiNames],
 	// The exports of these files replace the globals of the same names throughout the bundle.
 	inject: [node, pathOf('simulation/virtual-time.ts')],
 });

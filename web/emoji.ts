@@ -1,0 +1,2 @@
+/** Replaces `require('gemoji')`, from which a bundler cannot drop the 300 kB that the page does not use. */
+export {nameToEmoji} from 'gemoji';
