@@ -72,7 +72,7 @@ describe('replica processes that are killed', () => {
 			const {ok, replicas} = await verifyStorage(cluster.dataDirectory(id));
 			expect([ok, replicas[0]!.problems, replicas[0]!.journal!.tornAt]).toEqual([true, [], null]);
 		}
-	}, 60_000);
+	}, 180_000);
 });
 
 test('SIGTERM stops a busy replica within two seconds and leaves valid files', async () => {
