@@ -226,6 +226,11 @@ export class TestCluster extends ScenarioCluster {
 		await Promise.all(ids.map(id => this.restart(id)));
 	}
 
+	/** Lets these replicas exit with code 0 from now on, for a removal that may or may not succeed. */
+	allowRelease(ids: readonly ReplicaId[]): void {
+		for (const id of ids) this.#leaving.add(id);
+	}
+
 	/** Runs a reconfiguration that releases the running replicas `ids`, and waits until they exit. */
 	async release(ids: readonly ReplicaId[], ...change: Parameters<typeof this.changeMachines>): Promise<void> {
 		const exits: string[] = [];
@@ -391,7 +396,8 @@ export class TestCluster extends ScenarioCluster {
 		});
 		this.#replicas.set(id, {process: replica, lines});
 		void replica.exited.then(exitStatus => {
-			if (this.#alive.delete(id))
+			const isReleased = this.#leaving.has(id) && replica.exitCode === 0;
+			if (this.#alive.delete(id) && !isReleased)
 				this.#unexpectedError ??= new Error(`replica ${id} exited unexpectedly: ${exitStatus}`);
 		});
 		return replica;

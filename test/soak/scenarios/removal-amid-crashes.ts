@@ -16,6 +16,7 @@ export const removalAmidCrashes: Scenario = {
 	run: (runPhase, repetitions) =>
 		runPhase({f: 2}, async cluster => {
 			cluster.startClients({clients: 8});
+			cluster.allowRelease([3, 4]);
 			for (let round = 0; round < repetitions; round++) {
 				await cluster.waitForMessages(100);
 				await cluster.isolate(0);
@@ -32,7 +33,7 @@ export const removalAmidCrashes: Scenario = {
 				await cluster.waitForLeader();
 				await cluster.waitForMessages(100);
 				if (!(await removal)) continue;
-				await Promise.all([3, 4].map(id => cluster.kill(id)));
+				await cluster.waitUntil('the removed replicas exit', () => cluster.alive.length === 3);
 				await cluster.waitForMessages(100);
 				return 'two replicas were removed while the other three crashed, and nothing was lost';
 			}
