@@ -156,7 +156,8 @@ export class ChatLog {
 		let size = 0;
 		for (let mark = this.#lastMark(({position}) => position <= after); ; mark++) {
 			for (const slot of await this.#readFrom(mark)) {
-				if (slot.end.position <= after) continue;
+				// Skip slots without messages: the state that `restore` appends can take a second to decode.
+				if (slot.end.position <= end) continue;
 				for (const line of linesOf(this.#path, slot)) {
 					if (!('text' in line) || line.position <= after) continue;
 					messages.push(line);

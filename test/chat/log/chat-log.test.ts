@@ -145,6 +145,23 @@ describe('ChatLog.read', () => {
 		);
 	});
 
+	test('does not decode the slots that hold no message', async () => {
+		const all = slotsOf(['one', 'skipped', 'two']);
+		const undecodable = '{"position":1,"slot":3,"state":"a few megabytes"}\n';
+		const last = all[3]!.logText.replace('"position":3', '"position":2');
+		const walk = new LogWalk(logStart);
+		const log = await open();
+		for (const text of [textOf(all.slice(0, 2)), undecodable, last]) {
+			walk.add(Buffer.from(text));
+			walk.finish();
+			log.append(text, walk.end, () => {});
+		}
+
+		await log.sync();
+		expect((await log.read(0, 10)).messages.map(({text}) => text)).toEqual(['one', 'two']);
+		await log.close();
+	});
+
 	test('reports an empty range before the first message of a trimmed log', async () => {
 		const all = slotsOf(Array.from({length: 200}, () => 'x'.repeat(1000)));
 		const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();

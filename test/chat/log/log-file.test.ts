@@ -1,0 +1,24 @@
+import {expect, test} from '@jest/globals';
+import {walkFile} from '../../../source/chat/log/log-file.ts';
+import {LogWalk} from '../../../source/chat/state/log-walk.ts';
+import {logStart, type ReadableFile} from '../../../source/replication/index.ts';
+
+test('walkFile copies a very long line a few times, not once for every chunk', async () => {
+	const lines = [
+		`{"position":0,"slot":1,"state":"${'x'.repeat(8_000_000)}"}\n`,
+		'{"position":0,"slot":2,"noOp":true}\n',
+	];
+	const content = Buffer.from(lines.join(''));
+	let reads = 0;
+	const file: ReadableFile = {
+		async read(buffer, offset, length, position) {
+			reads++;
+			return {bytesRead: content.copy(buffer, offset, position, position + length)};
+		},
+	};
+	const lengths: number[] = [];
+	for await (const slots of walkFile(new LogWalk(logStart), file, content.length))
+		lengths.push(...slots.map(slot => slot.lines.length));
+	expect(lengths).toEqual(lines.map(line => line.length));
+	expect(reads).toBeLessThan(10);
+});
