@@ -117,6 +117,8 @@ testWithTools(['ii'])(
 describe('scenarios fail', () => {
 	const change = (scenario: Scenario, changePhase: (runPhase: RunPhase) => RunPhase): Scenario => ({
 		...scenario,
+		// Tests in other files find a scenario's leftover processes by its name, and may run at the same time.
+		name: `changed-${scenario.name}`,
 		run: (runPhase, repetitions) => scenario.run(changePhase(runPhase), repetitions),
 	});
 
