@@ -29,9 +29,10 @@ export const decodeNumberedRead: (value: unknown) => NumberedRead | undefined = 
 	v.object({...range.entries, id: count, slot: v.exactOptional(count)}),
 );
 
-/** Like `decodeNumberedRead`, but without `id` and `slot`. Used for the requests of JSON mode. */
-export const decodeRangeRequest: (value: unknown) => Omit<ReadRequest, 'slot'> | undefined =
-	createDecoder(range);
+/** Decodes a read request of JSON mode, which has no `id` or `slot`, and may have no unknown key. */
+export const decodeRangeRequest: (value: unknown) => Omit<ReadRequest, 'slot'> | undefined = createDecoder(
+	v.strictObject(range.entries),
+);
 
 const decodeSlotReport: (value: unknown) => SlotReport | undefined = createDecoder(
 	v.object({

@@ -9,6 +9,7 @@ describe('parseJsonInput', () => {
 			{message: {text: 'hi', room: '@bob', kind: {isNotice: true}}},
 		],
 		['{"delete":3}', {message: {text: '', kind: {reference: {kind: 'delete', position: 3}}}}],
+		['{"read":{"room":"#Ops","limit":2}}', {wanted: {after: 0, by: -1, limit: 2, room: '#ops'}}],
 		['{"away":null}', {state: {away: null}}],
 	])('accepts %s', (line, result) => {
 		expect(parseJsonInput(line)).toEqual(result);
@@ -18,6 +19,7 @@ describe('parseJsonInput', () => {
 		'{"text":"the password","to":"bob"}',
 		'{"text":"the password","Room":"@bob"}',
 		'{"type":"edit","position":3,"text":"the password"}',
+		'{"read":{"rooom":"#ops"}}',
 		'{"away":7,"text":"hi"}',
 		'"hi"',
 		'null',
