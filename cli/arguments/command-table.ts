@@ -368,7 +368,10 @@ export const commands = {
 		examples: [
 			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
-			['paxos-chat restore chat.log --data new', 'from a single file: messages, rooms and topics only'],
+			[
+				'paxos-chat restore chat.log --data new',
+				'from a single file, without the messages that only a journal has',
+			],
 		],
 		notes: [
 			'DATA must be empty or not exist; SOURCE is never modified. Reports any missing data, and exits with 6',
