@@ -27,6 +27,7 @@ const withoutSystem: Plugin = {
 	},
 };
 
+/** Redirects `require('gemoji')` to emoji.ts, so that the package's other tables are dropped. */
 const onlyEmojiNames: Plugin = {
 	name: 'only-emoji-names',
 	setup({onResolve}) {

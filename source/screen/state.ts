@@ -34,7 +34,7 @@ export type Notice = {
 	readonly kind?: 'incident' | 'answer';
 };
 
-/** What a fact about the cluster is about: a replica, the leadership, or a skipped slot. */
+/** The subject of a fact about the cluster: a replica, the leadership, or a skipped slot. */
 export type Subject = ReplicaId | 'leader' | 'skip';
 /** A phrase for each subject, which is empty if nothing is wrong with it. */
 export type ClusterFacts = ReadonlyMap<Subject, string>;
@@ -260,7 +260,7 @@ export type UiState = {
 	/** Whether to show the lists of rooms and people if the window has room for them. */
 	readonly hasSidebar: boolean;
 	readonly localEvents: readonly LocalEvent[];
-	/** What was last known of the cluster, against which incidents are detected. */
+	/** The most recent facts about the cluster, against which incidents are detected. */
 	readonly clusterFacts: ClusterFacts;
 	readonly incident: Incident | null;
 	readonly hasBeenOnline: boolean;

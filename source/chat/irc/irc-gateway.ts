@@ -355,7 +355,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		// The connection may have closed while the login was in progress.
 		if (this.#connections.has(connection)) this.#deliveries.set(connection, delivery);
 		else this.#retire(delivery.speaker.session);
-		// So may its user have lost access.
+		// The user may also have lost access during the login.
 		if (delivery.speaker.person === '') connection.close(accessLost);
 	}
 
@@ -402,8 +402,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			} else this.#client.remove(session);
 			// Fall back only if the nick is taken, which a closed chat does not tell a stranger. Any other refusal
 			// must not let the client act as the gateway's owner.
-			const isOwners = failure?.denial === 'notMember' && this.#isNickOfOwner(nick);
-			if (failure?.denial !== 'nameTaken' && !isOwners) break;
+			const isOwnerNick = failure?.denial === 'notMember' && this.#isNickOfOwner(nick);
+			if (failure?.denial !== 'nameTaken' && !isOwnerNick) break;
 		}
 
 		if (own || failure?.denial !== 'notMember') return failure;

@@ -52,7 +52,7 @@ export async function* walkFile(
 	// Reuse the same buffers for all chunks, because off-heap memory is freed late.
 	const [chunkMemory, slotMemory] = [Buffer.allocUnsafe(length), Buffer.allocUnsafe(2 * length)];
 	for (let offset = walk.end.bytes; offset < toByte && walk.damagedAt === undefined; ) {
-		// Each read copies the unfinished slot, so double the reads within a long one, such as a restored state.
+		// Each read copies the unfinished slot, so double the read size within a long slot.
 		const wanted = Math.max(chunkBytes, offset - walk.end.bytes);
 		const chunk = await readAt(file, offset, Math.min(wanted, toByte - offset), chunkMemory);
 		if (chunk.length === 0) break;

@@ -157,8 +157,7 @@ export type AdminChange = Invite | Revoke | Redact | ChangeReplicas;
 /**
  * Creates an invitation for the request's `nick`; `invitation` is the hash of its secret word. A read-only
  * invitation admits any number of readers until it expires, while `write` and `gateway` make one person a
- * member.
- * `recovery` removes all devices of the owner of `nick`, and is a link for their next one.
+ * member. `recovery` removes all devices of the owner of `nick`, and is a link for their next one.
  */
 export type Invite = {
 	readonly type: 'invite';

@@ -21,7 +21,8 @@ export const nicksAfterAt = (text: string): ReadonlySet<string> =>
 	new Set(addressesIn(text).flatMap(([, at]) => at ?? []));
 
 /**
- * Parsing a crafted text takes milliseconds, and the IRC gateway asks about each message once for every user.
+ * A cache of `addressedNicks`. Parsing a crafted text takes milliseconds, and the IRC gateway checks each
+ * message once for every user.
  */
 const addressedByMessage = new WeakMap<ChatMessage, ReadonlySet<string>>();
 

@@ -18,9 +18,7 @@ export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 type TextOptions = {
 	/** Available columns, including those of `head`. */
 	readonly width: number;
-	/**
-	 * What precedes the text, such as time and nick. Only code and links that need them use the columns below.
-	 */
+	/** The prefix of the first row, such as time and nick. Only wide code and links use the columns below it. */
 	readonly head: Row;
 	readonly tone: Tone;
 	readonly format: TextFormat;
@@ -129,9 +127,8 @@ function proseRows(line: StyledLine, isFirst: boolean, {width, head, tone}: Text
 	const links = head.length === 0 ? [] : line.ranges.filter(({link}) => link);
 	const rows: TextRow[] = [];
 	let from = 0;
-	for (const {0: withSpaces, 1: word = '', index} of links.length === 0
-		? []
-		: line.text.matchAll(/(\S+)\s*/g)) {
+	const words = links.length === 0 ? [] : line.text.matchAll(/(\S+)\s*/g);
+	for (const {0: withSpaces, 1: word = '', index} of words) {
 		const end = index + word.length;
 		if (widthOf(word) <= room || !links.some(({start}) => index <= start && start < end)) continue;
 		if (index > from) rows.push(...rowsOf(from, index, false));

@@ -11,25 +11,25 @@ const maxUnopened = 100;
 export function withoutSurplus(conversations: readonly Conversation[]): readonly Conversation[] {
 	const unopened = conversations.filter(({isJoined}) => !isJoined);
 	if (unopened.length <= maxUnopened) return conversations;
-	const callers = new Map(
+	const authors = new Map(
 		unopened.map(each => [each, [...new Set(each.mentions.map(({author}) => author))]]),
 	);
 	const counts = new Map<string, number>();
 	const addToCounts = (conversation: Conversation, change: number) => {
-		for (const author of callers.get(conversation)!) counts.set(author, (counts.get(author) ?? 0) + change);
+		for (const author of authors.get(conversation)!) counts.set(author, (counts.get(author) ?? 0) + change);
 	};
 	for (const each of unopened) addToCounts(each, 1);
-	// A conversation is as dispensable as its most modest caller makes it, and most of all if it has none.
+	// A conversation is ranked by its author with the fewest conversations. One without authors is closed first.
 	const rankOf = (each: Conversation) =>
-		Math.min(...callers.get(each)!.map(author => counts.get(author)!)) +
+		Math.min(...authors.get(each)!.map(author => counts.get(author)!)) +
 		(each.name.startsWith('#') ? 0.5 : 0);
-	while (callers.size > maxUnopened) {
-		const byRank = Map.groupBy(callers.keys(), rankOf);
+	while (authors.size > maxUnopened) {
+		const byRank = Map.groupBy(authors.keys(), rankOf);
 		const equals = byRank.get(Math.max(...byRank.keys()))!;
 		const closed = equals[Math.floor(equals.length / 2)]!;
 		addToCounts(closed, -1);
-		callers.delete(closed);
+		authors.delete(closed);
 	}
 
-	return conversations.filter(each => each.isJoined || callers.has(each));
+	return conversations.filter(each => each.isJoined || authors.has(each));
 }

@@ -53,7 +53,7 @@ export function withIncident(state: UiState, input: ScreenInput): UiState {
 		: {...updated, notices: state.notices.with(index, {...state.notices[index]!, ...notice})};
 }
 
-/** Returns what is known of the cluster now. Subjects that are unknown for the moment are left out. */
+/** Returns the current facts about the cluster. Subjects that are unknown for the moment are left out. */
 function factsOf({monitor, info}: ScreenInput): ClusterFacts {
 	if (info.isMember) return new Map();
 	const {id: leader, view} = currentLeader(monitor);
@@ -78,7 +78,7 @@ function conditionOf(replica: MonitoredReplica): string | null {
 	return loss > 0 ? `at ${Math.round(loss * 100)}% loss` : '';
 }
 
-/** Adds changes to the clauses of an incident. The first thing that is learned about a subject is no change. */
+/** Adds changes to the clauses of an incident. The first fact about a subject does not count as a change. */
 function withChanges(
 	clauses: ClusterFacts,
 	known: ClusterFacts,

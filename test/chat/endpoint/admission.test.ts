@@ -156,7 +156,7 @@ describe('a gateway that reconnects with a user who is not a member', () => {
 		expect(await gateway.next('peopleDenied')).toEqual([device]);
 	});
 
-	test("gets the user's private messages once a lagging replica has learned that they are one", async () => {
+	test("gets the user's private messages once a lagging replica has learned that the user is a member", async () => {
 		const replica = {isUpToDate: false, isMember: false};
 		const {readMessages} = await reconnect(replica);
 		replica.isMember = true;

@@ -175,7 +175,7 @@ describe('InputDecoder', () => {
 			);
 	});
 
-	test('decodes a background that arrives byte by byte, after a stall behind its first byte', () => {
+	test('decodes a background reply that stalls after its first byte, and then arrives byte by byte', () => {
 		expect(decoded(esc, null, ...']11;rgb:ff/ff/ff\u0007b')).toBe('<escape><light>b');
 	});
 

@@ -52,7 +52,7 @@ export class StatusReporter {
 	#announcedSkip: Slot = 0;
 	/** Whether the core's latest hole was only a slot that this replica had yet to fetch. */
 	#isHoleLag = false;
-	/** Null until the replica has had a quorum. `lostAtMs` is the uptime at which it noticed the loss. */
+	/** The state of the quorum; null before the first one. `lostAtMs` is the uptime when its loss was noticed. */
 	#quorum: {readonly lostAtMs: number | null; readonly isLossLogged: boolean} | null = null;
 	#publishedAtMs = 0;
 	#appliedSlot: Slot = 0;
