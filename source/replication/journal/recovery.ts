@@ -1,4 +1,5 @@
 import {storageLostError, UserError} from '../../common/errors.ts';
+import {isMissing} from '../../common/system-errors.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
 import type {FileReader} from '../disk/disk.ts';
 import {withReusedBuffer} from '../disk/disk.ts';
@@ -71,17 +72,24 @@ export async function recoverJournal<Command>(
 }
 
 /**
+ * How many reads of a running journal may fail, by cause. A listed segment that is missing is no sign of
+ * damage: compaction has deleted it, which on a busy replica can happen during many reads in a row.
+ */
+const maxFailures = {missingSegment: 100, other: 5};
+
+/**
  * Like `readJournal`, for a journal that a running replica may be changing. Retries after an error, so
  * `onEntry` may see the same entries more than once.
  */
 export async function readRunningJournal<Command>(
 	...journal: Parameters<typeof readJournal<Command>>
 ): Promise<RecoveredJournal> {
-	for (let tries = 5; ; tries--) {
+	const left = {...maxFailures};
+	for (;;) {
 		try {
 			return await readJournal(...journal);
 		} catch (error) {
-			if (tries <= 1) throw error;
+			if (--left[isMissing(error) ? 'missingSegment' : 'other'] === 0) throw error;
 		}
 	}
 }
