@@ -9,28 +9,20 @@ import {chooseReplicas} from './confirmations.ts';
 import {showChat} from './display.ts';
 import {withPopup} from './input.ts';
 import {bindingOf} from './overlay-keys.ts';
-import {andThen, showError, withEffects, withLine, withToast} from './results.ts';
+import {showError, withEffects, withLine, withToast} from './results.ts';
 import {editQuery} from './search.ts';
 
 /**
- * Handles a run of printable characters, exactly as if they had arrived one by one. In views without an input
- * line, each character is a shortcut.
+ * Whether a character goes into the input line. It does not if it is a shortcut for the selected message; in
+ * views without an input line, every character is a shortcut.
  */
+export const isForInputLine = (state: UiState, character: string): boolean =>
+	state.overlay === null && showsChat(state.view) && bindingOf(character, keyScopesOf(state)) === undefined;
+
+/** Handles one printable character, or a run of them whose first one goes into the input line. */
 export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
-	const characters = Array.from(text);
-	let result = withEffects(state);
-	for (const [index, character] of characters.entries()) {
-		// A character that is not a shortcut for the selected message is typed into the input line.
-		const {overlay, view} = result.state;
-		if (overlay === null && showsChat(view) && bindingOf(character, keyScopesOf(result.state)) === undefined)
-			return andThen(result, next => typeIntoLine(next, characters.slice(index).join(''), input));
-		result = andThen(result, next => onCharacter(next, character, input));
-	}
-
-	return result;
-}
-
-function onCharacter(state: UiState, character: string, input: ScreenInput): UpdateResult {
+	const [character = ''] = text;
+	if (isForInputLine(state, character)) return typeIntoLine(state, text, input);
 	const {overlay} = state;
 	if (overlay?.type === 'dialog') return onDialogText(state, overlay, character, input);
 	if (overlay !== null) return editQuery(state, query => query + character);

@@ -18,7 +18,7 @@ import {endSearch, loadQuotations} from './scrolling.ts';
 import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {runCommand} from './submit.ts';
-import {onPaste, onText} from './text.ts';
+import {isForInputLine, onPaste, onText} from './text.ts';
 import {withMentionsRead} from './unread.ts';
 
 /** The TUI's pure reducer: returns the next state and the effects to run. */
@@ -100,12 +100,28 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 	}
 }
 
-function onKey(before: UiState, key: Key, input: ScreenInput): UpdateResult {
-	if (before.held !== null) {
-		const binding = 'name' in key ? bindingOf(key.name, ['held']) : undefined;
-		return binding?.run(before, input) ?? hold(before, [{type: 'key', key}]);
+function onKey(state: UiState, key: Key, input: ScreenInput): UpdateResult {
+	if (state.held === null)
+		return 'text' in key ? onCharacters(state, key.text, input) : onKeystroke(state, key, input);
+	const binding = 'name' in key ? bindingOf(key.name, ['held']) : undefined;
+	return binding?.run(state, input) ?? hold(state, [{type: 'key', key}]);
+}
+
+/** Handles a run of printable characters, exactly as if they had arrived one by one. */
+function onCharacters(state: UiState, text: string, input: ScreenInput): UpdateResult {
+	const characters = Array.from(text);
+	let result = withEffects(state);
+	for (const [index, character] of characters.entries()) {
+		// Once a character has gone into the input line, all the others follow it, so they are inserted at once.
+		if (isForInputLine(result.state, character))
+			return andThen(result, next => onKeystroke(next, {text: characters.slice(index).join('')}, input));
+		result = andThen(result, next => onKeystroke(next, {text: character}, input));
 	}
 
+	return result;
+}
+
+function onKeystroke(before: UiState, key: Key, input: ScreenInput): UpdateResult {
 	// Only a second Ctrl+C in a row quits.
 	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
 	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};

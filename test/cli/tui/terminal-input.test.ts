@@ -142,7 +142,14 @@ test('splitting or joining reads never changes who gets which text', () => {
 			const reads = [...lengths, characters.length].map(length => characters.splice(0, length).join(''));
 			expect(outcomeOf(reads)).toEqual(expected);
 		}),
-		{numRuns: 500, examples: [[['ok', ' ', '\u001f', '\r'], []]]},
+		{
+			numRuns: 500,
+			examples: [
+				[['ok', ' ', '\u001f', '\r'], []],
+				// Editing another person's message is refused; the reply that follows is not.
+				[[selectKey, up, 'e', 'r', 'ok', '\r'], []],
+			],
+		},
 	);
 	expect(questions).toBeGreaterThan(10);
 	expect(messagesSent).toBeGreaterThan(500);
