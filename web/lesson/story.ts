@@ -254,12 +254,12 @@ export const chapters: readonly Chapter[] = [
 				],
 				text: 'r1 strikes back with view 4, and r2 refuses {A}. Such **duelling leaders** can go on forever: every rule is kept, and nothing is chosen.',
 				textbook:
-					'If delays have no bound and one replica may crash, no deterministic algorithm is both safe and sure to finish. This is the **FLP** result, named after Fischer, Lynch and Paterson.',
+					'If messages can take any time to arrive and one replica may crash, no algorithm without random choices is both safe and sure to finish. This is the **FLP** result, named after Fischer, Lynch and Paterson.',
 				challenge: 6,
 			},
 			{
 				moves: [deliver('accept', 1, 2)],
-				text: 'The remedy is patience. In the real chat, a new view starts only when a majority has given up on the leader, normally after a **timeout**. The timeout grows after failed views, to give the next leader more time. Here r0 waits, and {B} is chosen.',
+				text: 'The remedy is patience. In the real chat, a new view starts only when a majority has given up on the leader, normally after a **timeout**: a set time without a message from it. If one new view follows another, the timeout grows, to give the next leader more time. Here r0 waits, and {B} is chosen.',
 			},
 			{
 				moves: [crash(1), drop('accepted', 2, 1), elect(2), ...phase1(2, 0), ...phase2(2, 0)],
