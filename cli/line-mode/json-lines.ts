@@ -22,6 +22,7 @@ export const printJson = (event: object): void => printLine(JSON.stringify(event
 export const toJsonMessage = ({
 	target,
 	lastEdit,
+	editCount: _editCount,
 	isDeleted,
 	reactions,
 	...message

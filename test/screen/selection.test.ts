@@ -60,6 +60,18 @@ describe('a selected message', () => {
 		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}4 joy {2}Esc back/);
 	});
 
+	test('with the maximum number of edits can still be deleted, but not edited', () => {
+		const editedTimes = (editCount: number) =>
+			inputWith([chatMessageOf(1, {nick: 'alice', lastEdit: 1 + editCount, editCount})], {isMember: true});
+		expect(hintsAfter('shift+up', editedTimes(49))).toMatch(/^r reply {2}e edit {2}d delete /);
+		expect(hintsAfter('shift+up', editedTimes(50))).toMatch(/^r reply {2}d delete /);
+		for (const script of ['shift+up e', "'/edit' enter", "'/edit 1 again' enter"]) {
+			const result = press(start, script, editedTimes(50));
+			expect([sent(result), result.state.line.reference]).toEqual([[], null]);
+			expect(result.state.toast?.text).toMatch(/edited 50 times/);
+		}
+	});
+
 	test('gets a reply that starts with the draft', () => {
 		const result = press(start, "'sure' shift+up r '!' enter", input);
 		expect(sent(result)).toEqual(sayOf('sure!', {kind: 'reply', position: 3}));

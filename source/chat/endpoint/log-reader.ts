@@ -22,7 +22,7 @@ type Section = {readonly after: number; readonly end: number; readonly bytes: Bu
 /** The endpoint's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
-	/** See `References.lastEditOf`. */
+	/** Returns the position of a message's latest edit, if it has one. */
 	readonly lastEditOf: (position: number) => number | undefined;
 	/** See `ChatLog.readSlot`. */
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;

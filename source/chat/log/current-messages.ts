@@ -23,19 +23,22 @@ export async function readCurrentMessages(
 	pageBytes: number,
 ): Promise<MessageRange> {
 	const range = await log.read(after, limit, pageBytes);
-	const lastEdits = range.messages.map(({position}) => chat.references.lastEditOf(position));
+	const editLists = range.messages.map(({position}) => chat.references.editsOf(position));
 	const texts = await readTexts(
 		log,
-		lastEdits.filter(position => position !== undefined),
+		editLists.filter(edits => edits !== undefined).map(edits => edits.at(-1)!),
 	);
 	const messages: ChatMessage[] = [];
 	let bytes = 0;
 	for (const [index, stored] of range.messages.entries()) {
 		if (bytes >= pageBytes) break;
-		const lastEdit = lastEdits[index];
+		const edits = editLists[index] ?? [];
+		const lastEdit = edits.at(-1);
 		const reactions = chat.references.reactionsOf(stored.position);
 		const reacted = reactions ? {...stored, reactions} : stored;
-		const message = lastEdit ? {...reacted, text: texts.get(lastEdit) ?? '', lastEdit} : reacted;
+		const message = lastEdit
+			? {...reacted, text: texts.get(lastEdit) ?? '', lastEdit, editCount: edits.length}
+			: reacted;
 		messages.push(message);
 		bytes += 2 * message.text.length + 100 * (1 + (reactions?.length ?? 0));
 	}

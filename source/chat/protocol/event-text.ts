@@ -4,9 +4,8 @@ import type {LogLevel} from '../../common/logger.ts';
 import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} from '../../consensus/index.ts';
 import {fullViewName, viewName} from '../../consensus/index.ts';
 import type {SlowSync} from '../../replication/index.ts';
-import {maxReactionsPerMessage} from '../state/amendments.ts';
+import {maxEditsPerMessage, maxReactionsPerMessage} from '../state/amendments.ts';
 import {maxDevices} from '../state/device-table.ts';
-import {maxEditsPerMessage} from '../state/references.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 

@@ -159,7 +159,7 @@ export class ChatClients {
 				readMessages: (...page) =>
 					replica.isStopped ? new Promise(() => {}) : readCurrentMessages(files.chatLog, state, ...page),
 				readSection: (...section) => files.chatLog.readSection(...section),
-				lastEditOf: position => state.references.lastEditOf(position),
+				lastEditOf: position => state.references.editsOf(position)?.at(-1),
 				readSlot: slot => files.chatLog.readSlot(slot),
 				lastPosition: () => state.position,
 				hash: slot => this.#status.hashAt(slot),

@@ -9,6 +9,7 @@ export const emojiByName: Readonly<Record<EmojiName, string>> = {
 	eyes: '👀',
 };
 
+export const maxEditsPerMessage = 50;
 export const maxReactionsPerMessage = 100;
 
 type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
@@ -16,6 +17,9 @@ type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
 /** Whether a message edits, deletes or reacts to another one. Readers see only its effect. */
 export const isAmendment = ({target}: Targeted): boolean =>
 	target?.reference !== undefined && target.reference.kind !== 'reply';
+
+/** Whether a message has been edited so often that the log declines further edits. */
+export const hasReachedEditLimit = ({editCount = 0}: ChatMessage): boolean => editCount >= maxEditsPerMessage;
 
 /** Returns the position of the message that this one replies to, if it is a reply. */
 export const repliedPosition = ({target}: Targeted): number | undefined =>
@@ -35,7 +39,7 @@ export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage
 			// An edit has no text if its message was later deleted or redacted.
 			return text === '' || position <= (message.lastEdit ?? 0)
 				? message
-				: {...message, text, lastEdit: position};
+				: {...message, text, lastEdit: position, editCount: (message.editCount ?? 0) + 1};
 		case 'react': {
 			const {reactions: before = [], ...rest} = message;
 			const reactions = applyReaction(before, amendment);
@@ -49,6 +53,7 @@ export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage
 /** Returns a message as it is after a redaction: no text, edits or reactions. */
 export const withoutContent = ({
 	lastEdit: _edit,
+	editCount: _editCount,
 	reactions: _reactions,
 	...rest
 }: ChatMessage): ChatMessage => ({

@@ -68,11 +68,12 @@ export type MessageRow = readonly [
 ];
 
 export function encodeMessageRow(message: ChatMessage): MessageRow {
-	const {position, slot, client, sequence, author, nick, text, at, target, lastEdit, reactions, isDeleted} =
-		message;
+	const {position, slot, client, sequence, author, nick, text, at, target} = message;
+	const {lastEdit, editCount, reactions, isDeleted} = message;
 	if (lastEdit || reactions || isDeleted) {
 		const revisions = {
 			...(lastEdit && {lastEdit}),
+			...(editCount && {editCount}),
 			...(reactions && {reactions}),
 			...(isDeleted && {isDeleted}),
 		};
@@ -112,6 +113,7 @@ export const reactionSchema = v.object({
 });
 const revisionsSchema = v.object({
 	lastEdit: v.exactOptional(count),
+	editCount: v.exactOptional(count),
 	reactions: v.exactOptional(v.pipe(v.array(reactionSchema), v.maxLength(maxReactionsPerMessage))),
 	isDeleted: v.exactOptional(v.literal(true)),
 });

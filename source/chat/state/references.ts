@@ -1,8 +1,7 @@
-import {isAmendment, maxReactionsPerMessage} from './amendments.ts';
+import {isAmendment, maxEditsPerMessage, maxReactionsPerMessage} from './amendments.ts';
 import {isLoad, mainRoom, roomOf} from './rooms.ts';
 import type {ChatMessage, Denial, Original, Reaction, Reference, Target} from './types.ts';
 
-export const maxEditsPerMessage = 50;
 /** Maximum total number of reactions. Beyond it, the messages least recently reacted to lose theirs. */
 const maxReactions = 100_000;
 
@@ -61,9 +60,9 @@ export class References {
 		return this.#erased;
 	}
 
-	/** Returns the position of a message's latest edit, if it has one. */
-	lastEditOf(position: number): number | undefined {
-		return this.#edits.get(position)?.at(-1);
+	/** Returns the positions of a message's edits, oldest first, or undefined if it has none. */
+	editsOf(position: number): readonly number[] | undefined {
+		return this.#edits.get(position);
 	}
 
 	/** Returns the reactions to a message, oldest first, without person ids. */

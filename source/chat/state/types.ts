@@ -133,6 +133,8 @@ export type Reaction = {readonly position: number; readonly nick: string; readon
 export type Revisions = {
 	/** Position of the edit that supplied the current text. */
 	readonly lastEdit?: number;
+	/** How many times the message has been edited. Absent if it never was. */
+	readonly editCount?: number;
 	/** The reactions to the message, oldest first. Absent if there are none. */
 	readonly reactions?: readonly Reaction[];
 	/** The author has deleted the message, and its text is empty. */

@@ -1,7 +1,7 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import {emojiRule} from '../../chat/protocol/target-validation.ts';
-import {emojiByName} from '../../chat/state/amendments.ts';
+import {emojiByName, hasReachedEditLimit} from '../../chat/state/amendments.ts';
 import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../chat/state/types.ts';
 import {loadEmoji} from '../../chat/text/packages.cjs';
@@ -49,9 +49,11 @@ export const messageCommands = {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);
 			if (position === undefined) return showError(state, 'you have no message here to edit', input);
+			const original = findOriginal(input.client, position)!;
+			if (hasReachedEditLimit(original)) return showError(state, describeDenial('tooManyEdits'), input);
 			if (texts.text !== undefined)
 				return withEffects(state, send(context, {kind: 'edit', position}, texts.text));
-			return startEdit(state, findOriginal(input.client, position)!);
+			return startEdit(state, original);
 		}),
 		runInLineMode: ({numbers: {number: position}, texts}) =>
 			position === undefined

@@ -1,5 +1,10 @@
 import {indexOfPosition, isUnloaded, messageAt} from '../../chat/client/message-history.ts';
-import {emojiByName, maxReactionsPerMessage, repliedPosition} from '../../chat/state/amendments.ts';
+import {
+	emojiByName,
+	hasReachedEditLimit,
+	maxReactionsPerMessage,
+	repliedPosition,
+} from '../../chat/state/amendments.ts';
 import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
@@ -131,7 +136,7 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 		['e'],
 		'edit your own message',
 		onSelected(each => run(each, 'edit')),
-		hintIf(each => canAmend(each) && 'edit'),
+		hintIf(each => canAmend(each) && !hasReachedEditLimit(each.message) && 'edit'),
 	],
 	[
 		['d', 'delete'],

@@ -76,7 +76,7 @@ describe.each([
 		for (const {read} of [alice, bob]) expect(await read(privately)).toEqual(conversation);
 		expect(await carol.read(privately)).toEqual([]);
 		expect(await carol.client.read({text: 'release noon', limit: 50})).toMatchObject([
-			{position: 3, lastEdit: 7, reactions: [{nick: 'carol', emoji: '+1'}]},
+			{position: 3, lastEdit: 7, editCount: 1, reactions: [{nick: 'carol', emoji: '+1'}]},
 		]);
 
 		expect(await carol.session.edit(4, 'forged')).toMatchObject({denial: 'notAuthor'});

@@ -1,8 +1,13 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {amend, isAmendment, maxReactionsPerMessage} from '../../../source/chat/state/amendments.ts';
+import {
+	amend,
+	isAmendment,
+	maxEditsPerMessage,
+	maxReactionsPerMessage,
+} from '../../../source/chat/state/amendments.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
-import {maxEditsPerMessage, toOriginal} from '../../../source/chat/state/references.ts';
+import {toOriginal} from '../../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {
@@ -211,7 +216,8 @@ describe('References', () => {
 					const amendments = chat.messages.filter(each => each.target?.reference?.position === position);
 					const current = amendments.reduce(amend, original);
 					expect(amendments.reduce(amend, current)).toEqual(current);
-					expect(current.lastEdit).toBe(references.lastEditOf(position));
+					expect(current.lastEdit).toBe(references.editsOf(position)?.at(-1));
+					expect(current.editCount).toBe(references.editsOf(position)?.length);
 					expect(current.reactions).toEqual(references.reactionsOf(position));
 					expect(current.isDeleted === true).toBe(references.erased.has(position));
 				}
