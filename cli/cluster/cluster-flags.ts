@@ -2,6 +2,7 @@ import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
 import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {
@@ -90,6 +91,13 @@ export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): 
 }
 
 export const builtInNotice = 'no cluster.json here: using the built-in one, three replicas on this machine';
+
+export const isOnOneMachine = ({replicas}: ClusterConfig): boolean =>
+	replicas.every(({host}) => isLoopback(host));
+
+/** Whether the user only chats on a cluster that somebody else runs, and so is spared its vocabulary. */
+export const isMemberOf = (cluster: ClusterConfig, {secret}: Credentials): boolean =>
+	secret === undefined && (cluster.invitation !== undefined || !isOnOneMachine(cluster));
 
 /** Returns advice for when no replica responds. A user who joined by invitation cannot start the replicas. */
 export function startAdvice({invitation, replicas}: ClusterConfig, flags: ClusterSelection): string {

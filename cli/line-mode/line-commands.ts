@@ -8,7 +8,7 @@ export function runLine(
 	state: LineState,
 	client: ClientSnapshot,
 	replicaCount: number,
-	monitorAdvice: string,
+	statusText: string,
 ): LineResult {
 	if (isIndentedCommand(line))
 		return {lines: ['not sent: a command starts without a blank, and // begins a message with a slash']};
@@ -18,7 +18,7 @@ export function runLine(
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;
 	return (
-		commandOf(name).runInLineMode?.({state, client, ...values, monitorAdvice}) ?? {
+		commandOf(name).runInLineMode?.({state, client, ...values, statusText}) ?? {
 			lines: [`/${name} is only available in the TUI; /help lists the line mode commands`],
 		}
 	);

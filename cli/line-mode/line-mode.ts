@@ -29,6 +29,7 @@ import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {isMentionOf} from '../../source/chat/text/addressing.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
+import {connectionTextFor} from '../../source/screen/cluster-view.ts';
 import {conversationOf, noteOf} from '../../source/screen/conversations.ts';
 import {describeRenames} from '../../source/screen/panes/participants.ts';
 import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
@@ -36,6 +37,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {
 	adviseWhenOffline,
 	clusterError,
+	isMemberOf,
 	monitorAdvice,
 	nickOf,
 	rememberReplicas,
@@ -83,6 +85,8 @@ class LineMode {
 	readonly #isJson: boolean;
 	/** True if a user is typing at a terminal. Lines that start with a slash are then commands. */
 	readonly #isInteractive: boolean;
+	/** True if that user is a member. Scripts always get the full diagnosis of a problem. */
+	readonly #isMember: boolean;
 	/** True if there is no input to read, in which case the chat is printed until shutdown. */
 	readonly #onlyListens: boolean;
 	/** How long line mode waits for a connection or an acknowledgement before giving up. */
@@ -114,6 +118,7 @@ class LineMode {
 		this.#isJson = json;
 		this.#adviseWhenOffline = adviseWhenOffline(cluster, flags);
 		this.#isInteractive = process.stdin.isTTY === true && !json;
+		this.#isMember = this.#isInteractive && isMemberOf(cluster, credentials);
 		// Service managers connect stdin to /dev/null. JSON mode keeps listening; a plain script treats it as
 		// EOF.
 		this.#onlyListens = json && !process.stdin.isTTY && fstatSync(0).isCharacterDevice();
@@ -284,12 +289,13 @@ class LineMode {
 		if (!this.#isInteractive) return {message: {text}};
 		const {runLine} = await import('./line-commands.ts');
 		const client = this.#client.store.getSnapshot();
+		const connection = connectionTextFor(client.connection, this.#isMember);
 		const result = runLine(
 			text,
 			this.#state,
 			client,
 			1 + Math.max(...this.#cluster.replicas.map(({id}) => id)),
-			monitorAdvice(this.#flags),
+			this.#isMember ? connection : `${connection}; for all replicas ${monitorAdvice(this.#flags)}`,
 		);
 		for (const line of result.lines ?? []) log(line);
 		return result;
@@ -375,9 +381,11 @@ class LineMode {
 		if (this.#isJson) return;
 		if (state === 'connecting' || (state === 'online' && !this.#hasReportedProblem)) return;
 		const report = () => {
+			// To a member, all problems read the same.
+			const isRepeated = this.#isMember && this.#hasReportedProblem && state !== 'online';
 			this.#hasReportedProblem = state !== 'online';
-			log(description);
-			if (!this.#wasOnline) this.#adviseWhenOffline(status);
+			if (!isRepeated) log(connectionTextFor(status, this.#isMember));
+			if (!this.#wasOnline && !this.#isMember) this.#adviseWhenOffline(status);
 		};
 		// Freshly started replicas need a moment to connect and elect a leader. The state is still `online` at
 		// the very start of an election.

@@ -11,7 +11,6 @@ import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
-import {isLoopback} from '../../source/common/local-address.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
@@ -34,7 +33,14 @@ import {
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
-import {builtInNotice, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
+import {
+	builtInNotice,
+	isMemberOf,
+	isOnOneMachine,
+	nickOf,
+	rememberReplicas,
+	startAdvice,
+} from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
 import type {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log} from '../output.ts';
@@ -160,11 +166,9 @@ export class Application {
 	async run(): Promise<number> {
 		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
 		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
-		const isMember =
-			this.#options.credentials.secret === undefined &&
-			(cluster.invitation !== undefined || !this.#isOneMachine);
+		const isMember = isMemberOf(cluster, this.#options.credentials);
 		// Advise /restart where possible: a shell command typed into the chat would be sent as a message.
-		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && this.#isOneMachine;
+		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && isOnOneMachine(cluster);
 		const saved = this.#settingsFile.read();
 		const chatView = saved.chatView ?? (isMember ? 'chat' : 'split');
 		const inputHistory = await this.#inputHistory.read();
@@ -334,10 +338,6 @@ export class Application {
 	#publishReadMarks({state, input}: ScreenController): void {
 		if (this.#client.isAlias || this.#options.initialView === 'batch') return;
 		this.#client.setReadMarks(readMarksOf(state, input));
-	}
-
-	get #isOneMachine(): boolean {
-		return this.#options.cluster.replicas.every(({host}) => isLoopback(host));
 	}
 
 	readonly #notify = (line: string): void => this.#screen?.dispatch({type: 'notice', text: safeLine(line)});

@@ -1,4 +1,4 @@
-import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {ClientSnapshot, ConnectionStatus} from '../chat/client/client-store.ts';
 import {diagnoseCluster} from '../chat/monitor/cluster-health.ts';
 import type {MonitoredReplica, MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
 import {neededVoters} from '../chat/monitor/needed-voters.ts';
@@ -63,12 +63,17 @@ export function describeProblem(replica: MonitoredReplica): string {
 	return killedBy === null ? description : `killed by ${killedBy}`;
 }
 
-/** Describes the connection. Members are told only whether the chat is available, not about replicas. */
-export function connectionText({client: {connection}, info}: ScreenInput): string {
-	const {state, description, isDenied} = connection;
-	if (!info.isMember || isDenied) return description;
+/** Describes a connection. Members are told only whether the chat is available, not about replicas. */
+export function connectionTextFor(
+	{state, description, isDenied}: ConnectionStatus,
+	isMember: boolean,
+): string {
+	if (!isMember || isDenied) return description;
 	return state === 'online' ? 'online' : 'the chat is unavailable; your messages are queued';
 }
+
+export const connectionText = ({client, info}: ScreenInput): string =>
+	connectionTextFor(client.connection, info.isMember);
 
 /** Describes a divergence of the replicas' logs. */
 export const divergenceText = ({monitor, info}: ScreenInput): string =>

@@ -109,9 +109,7 @@ export const chatCommands = {
 				: input.monitor.agreement.description;
 			return showNotice(state, `${connectionText(input)}; ${servers}`, input);
 		},
-		runInLineMode: ({client, monitorAdvice}) => ({
-			lines: [`${client.connection.description}; for all replicas ${monitorAdvice}`],
-		}),
+		runInLineMode: ({statusText}) => ({lines: [statusText]}),
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 

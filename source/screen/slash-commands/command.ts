@@ -104,8 +104,8 @@ export type LineContext = {
 	readonly client: ClientSnapshot;
 	readonly numbers: ParsedValues['numbers'];
 	readonly texts: ParsedValues['texts'];
-	/** Advice on how to view the state of all replicas. */
-	readonly monitorAdvice: string;
+	/** The answer to /status. */
+	readonly statusText: string;
 };
 type LineMessage = {
 	readonly text: string;

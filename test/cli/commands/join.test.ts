@@ -7,6 +7,7 @@ import {credentialsOfPassword} from '../../../source/chat/irc/login.ts';
 import {newWord} from '../../../source/chat/protocol/identity.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {TestTerminal} from '../../support/terminal.ts';
 import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 
@@ -36,6 +37,14 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 		expect(stderr).not.toMatch(/built-in|starting/);
 		expect((await run('cluster')).stderr).toContain('no replica belongs to this machine');
 		expect(existsSync(join(folder, 'data'))).toBe(false);
+	});
+
+	test('is told by --plain that the chat is unavailable, and nothing about replicas', async () => {
+		const screen = new TestTerminal(['--plain'], {cwd: folder, environment: {XDG_CONFIG_HOME: home}});
+		await screen.waitUntil(/\S/);
+		screen.kill('SIGTERM');
+		await screen.waitForExit();
+		expect(screen.text.trim()).toBe('the chat is unavailable; your messages are queued');
 	});
 });
 
