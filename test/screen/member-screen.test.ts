@@ -44,6 +44,9 @@ const pending = [
 	pendingOf({key: 3, state: 'sent', replicas: [1]}),
 	pendingOf({key: 4, state: 'retried', retries: 1, replicas: [1, 2]}),
 	pendingOf({key: 5}),
+	pendingOf({key: 6, target: {reference: {kind: 'edit', position: 2}}}),
+	pendingOf({key: 7, text: '', target: {reference: {kind: 'delete', position: 2}}}),
+	pendingOf({key: 8, text: '', target: {reference: {kind: 'react', position: 1, emoji: 'joy'}}}),
 ];
 const outage = (state: ClientSnapshot['connection']['state']): Change => ({
 	connection: {state, description: 'r1 has no quorum in view 6'},

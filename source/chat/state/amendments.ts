@@ -84,14 +84,16 @@ export const groupReactions = (
 
 /**
  * Describes an amendment for interfaces that cannot change a printed line, such as `edited #12: new text`.
+ * `name` replaces the number of the original message.
  */
-export function describeAmendment({target, text}: Targeted & {readonly text: string}): string {
+export function describeAmendment({target, text}: Targeted & {readonly text: string}, name?: string): string {
 	const reference = target!.reference!;
 	const {kind, nick, position} = reference;
+	const subject = name ?? `#${position}`;
 	if (kind !== 'react')
-		return kind === 'edit' ? `edited #${position}: ${text || '(removed)'}` : `deleted #${position}`;
+		return kind === 'edit' ? `edited ${subject}: ${text || '(removed)'}` : `deleted ${subject}`;
 	const emoji = emojiByName[reference.emoji];
-	const original = nick === undefined ? `#${position}` : `${nick}'s #${position}`;
+	const original = nick === undefined ? subject : `${nick}'s ${subject}`;
 	return reference.undoes === undefined
 		? `reacted with ${emoji} to ${original}`
 		: `removed ${emoji} from ${original}`;

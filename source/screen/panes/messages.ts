@@ -295,13 +295,14 @@ export class MessageList {
 
 	#pendingRows(pending: PendingMessage): readonly Row[] {
 		const {glyph = glyphs[pending.state], labels, tone} = pendingStatus(pending, this.#input);
+		const original = this.#input.info.isMember ? 'a message' : undefined;
 		const rows = this.#layoutRows({
 			at: pending.sinceMs,
 			nick: safeNick(pending.nick),
 			tone: nickTone(pending.nick, this.#state.nickTones),
 			glyph,
 			glyphTone: tone,
-			text: isAmendment(pending) ? `(${describeAmendment(pending)})` : pending.text,
+			text: isAmendment(pending) ? `(${describeAmendment(pending, original)})` : pending.text,
 			format: 'pending',
 			textTone: 'plain',
 			// A label that is about to disappear gets no row, which would make the chat jump.
