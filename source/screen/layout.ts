@@ -22,6 +22,8 @@ export type Layout = {
 
 const borderRows = 2;
 const maxInputRows = 6;
+/** A long list of rooms leaves this many rows of the sidebar to the people. */
+const minPeopleHeight = 5;
 /** The width that the sidebar must leave to the chat pane: 55 columns of text, with time, nick and border. */
 const minChatWidth = 76;
 /** The smallest window in which the cluster's panes fit beside the chat. */
@@ -49,6 +51,10 @@ export function messageArea(state: UiState, input: ScreenInput): Size | null {
 	return chat ? {width: innerSize(chat).width - 2, height: Math.max(1, innerSize(chat).height)} : null;
 }
 
+/** Whether a question, the menu or the list of search results lies over the panes. */
+export const isCovered = ({held, overlay}: UiState): boolean =>
+	held !== null || (overlay !== null && overlay.type !== 'history');
+
 /** Whether the view has a use for the sidebar. The split view does without it for a single conversation. */
 export const needsSidebar = ({view, conversations}: UiState): boolean =>
 	view === 'chat' || conversations.length > 1;
@@ -58,7 +64,8 @@ function chatSizes({width, height}: Size, state: UiState, input: ScreenInput): P
 	const sidebarWidth = Math.min(wanted, width - minChatWidth);
 	const isWanted = state.hasSidebar && needsSidebar(state);
 	if (!isWanted || sidebarWidth < min || height < 8) return {chat: {width, height}};
-	const roomsHeight = Math.floor(height / 2);
+	const wantedHeight = Math.min(state.conversations.length + borderRows, height - minPeopleHeight);
+	const roomsHeight = Math.max(Math.floor(height / 2), wantedHeight);
 	return {
 		rooms: {width: sidebarWidth, height: roomsHeight},
 		people: {width: sidebarWidth, height: height - roomsHeight},

@@ -97,6 +97,32 @@ describe('a mention', () => {
 	});
 });
 
+describe('a mention that arrives while the messages are covered', () => {
+	const logo = inRoom('#ops', 2, 'the new logo');
+	const before = applyEvents(alice, [news, focus(true)], inputOf([logo])).state;
+	const input = inputOf([logo, inRoom('#main', 3, '@alice the site is down')]);
+	const arriveBehind = (script: string) =>
+		applyEvents(press(before, script, inputOf([logo])).state, [news], input);
+
+	test.each(["ctrl+s 'logo'", 'ctrl+g'])('by %s rings, and is unread until the chat is back', script => {
+		const {state, effects} = arriveBehind(script);
+		expect(effects).toContainEqual(expect.objectContaining({type: 'bell'}));
+		expect(titleOf(press(state, "'x'", input).state)).toBe('(1) paxos-chat');
+		expect(titleOf(press(state, 'escape', input).state)).toBe('paxos-chat');
+	});
+
+	test('stays unread if a search result leads to another room', () => {
+		const {state} = press(arriveBehind("ctrl+s 'logo'").state, 'enter', input);
+		expect([state.conversation, titleOf(state)]).toEqual(['#ops', '(1) paxos-chat']);
+		expect(state.conversations[0]).toMatchObject({unreadCount: 1, firstUnread: 3});
+	});
+
+	test('by the request to enlarge the window rings', () => {
+		const {effects} = applyEvents(before, [news], {...input, columns: 30});
+		expect(effects).toContainEqual(expect.objectContaining({type: 'bell'}));
+	});
+});
+
 describe('a flood of conversations', () => {
 	const withCarol = press(receive(alice, [toAlice('carol', 2)]).state, "alt+3 'a draft' alt+1").state;
 	const flood = (messageOf: (position: number) => ChatMessage) =>

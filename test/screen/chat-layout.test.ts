@@ -53,6 +53,13 @@ describe('the sidebar', () => {
 		expect(paneText('rooms', withRooms(long), input)).toMatch(/#long\w+… 3\n/);
 	});
 
+	test('takes rows from the people for its rooms, and sums up the unread ones that still do not fit', () => {
+		const input = inputOf([], 120);
+		const withCount = (length: number) => withRooms(...Array.from({length}, (_, index) => `#room${index}`));
+		expect(paneText('rooms', withCount(11), input)).toContain('#room10 3');
+		expect(pictureOf(withCount(15), input)).toMatch(/5 more below[\s\S]*\+5 unread /);
+	});
+
 	test('is replaced by a list in the title if the window is narrow, or after /set sidebar off', () => {
 		const wide = inputOf([], 120);
 		const hidden = press(withRooms('#ops'), "'/set sidebar off' enter", wide).state;
@@ -152,4 +159,17 @@ test('quotes a code block without its fences', () => {
 	const text = pictureOf(press(chat, 'shift+up up r', input).state, input);
 	expect(text).toContain('↱ bob: let a; let b; ');
 	expect(text).toContain('replying to bob: let a; let b; ─');
+});
+
+test('in the title, rooms without news give way to the topic, and unread ones do not', () => {
+	const names = ['#design-reviews', '#customer-support', '#infrastructure', '#random'];
+	const rooms = [{name: '#main', topic: 'release on Friday', topicBy: 'bob', topicAt: noon}];
+	const input = screenInputOf({info: {isMember: true}, client: {rooms}, columns: 80, rows: 24});
+	const titleOf = (state: UiState) => textOf(drawScreen(state, input).panes.chat!.title).trim();
+	expect(titleOf({...chat, conversations: ['#main', ...names].map(newConversation)})).toBe(
+		'[#main]  #design-reviews  #customer-support  …  topic: release on Friday',
+	);
+	expect(titleOf(withRooms(...names.slice(0, 3)))).toBe(
+		'[#main]  #design-reviews 3  #customer-support 3  #infrastructure 3',
+	);
 });

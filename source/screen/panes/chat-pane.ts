@@ -2,7 +2,7 @@ import {isUnloaded} from '../../chat/client/message-history.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {formatKey} from '../key-names.ts';
-import {messageArea, type PaneSizes} from '../layout.ts';
+import {isCovered, messageArea, type PaneSizes} from '../layout.ts';
 import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
 import type {UiState} from '../state.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
@@ -37,11 +37,7 @@ export function chatPane(
 		footerRight:
 			state.selectedPosition === null ? [] : [span(`message #${state.selectedPosition}`, 'accent')],
 	});
-	const isCovered =
-		state.popup !== null ||
-		state.held !== null ||
-		(state.overlay !== null && state.overlay.type !== 'history');
-	return {...pane, rows: withoutHiddenLinks(pane.rows, isCovered)};
+	return {...pane, rows: withoutHiddenLinks(pane.rows, state.popup !== null || isCovered(state))};
 }
 
 /**

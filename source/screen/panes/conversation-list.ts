@@ -36,10 +36,12 @@ export function sidebarWidths(
 /** Builds the chat title: the conversation's name (all open ones if `listsAll`), followed by its caption. */
 export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
 	const isList = listsAll && state.conversations.length > 1;
-	const list = isList ? listSpans(state, input, width) : [span(state.conversation, 'bold')];
 	const caption = captionOf(state, input);
+	const captionWidth = Math.min(widthOf(caption), Math.floor(width / 3));
+	const preferredWidth = caption === '' ? width : width - captionWidth - 2;
+	const list = isList ? listSpans(state, input, width, preferredWidth) : [span(state.conversation, 'bold')];
 	const left = width - rowWidth(list) - 2;
-	if (caption === '' || left < minCaptionWidth) return list;
+	if (caption === '' || left < Math.min(minCaptionWidth, widthOf(caption))) return list;
 	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
 }
 
@@ -59,7 +61,9 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 			? selectedRow([span(`${glyphs.selected} ${truncate(each.name, width - 2)}`)], width)
 			: [span('  '), ...conversationSpans(each, state, input, width - 2)],
 	);
-	return createPane(size, windowOf(rows, shownIndex, height), {title: [span('Rooms', 'bold')]});
+	const visible = windowOf(rows, shownIndex, height);
+	const hidden = state.conversations.filter((_, index) => !visible.includes(rows[index]!));
+	return createPane(size, visible, {title: [span('Rooms', 'bold')], footer: unreadSpans(hidden)});
 }
 
 /** Builds the pane that lists the people in the current conversation, and below them those who are offline. */
@@ -81,48 +85,50 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 	});
 }
 
-/** Lists the conversations that fit in `width`, in this priority: the current one, mentions, unread ones. */
-function listSpans(state: UiState, input: ScreenInput, width: number): Row {
-	const pieces = state.conversations.map(each => ({
-		isShown: each.name === state.conversation,
-		hasUnread: each.unreadCount > 0,
-		isMentioned: each.mentions.length > 0,
-		row: conversationSpans(each, state, input, width),
-	}));
-	const order = pieces.toSorted(
+const hasUnread = ({unreadCount}: Conversation): boolean => unreadCount > 0;
+const isMentioned = ({mentions}: Conversation): boolean => mentions.length > 0;
+
+/**
+ * Lists the conversations that fit in `width`, in this priority: the current one, mentions, unread ones. The
+ * others are listed only as far as `preferredWidth`.
+ */
+function listSpans(state: UiState, input: ScreenInput, width: number, preferredWidth: number): Row {
+	const isShown = ({name}: Conversation) => name === state.conversation;
+	const spansOf = (conversation: Conversation) => conversationSpans(conversation, state, input, width);
+	const order = state.conversations.toSorted(
 		(one, other) =>
-			Number(other.isShown) - Number(one.isShown) ||
-			Number(other.isMentioned) - Number(one.isMentioned) ||
-			Number(other.hasUnread) - Number(one.hasUnread),
+			Number(isShown(other)) - Number(isShown(one)) ||
+			Number(isMentioned(other)) - Number(isMentioned(one)) ||
+			Number(hasUnread(other)) - Number(hasUnread(one)),
 	);
 	const listOf = (count: number): Row => {
-		const listed = new Set(order.slice(0, count));
-		const rows = pieces.filter(piece => listed.has(piece)).map(({row}) => row);
-		if (count < order.length) rows.push(hiddenSpans(order.slice(count)));
+		const hidden = order.slice(count);
+		const rows = state.conversations.filter(each => !hidden.includes(each)).map(spansOf);
+		if (hidden.length > 0)
+			rows.push(hidden.some(hasUnread) ? unreadSpans(hidden) : [span(glyphs.more, 'dim')]);
 		return rows.flatMap((row, index) => (index === 0 ? row : [span('  '), ...row]));
 	};
 
 	let count = 0;
 	let used = -2;
-	for (const {row} of order) {
-		used += rowWidth(row) + 2;
+	for (const conversation of order) {
+		used += rowWidth(spansOf(conversation)) + 2;
 		if (count > 0 && used > width) break;
 		count++;
 	}
 
-	// Make room for the summary of the others.
-	while (count > 1 && rowWidth(listOf(count)) > width) count--;
+	// Make room for the summary of the others, and for what follows the list.
+	const limitOf = (last: Conversation) => (hasUnread(last) ? width : preferredWidth);
+	while (count > 1 && rowWidth(listOf(count)) > limitOf(order[count - 1]!)) count--;
 	return listOf(count);
 }
 
-/** Sums up the conversations that are not listed: how many are unread, and whether one has a mention. */
-function hiddenSpans(
-	hidden: ReadonlyArray<{readonly hasUnread: boolean; readonly isMentioned: boolean}>,
-): Row {
-	const unread = hidden.filter(({hasUnread}) => hasUnread);
-	if (unread.length === 0) return [span(glyphs.more, 'dim')];
-	const isMentioned = unread.some(each => each.isMentioned);
-	return [span(`+${unread.length} unread${isMentioned ? '!' : ''}`, isMentioned ? 'warn' : 'accent')];
+/** Sums up conversations that are not listed: how many are unread, and whether one has a mention. */
+function unreadSpans(hidden: readonly Conversation[]): Row {
+	const unread = hidden.filter(hasUnread);
+	if (unread.length === 0) return [];
+	const hasMention = unread.some(isMentioned);
+	return [span(`+${unread.length} unread${hasMention ? '!' : ''}`, hasMention ? 'warn' : 'accent')];
 }
 
 /** Shows a conversation's name and what is new in it, truncating the name to fit `width`. */
@@ -133,13 +139,13 @@ function conversationSpans(
 	width: number,
 ): Row {
 	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
-	const isMentioned = mentions.length > 0;
+	const hasMention = mentions.length > 0;
 	const hasFailed = client.pending.some(
 		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
 	);
-	const tone = unreadCount === 0 ? 'dim' : isMentioned ? 'warn' : 'accent';
+	const tone = unreadCount === 0 ? 'dim' : hasMention ? 'warn' : 'accent';
 	const badges = [
-		...(unreadCount === 0 ? [] : [span(` ${unreadCount}${isMentioned ? '!' : ''}`, tone)]),
+		...(unreadCount === 0 ? [] : [span(` ${unreadCount}${hasMention ? '!' : ''}`, tone)]),
 		...(hasFailed ? [span(' failed', 'bad')] : []),
 	];
 	return [span(truncate(name, width - rowWidth(badges)), tone), ...badges];

@@ -2,9 +2,10 @@ import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, isByUser} from '../conversations.ts';
+import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
+import {isCovered} from '../layout.ts';
 import {unreadCount} from '../panes/messages.ts';
-import {showsChat} from '../screen-size.ts';
+import {isTiny, showsChat} from '../screen-size.ts';
 import {
 	type Conversation,
 	newConversation,
@@ -22,7 +23,8 @@ import {mentionedByEdit, withUnread} from './unread.ts';
  * messages marked as read.
  */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
-	const count = isReading(state, input) ? 0 : unreadCount(state, input);
+	const firstUnread = firstUnseen(state, input);
+	const count = unreadCount({...state, firstUnread}, input);
 	return state.conversations.map(each =>
 		each.name === state.conversation
 			? {
@@ -30,10 +32,27 @@ export function conversationsAfterLeaving(state: UiState, input: ScreenInput): r
 					...perConversationStateOf(state),
 					unreadCount: count,
 					mentions: count === 0 ? [] : each.mentions,
-					firstUnread: count === 0 ? null : state.firstUnread,
+					firstUnread: count === 0 ? null : firstUnread,
 				}
 			: each,
 	);
+}
+
+/** Returns the position from which the user has presumably not seen the current conversation, if any. */
+function firstUnseen(state: UiState, input: ScreenInput): number | null {
+	if (state.firstUnread === null || !isReading(state, input)) return state.firstUnread;
+	// The key that leaves the conversation may be the one that has just uncovered it.
+	const first = firstSinceActivity(state, input, state.lastPosition);
+	return first !== null && first <= state.lastPosition ? first : null;
+}
+
+/** Position of the first message from another user in this conversation since the user's last input. */
+export function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: number): number | null {
+	const used = state.lastActivity?.position ?? lastPosition;
+	const first = messagesIn(state, input).find(
+		message => message.position > used && !isByUser(message, state, input),
+	);
+	return first?.position ?? null;
 }
 
 /** After this long without input, the user is assumed to have stopped reading. */
@@ -44,7 +63,9 @@ export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	state.anchor === null &&
 	state.hasTerminalFocus !== false &&
 	input.now - (state.lastActivity?.at ?? input.now) < maxIdleMs &&
-	showsChat(state.view);
+	showsChat(state.view) &&
+	!isTiny(input) &&
+	!isCovered(state);
 
 /** Switches to a conversation, restoring its draft and scroll position, or opens it if it is new. */
 export function showConversation(state: UiState, wanted: string, input: ScreenInput): UpdateResult {

@@ -11,12 +11,12 @@ import {
 	type ScreenInput,
 	stateOf,
 } from '../cluster-view.ts';
-import {entriesIn, isByUser, messagesIn} from '../conversations.ts';
+import {entriesIn} from '../conversations.ts';
 import {showsChat} from '../screen-size.ts';
 import {type Effect, joinedRooms, type LocalEvent, type UiState, type UpdateResult} from '../state.ts';
 import {assignNickTones} from '../theme.ts';
 import {refreshDialog} from './confirmations.ts';
-import {isReading, withMissed} from './conversations.ts';
+import {firstSinceActivity, isReading, withMissed} from './conversations.ts';
 import {withIncident} from './incidents.ts';
 import {withPeople, withRenames} from './people.ts';
 import {withReadElsewhere} from './read-marks.ts';
@@ -80,15 +80,6 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 function leaderOrOther(id: ReplicaId, {monitor}: ScreenInput): ReplicaId {
 	const up = monitor.replicas.filter(isUp).map(each => each.id);
 	return currentLeader(monitor).id ?? (up.includes(id) ? id : (up[0] ?? id));
-}
-
-/** Position of the first message from another user in this conversation since the user's last input. */
-function firstSinceActivity(state: UiState, input: ScreenInput, lastPosition: number): number | null {
-	const used = state.lastActivity?.position ?? lastPosition;
-	const first = messagesIn(state, input).find(
-		message => message.position > used && !isByUser(message, state, input),
-	);
-	return first?.position ?? null;
 }
 
 /** Tracks the longest chat log reported by any replica, so that the chat can show when it is behind. */

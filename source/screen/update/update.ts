@@ -1,7 +1,7 @@
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {Key} from '../key-names.ts';
-import {keyScopesOf} from '../layout.ts';
+import {isCovered, keyScopesOf} from '../layout.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
 import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
@@ -24,12 +24,19 @@ import {withMentionsRead} from './unread.ts';
 /** The TUI's pure reducer: returns the next state and the effects to run. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
-	const used = isActivity ? {...state, lastActivity: {at: input.now, position: state.lastPosition}} : state;
-	const result = andThen(react(used, event, input), next =>
-		lookUpSlot(isActivity && isReading(next, input) ? withMentionsRead(next) : next, input),
-	);
+	const result = andThen(react(isActivity ? withActivity(state, input) : state, event, input), next => {
+		// A search that is still loading is about to take the user elsewhere.
+		const hasRead = isActivity && isReading(next, input) && next.search === null;
+		return lookUpSlot(hasRead ? withMentionsRead(next) : next, input);
+	});
 	const searched = andThen(result, next => readMoreResults(next, input));
 	return andThen(searched, next => loadQuotations(next, input));
+}
+
+/** Records that the user is there. They have seen the latest messages only if nothing covers them. */
+function withActivity(state: UiState, {now}: ScreenInput): UiState {
+	const seen = isCovered(state) ? state.lastActivity?.position : undefined;
+	return {...state, lastActivity: {at: now, position: seen ?? state.lastPosition}};
 }
 
 function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
