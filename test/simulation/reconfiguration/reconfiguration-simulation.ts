@@ -50,6 +50,8 @@ type Call = {
 	readonly host: ReplicaHost;
 	readonly process: unknown;
 	readonly observedLength: number;
+	readonly signal: AbortSignal | undefined;
+	/** Whether the call has been rejected because of its signal. */
 	readonly isAborted: boolean;
 };
 
@@ -310,13 +312,15 @@ export class ReconfigurationSimulation extends World {
 		const {founders, history} = this;
 		const haveAllVotes = host.status?.voters === founders;
 		const earlier = [...this.#calls.values()].filter(each => each.host === host && isInProgress(each));
-		const call = {host, process: host.process, observedLength, isAborted: false};
+		const call = {host, process: host.process, observedLength, signal, isAborted: false};
 		this.eventCount++;
 		this.#calls.set(command, call);
 		const onResult = (index: unknown) => {
 			history.onAcknowledged(command, index, observedLength);
 			this.#isRedundant ||= haveAllVotes;
-			if (host.hasRetries && [...this.#calls.values()].some(each => earlier.includes(each)))
+			// An aborted call has ended, even if its rejection is still a few microtasks behind this result.
+			const isOvertaken = (each: Call) => earlier.includes(each) && !each.signal?.aborted;
+			if (host.hasRetries && [...this.#calls.values()].some(isOvertaken))
 				throw new InvariantViolation(
 					'order',
 					`"${titleOf(command)}" overtook an earlier call on n${host.id}`,
