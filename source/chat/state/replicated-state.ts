@@ -394,13 +394,13 @@ type RequestKind = 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
 
 /**
  * Classifies a message request by rule R11: a session applies each sequence number once, and k + 1 only after
- * k. A message whose nick differs from its session's is not applied; clients must reopen the session to
- * change it.
+ * k. A message whose nick differs from its session's is never applied; clients must reopen the session to
+ * change it. Its session counts as expired, since a later opening in the same slot may have replaced it.
  */
 function classify({session, sequence, nick}: MessageRequest, known: SessionEntry | undefined): RequestKind {
 	if (known?.session !== session) return 'expired';
 	if (sequence > known.sequence + 1) return 'gap';
-	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'gap';
+	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'expired';
 	// A session that has applied nothing has no stored result, even if it inherited a sequence number.
 	if (sequence === known.sequence && known.slot > 0) return 'retry';
 	// The result is no longer stored, but the client has sent a later request and so is not waiting for it.

@@ -284,7 +284,7 @@ test('the replicated state denies a session with a taken name, and a message who
 		sequence: 0,
 		denial: 'nameTaken',
 	});
-	expect(apply(request('c1', 1, 1, 'bob'))).toMatchObject({status: 'gap'});
+	expect(apply(request('c1', 1, 1, 'bob'))).toMatchObject({status: 'expired'});
 	expect(apply(request('c1', 1, 1, 'alice'))).toMatchObject({status: 'ok', position: 1});
 	expect(apply(request('c2', 2, 1, 'alice'))).toMatchObject({status: 'expired'});
 	const restored = new ReplicatedState({sessions: 9}, chat.state());

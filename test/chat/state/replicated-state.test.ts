@@ -218,6 +218,15 @@ describe('exactly once', () => {
 		expect(chat.position).toBe(2);
 	});
 
+	test('expires a session that a later opening with another nick has replaced in the same slot', () => {
+		const chat = new ReplicatedState({sessions: 10});
+		applyNext(chat, openRequest('a'), {...openRequest('a', 'stale'), nick: 'b'});
+		// The client knows of slot 1, so it can tell that resending is safe.
+		expect(applyNext(chat, messageRequest('a', 1, 1))).toEqual([
+			{status: 'expired', client: 'a', session: 1, sequence: 1, unknownThrough: 1},
+		]);
+	});
+
 	test('refuses a sequence number after a gap, until the gap is closed', () => {
 		const chat = new ReplicatedState({sessions: 10});
 		applyNext(chat, openRequest('a'));
