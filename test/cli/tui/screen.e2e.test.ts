@@ -201,7 +201,7 @@ describe('TUI', () => {
 		await screen.waitUntil(/NO QUORUM/);
 		await screen.waitUntil(/x r0 is not running/);
 		await screen.type('/chat\r');
-		await screen.waitUntil(/offline/);
+		await screen.waitUntil(/offline[\s\S]*eve> +\|/);
 		screen.write('are you there?\r');
 		await screen.waitUntil(/are you there\? +queued/);
 		expect(screen.text).toMatch(/^[\n -~]*$/);
