@@ -95,7 +95,7 @@ export const builtInNotice = 'no cluster.json here: using the built-in one, thre
 export const isOnOneMachine = ({replicas}: ClusterConfig): boolean =>
 	replicas.every(({host}) => isLoopback(host));
 
-/** Whether the user only chats on a cluster that somebody else runs, and so is spared its vocabulary. */
+/** Whether the user is a member: someone without the cluster secret, on a cluster that others run. */
 export const isMemberOf = (cluster: ClusterConfig, {secret}: Credentials): boolean =>
 	secret === undefined && (cluster.invitation !== undefined || !isOnOneMachine(cluster));
 

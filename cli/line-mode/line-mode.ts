@@ -381,7 +381,7 @@ class LineMode {
 		if (this.#isJson) return;
 		if (state === 'connecting' || (state === 'online' && !this.#hasReportedProblem)) return;
 		const report = () => {
-			// To a member, all problems read the same.
+			// Members get the same text for every problem, so log it only once.
 			const isRepeated = this.#isMember && this.#hasReportedProblem && state !== 'online';
 			this.#hasReportedProblem = state !== 'online';
 			if (!isRepeated) log(connectionTextFor(status, this.#isMember));

@@ -22,7 +22,7 @@ export type Layout = {
 
 const borderRows = 2;
 const maxInputRows = 6;
-/** A long list of rooms leaves this many rows of the sidebar to the people. */
+/** The rows reserved for the People pane when the room list is long. */
 const minPeopleHeight = 5;
 /** The width that the sidebar must leave to the chat pane: 55 columns of text, with time, nick and border. */
 const minChatWidth = 76;

@@ -104,7 +104,7 @@ describe('a mention that arrives while the messages are covered', () => {
 	const arriveBehind = (script: string) =>
 		applyEvents(press(before, script, inputOf([logo])).state, [news], input);
 
-	test.each(["ctrl+s 'logo'", 'ctrl+g'])('by %s rings, and is unread until the chat is back', script => {
+	test.each(["ctrl+s 'logo'", 'ctrl+g'])('rings after %s, and is unread until the overlay closes', script => {
 		const {state, effects} = arriveBehind(script);
 		expect(effects).toContainEqual(expect.objectContaining({type: 'bell'}));
 		expect(titleOf(press(state, "'x'", input).state)).toBe('(1) paxos-chat');
@@ -117,7 +117,7 @@ describe('a mention that arrives while the messages are covered', () => {
 		expect(state.conversations[0]).toMatchObject({unreadCount: 1, firstUnread: 3});
 	});
 
-	test('by the request to enlarge the window rings', () => {
+	test('rings if the window is too small to show it', () => {
 		const {effects} = applyEvents(before, [news], {...input, columns: 30});
 		expect(effects).toContainEqual(expect.objectContaining({type: 'bell'}));
 	});

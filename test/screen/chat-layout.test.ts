@@ -53,7 +53,7 @@ describe('the sidebar', () => {
 		expect(paneText('rooms', withRooms(long), input)).toMatch(/#long\w+… 3\n/);
 	});
 
-	test('takes rows from the people for its rooms, and sums up the unread ones that still do not fit', () => {
+	test('grows its room list, and counts the unread rooms that still do not fit', () => {
 		const input = inputOf([], 120);
 		const withCount = (length: number) => withRooms(...Array.from({length}, (_, index) => `#room${index}`));
 		expect(paneText('rooms', withCount(11), input)).toContain('#room10 3');
@@ -161,7 +161,7 @@ test('quotes a code block without its fences', () => {
 	expect(text).toContain('replying to bob: let a; let b; ─');
 });
 
-test('in the title, rooms without news give way to the topic, and unread ones do not', () => {
+test('the title hides read rooms to show the topic, but keeps unread ones', () => {
 	const names = ['#design-reviews', '#customer-support', '#infrastructure', '#random'];
 	const rooms = [{name: '#main', topic: 'release on Friday', topicBy: 'bob', topicAt: noon}];
 	const input = screenInputOf({info: {isMember: true}, client: {rooms}, columns: 80, rows: 24});
