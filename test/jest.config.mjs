@@ -17,10 +17,6 @@ process.env.PAXOS_CHAT_TEST_SETTINGS ??= '1';
 // Keep hints independent of where the checkout is.
 process.env.PAXOS_CHAT_COMMAND = 'npx paxos-chat';
 
-// Isolate the tests from the developer's own identity, joined cluster and drafts.
-for (const name of ['XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME'])
-	process.env[name] = fileURLToPath(new URL('../node_modules/.cache/home-of-tests', import.meta.url));
-
 const suite = process.env.TESTS ?? 'fast';
 // A test that is named by its path runs whichever suite it is in.
 const hasPath = process.argv.some(argument => /^test\/(?!jest\.config)/.test(argument));
@@ -42,7 +38,7 @@ export default {
 	// A generous timeout for slow or busy machines.
 	testTimeout: 20_000,
 	testEnvironment: '<rootDir>/test/environment.mjs',
-	setupFilesAfterEnv: ['<rootDir>/test/support/cleanup-hooks.ts'],
+	setupFilesAfterEnv: ['<rootDir>/test/support/cleanup-hooks.ts', '<rootDir>/test/support/seed-hooks.ts'],
 	reporters: ['default', '<rootDir>/test/skipped-tests-reporter.mjs'],
 	globalTeardown: '<rootDir>/test/end-of-tests.mjs',
 	extensionsToTreatAsEsm: ['.ts', '.tsx'],

@@ -11,6 +11,7 @@ import {firstFailure, loadTests, replaceJest} from './bare-jest.ts';
 const [file = '', ...words] = process.argv.slice(2);
 replaceJest();
 await import('../support/cleanup-hooks.ts');
+await import('../support/seed-hooks.ts');
 await loadTests(file);
 const failure = await firstFailure(words.join(' '));
 if (failure !== undefined) process.stdout.write(`${failure.split('\n')[0]}\n`);

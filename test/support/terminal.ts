@@ -69,13 +69,7 @@ export class TestTerminal {
 		});
 		for (const final of ['q', 'p', '|', 'r'])
 			parser.registerDcsHandler({final}, data => this.controlSequences.push(`DCS ${data}`) > 0);
-		const {
-			PATH = '',
-			HOME = '',
-			XDG_CONFIG_HOME = '',
-			XDG_DATA_HOME = '',
-			PAXOS_CHAT_COMMAND = '',
-		} = process.env;
+		const {PATH = '', HOME = '', PAXOS_CHAT_COMMAND = ''} = process.env;
 		const [path, ...programArgs] = program;
 		this.#pty = spawn(path, [...programArgs, ...args], {
 			cols: columns,
@@ -89,8 +83,6 @@ export class TestTerminal {
 				TERM: 'xterm-256color',
 				LANG: 'C.UTF-8',
 				TZ: 'UTC',
-				XDG_CONFIG_HOME,
-				XDG_DATA_HOME,
 				XDG_STATE_HOME: cwd,
 				PAXOS_CHAT_COMMAND,
 				...environment,

@@ -25,13 +25,15 @@ export class Tmux {
 
 	/** Runs a tmux command and returns its output. */
 	run(...words: readonly string[]): string {
-		const {PATH = '', HOME = '', XDG_CONFIG_HOME = '', XDG_DATA_HOME = ''} = process.env;
+		const {PATH = '', HOME = ''} = process.env;
 		return execFileSync('tmux', ['-S', join(this.#directory, this.#socket), '-f', '/dev/null', ...words], {
 			encoding: 'utf8',
 			cwd: this.#directory,
 			env: {
-				...{PATH, HOME, XDG_CONFIG_HOME, XDG_DATA_HOME},
-				...{LANG: 'C.UTF-8', XDG_STATE_HOME: this.#directory},
+				PATH,
+				HOME,
+				LANG: 'C.UTF-8',
+				XDG_STATE_HOME: this.#directory,
 			},
 		});
 	}

@@ -1,3 +1,4 @@
+import {randomInt} from 'node:crypto';
 import {cp, mkdir, rename, rm, writeFile} from 'node:fs/promises';
 import {createServer} from 'node:net';
 import {join} from 'node:path';
@@ -126,7 +127,8 @@ export class ClusterFiles {
 export async function freePorts(count: number): Promise<number[]> {
 	const ports = new Set<number>();
 	while (ports.size < count) {
-		const port = 10_000 + Math.floor(Math.random() * 20_000);
+		// Tests seed `Math.random`, which would give the same ports to those that run in parallel.
+		const port = randomInt(10_000, 30_000);
 		if (!ports.has(port) && (await isFree(port))) ports.add(port);
 	}
 

@@ -216,7 +216,7 @@ test(
 	'ClientEndpoint survives thousands of malformed frames while serving other clients',
 	async () => {
 		const activeClient = await connectActiveClient();
-		const frames = fc.sample(frame, {numRuns: frameCount, seed: 7});
+		const frames = fc.sample(frame, frameCount);
 		let sent = 0;
 		let connectionCount = 0;
 		const send = async () => {
