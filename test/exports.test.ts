@@ -30,7 +30,7 @@ function reachableMembers(object: object): readonly string[] {
 test('docs/exports.txt is what `npm run exports` writes', async () => {
 	const {stdout} = await promisify(execFile)(process.execPath, ['test/tools/list-exports.ts'], {cwd: root});
 	expect(stdout).toBe(list);
-}, 120_000);
+});
 
 describe.each([
 	['paxos-chat', chat, 'docs/client.md'],
@@ -65,7 +65,7 @@ describe('at run time, only the listed members can be reached', () => {
 		const started = await node.startNode({directory, address: `127.0.0.1:${port}`, found: true, ...machine});
 		await started.stop();
 		expect(reachableMembers(started)).toEqual(listedMembers('paxos-chat/node', 'Node'));
-	}, 60_000);
+	});
 
 	test('on a client, its store and its sessions', async () => {
 		const client = await connectToNothing();

@@ -2,6 +2,7 @@ import {globSync} from 'node:fs';
 import {fileURLToPath} from 'node:url';
 import vm from 'node:vm';
 import {placeOf} from './suites.ts';
+import {waitTimeoutMs} from './support/wait.ts';
 
 if (!vm.SourceTextModule)
 	throw new Error('run the tests through `npm test`: --experimental-vm-modules is missing');
@@ -35,8 +36,8 @@ export default {
 	// Node never frees the modules of a test file, and a large heap slows down later files, so recycle large
 	// workers.
 	workerIdleMemoryLimit: '400MB',
-	// A generous timeout for slow or busy machines.
-	testTimeout: 20_000,
+	// This only ends a test that hangs. A test may ask for more time, but never for less.
+	testTimeout: 2 * waitTimeoutMs,
 	testEnvironment: '<rootDir>/test/environment.mjs',
 	setupFilesAfterEnv: ['<rootDir>/test/support/cleanup-hooks.ts', '<rootDir>/test/support/seed-hooks.ts'],
 	reporters: ['default', '<rootDir>/test/skipped-tests-reporter.mjs'],

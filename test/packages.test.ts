@@ -47,7 +47,7 @@ test('the package contains every file that its documents link to', () => {
 	const links = paths.filter(path => path.endsWith('.md')).flatMap(linksOf);
 	expect(links).toContain('docs/node.md');
 	expect(links.filter(link => !paths.includes(link))).toEqual([]);
-}, 60_000);
+});
 
 test('the core has no dependencies, and the node only those for transport and serialization', () => {
 	const core = loadedWith('./consensus');
@@ -70,7 +70,7 @@ test('the packed node contains its dynamic imports and no chat files', () => {
 	const paths = execFileSync('tar', ['tzf', packNode(temporaryDirectory())], {encoding: 'utf8'}).split('\n');
 	expect(paths).toContain('package/dist/source/replication/wire/socket-network.js');
 	expect(paths.filter(path => path.includes('source/chat/'))).toEqual([]);
-}, 60_000);
+});
 
 test('the node runs without the chat, from the file that `npm run pack:node` makes', async () => {
 	const directory = temporaryDirectory();
@@ -89,4 +89,4 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	writeFileSync(join(directory, 'counter.mjs'), once);
 	const [port] = await freePorts(1);
 	expect(runIn(directory, 'counter.mjs', `${port}`, 'found')).toBe(`1 leader: 127.0.0.1:${port}\n`);
-}, 60_000);
+});

@@ -15,7 +15,7 @@ test('Jest runs every test file in exactly one suite', () => {
 		return execFileSync(process.execPath, args, options).trimEnd().split('\n');
 	});
 	expect(listed.map(path => path.slice(`${root}/test/`.length)).sort()).toEqual([...testFiles].sort());
-}, 60_000);
+});
 
 test('every entry of a suite matches a test file', () => {
 	const isUnused = (pattern: string) => !testFiles.some(file => matchesGlob(file, pattern));

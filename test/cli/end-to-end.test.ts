@@ -3,16 +3,13 @@ import {once} from 'node:events';
 import {cpSync, existsSync, globSync, openSync, readFileSync, writeFileSync} from 'node:fs';
 import {createServer} from 'node:net';
 import {join, resolve} from 'node:path';
-import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {beforeAll, describe, expect, test} from '@jest/globals';
 import {readConfig} from '../../source/chat/config.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {describeEvent} from '../../source/chat/protocol/event-text.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {failure, success} from './results.ts';
 import {isListening, runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(120_000);
 
 const logOf = (directory: TestDirectory, id: number) =>
 	readFileSync(join(directory.path, `data/replica-${id}/chat.log`), 'utf8');
@@ -373,7 +370,7 @@ describe('without a majority', () => {
 		'%j explains how to start a replica without waiting for the timeout',
 		async args => {
 			const command = directory.start([...args, '--timeout', '1000']);
-			await command.waitForLog(/^waiting for a replica; start one: npx paxos-chat cluster$/m, 20_000);
+			await command.waitForLog(/^waiting for a replica; start one: npx paxos-chat cluster$/m);
 			await command.stop('SIGKILL');
 		},
 	);

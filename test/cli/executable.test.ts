@@ -50,13 +50,13 @@ describe('the single executable, without Node on the PATH', () => {
 			program: [executable],
 			environment: environmentIn(path),
 		});
-		await terminal.waitUntil(/up 3\/3/, 60_000);
+		await terminal.waitUntil(/up 3\/3/);
 		// The emoji, the link and the emphasis each need a package that is loaded lazily.
 		await terminal.type('*hello* :smile: https://example.org\r');
 		await terminal.waitUntil(/✓ \*hello\* 😄 https:\/\/example\.org/);
 		await run(path, ['kill', '0']);
 		await terminal.type('still here\r');
-		await terminal.waitUntil(/✓ still here/, 60_000);
+		await terminal.waitUntil(/✓ still here/);
 	}, 180_000);
 
 	test('invites a member over TLS, and names itself in hints', async () => {

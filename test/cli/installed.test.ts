@@ -44,7 +44,7 @@ describe('installed package', () => {
 			.replace('7101', `${port1}`)
 			.replace('7102', `${port2}`);
 		writeFileSync(config, withFreePorts);
-	}, 20_000);
+	});
 
 	test('contains the license, and has no install scripts', () => {
 		const {scripts, license} = JSON.parse(textOf(join(program, 'package.json')));
@@ -73,7 +73,7 @@ describe('installed package', () => {
 		const logs = [0, 1, 2].map(id => textOf(join(folder, 'data', `replica-${id}`, 'chat.log')));
 		expect(logs[0]).toContain('"text":"hello"');
 		expect(new Set(logs).size).toBe(1);
-	}, 20_000);
+	});
 
 	test('uses the built-in cluster for all other commands', async () => {
 		const run = (...args: readonly string[]) => runCommand(args, {cwd: folder, script});
@@ -85,7 +85,7 @@ describe('installed package', () => {
 			stderr: notice,
 		});
 		expect(await run('stop')).toMatchObject({code: 0, stderr: ''});
-	}, 20_000);
+	});
 
 	test('shows in the TUI that the built-in cluster is used', async () => {
 		const program = [process.execPath, script] as const;
@@ -95,7 +95,7 @@ describe('installed package', () => {
 				.waitUntil(text => screen.isAlternate && /no cluster\.json here/.test(text))
 				.finally(() => screen.dispose());
 		}
-	}, 20_000);
+	});
 
 	test('exports the client and the consensus core, with types', async () => {
 		const path = join(folder, 'example.mts');
@@ -139,5 +139,5 @@ later.close();
 		} finally {
 			await cluster.stop('SIGTERM');
 		}
-	}, 40_000);
+	});
 });

@@ -1,11 +1,8 @@
 import {spawnSync} from 'node:child_process';
 import {mkdirSync, symlinkSync} from 'node:fs';
 import {dirname, join, resolve} from 'node:path';
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-
-/** npm takes a while to start on a busy machine. */
-jest.setTimeout(60_000);
 
 describe('a hint names the command as it was started', () => {
 	const checkout = resolve('.');

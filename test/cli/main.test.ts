@@ -1,15 +1,12 @@
 import {spawnSync} from 'node:child_process';
 import {copyFileSync, existsSync, openSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {scenarios} from '../../source/demo/index.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {packagesOf} from './imports.ts';
 import {failure} from './results.ts';
 import {mainScript, runCommand, TestDirectory} from './test-process.ts';
-
-/** These tests start many processes, which is slow on a busy machine. */
-jest.setTimeout(30_000);
 
 const cwd = temporaryDirectory();
 

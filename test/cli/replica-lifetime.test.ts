@@ -1,14 +1,11 @@
 import {copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, expect, jest, test} from '@jest/globals';
+import {beforeEach, expect, test} from '@jest/globals';
 import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(60_000);
 
 let directory: TestDirectory;
 beforeEach(async () => {
@@ -17,7 +14,7 @@ beforeEach(async () => {
 
 async function openScreen(args: readonly string[]): Promise<TestTerminal> {
 	const screen = new TestTerminal(args, {cwd: directory.path, columns: 80, rows: 24});
-	await screen.waitUntil(/up 3\/3/, 30_000);
+	await screen.waitUntil(/up 3\/3/);
 	return screen;
 }
 
@@ -181,7 +178,7 @@ test('replicas added from the TUI stop with the others', async () => {
 	await untilStarted(alice);
 	const addresses = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
 	await alice.type(`/add ${addresses.join(' ')}!\r`);
-	await alice.waitUntil(/up 5\/5/, 30_000);
+	await alice.waitUntil(/up 5\/5/);
 	await untilRunning(5);
 	alice.kill('SIGKILL');
 	await untilRunning(0);
@@ -284,7 +281,7 @@ test('joining from another directory reports the data directory of the replicas,
 	copyFileSync(join(directory.path, 'cluster.json'), join(cwd, 'cluster.json'));
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = new TestTerminal(['--nick', 'bob'], {cwd, columns: 200, rows: 30});
-	await bob.waitUntil(new RegExp(`joined the chat running on this machine, with --data ${data} `), 30_000);
+	await bob.waitUntil(new RegExp(`joined the chat running on this machine, with --data ${data} `));
 	await bob.waitUntil(/up 3\/3/);
 	await bob.type('/restart r1\r');
 	await bob.waitUntil(/\[ restart r1 \]/);

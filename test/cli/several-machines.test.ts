@@ -67,7 +67,7 @@ function copyFromAnt(machine: Machine, paths = ['cluster.json', 'data/secret']):
 }
 
 const untilHealthy = () =>
-	waitUntil(async () => (await run('ant', 'monitor --once')).code === 0, 'a healthy cluster', 60_000);
+	waitUntil(async () => (await run('ant', 'monitor --once')).code === 0, 'a healthy cluster');
 
 async function createSecret(): Promise<void> {
 	const replicas = founders.map((host, id) => ({id, host, port: 7100, bind: '0.0.0.0'}));
@@ -179,7 +179,7 @@ test('roll on all machines at once restarts one replica at a time', async () => 
 	const outages = await Promise.all(
 		founders.map(async machine => {
 			const roll = start(machine, 'roll');
-			await roll.waitForLog(/restarting r\d/, 90_000);
+			await roll.waitForLog(/restarting r\d/);
 			const from = Date.now();
 			expect(await roll.exited).toMatchObject({code: 0});
 			const [time = ''] =

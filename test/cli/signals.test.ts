@@ -10,15 +10,12 @@ import {
 } from 'node:fs';
 import {join, resolve} from 'node:path';
 import {connect} from 'node:tls';
-import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {TestDirectory, TestProcess, waitUntil} from './test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(60_000);
 
 let directory: TestDirectory;
 beforeEach(async () => {
@@ -67,7 +64,7 @@ describe('a service', () => {
 
 	test('stops on SIGHUP if its output is a terminal', async () => {
 		const terminal = new TestTerminal(['cluster'], {cwd: directory.path});
-		await terminal.waitUntil(/Ctrl\+C stops them/, 30_000);
+		await terminal.waitUntil(/Ctrl\+C stops them/);
 		process.kill(terminal.pid, 'SIGHUP');
 		expect(await terminal.exited).toBe(129);
 		expect(await directory.hasReplicas()).toBe(false);

@@ -36,7 +36,7 @@ async function run(...args: readonly string[]) {
 	const command = directory.start(args);
 	command.process.stdin!.end();
 	const hasEnded = () => command.process.exitCode !== null || command.stderr.includes('is listening on');
-	await waitUntil(hasEnded, `the end of ${args.join(' ')}`, 10_000);
+	await waitUntil(hasEnded, `the end of ${args.join(' ')}`);
 	return command.stop('SIGKILL');
 }
 

@@ -3,11 +3,11 @@ import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {createConnection} from 'node:net';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
-import {setTimeout as sleep} from 'node:timers/promises';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';
+import {pollUntil} from '../support/wait.ts';
 
 /** The executable. It runs the code in dist, which `npm test` builds first. */
 const binScript = resolve('cli/bin.js');
@@ -50,8 +50,11 @@ export class TestProcess {
 		});
 	}
 
-	async waitForLog(pattern: RegExp, withinMs?: number): Promise<void> {
-		await waitUntil(() => pattern.test(this.stderr), `${pattern} in:\n${this.stderr}`, withinMs);
+	async waitForLog(pattern: RegExp): Promise<void> {
+		await waitUntil(
+			() => pattern.test(this.stderr),
+			() => `${pattern} in:\n${this.stderr}`,
+		);
 	}
 
 	async untilListening(): Promise<this> {
@@ -68,18 +71,9 @@ export class TestProcess {
 	}
 }
 
-/** Polls until a condition holds. The default timeout is a generous 30 seconds, for busy machines. */
-export async function waitUntil(
-	isTrue: () => boolean | Promise<boolean>,
-	what: string,
-	withinMs = 30_000,
-): Promise<void> {
-	const end = performance.now() + withinMs;
-	while (!(await isTrue())) {
-		if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
-		await sleep(20);
-	}
-}
+/** Polls at a rate that suits conditions on other processes. */
+export const waitUntil = (isTrue: () => boolean | Promise<boolean>, description: string | (() => string)) =>
+	pollUntil(isTrue, description, 20);
 
 export const isListening = (port: number): Promise<boolean> =>
 	new Promise(resolve => {

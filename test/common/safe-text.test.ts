@@ -100,7 +100,7 @@ describe('limits of safeText', () => {
 	test('handles a megabyte of control sequences within seconds', () => {
 		for (const sequence of ['\x1b[', '\x1b]', '\x1b[1', '\u0301', '👩\u200d', '\x9d\x1b', '[', ';\x1b[?'])
 			expect(Array.from(safeText(sequence.repeat(300_000))).length).toBeLessThanOrEqual(4096);
-	}, 10_000);
+	});
 });
 
 test.each([

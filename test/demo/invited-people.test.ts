@@ -86,5 +86,4 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		for (const line of invitations.values())
 			expect(logs).not.toContain(decodeInvitation(line.trim()).invitation.word);
 	},
-	60_000,
 );

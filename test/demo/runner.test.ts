@@ -59,16 +59,12 @@ describe('runScenario', () => {
 	test.each([
 		[false, 'FAIL', 'timeout after 0.1 s, waiting until the condition holds'],
 		[true, 'NOT SHOWN', 'timeout after 0.1 s, waiting until the condition holds; the machine was too busy'],
-	])(
-		'stops the cluster of a phase that times out (on a busy machine: %s)',
-		async (isBusy, outcome, seen) => {
-			const scenario = singleReplicaScenario(cluster =>
-				cluster.waitUntil('the condition holds', () => false, {seconds: 0.1}).then(String),
-			);
-			expect(await runWithoutPass(scenario, isBusy)).toEqual({outcome, seen});
-		},
-		30_000,
-	);
+	])('stops the cluster of a phase that times out (on a busy machine: %s)', async (isBusy, outcome, seen) => {
+		const scenario = singleReplicaScenario(cluster =>
+			cluster.waitUntil('the condition holds', () => false, {seconds: 0.1}).then(String),
+		);
+		expect(await runWithoutPass(scenario, isBusy)).toEqual({outcome, seen});
+	});
 
 	test('fails at once if a replica exits unexpectedly', async () => {
 		const scenario = singleReplicaScenario(cluster => {
@@ -79,37 +75,33 @@ describe('runScenario', () => {
 			outcome: 'FAIL',
 			seen: expect.stringMatching(/^replica 0 exited unexpectedly/),
 		});
-	}, 30_000);
+	});
 });
 
-testWithTools(['ii'])(
-	'the IRC witness check does not depend on which replicas are alive',
-	async () => {
-		const scenario = singleClusterScenario<TestCluster>({
-			...definition,
-			options: {f: 1},
-			async run(cluster) {
-				const witness = (await IrcWitness.start(cluster))!;
-				cluster.startClients({processes: 1, clients: 1});
-				await cluster.waitForMessages(10);
-				await cluster.kill(0);
-				await cluster.waitForMessages(10);
-				const operations = await cluster.stopClients();
-				await witness.expectMessages(cluster, operations);
-				// The check still detects a received message that no client sent.
-				await expect(witness.expectMessages(cluster, operations.toSpliced(-5, 1))).rejects.toThrow(
-					'expected: the IRC client has received the messages of the log',
-				);
-				return 'the same messages';
-			},
-		});
-		expect(await runScenario(scenario, 1, options)).toMatchObject({
-			outcome: 'PASS',
-			seen: 'the same messages',
-		});
-	},
-	60_000,
-);
+testWithTools(['ii'])('the IRC witness check does not depend on which replicas are alive', async () => {
+	const scenario = singleClusterScenario<TestCluster>({
+		...definition,
+		options: {f: 1},
+		async run(cluster) {
+			const witness = (await IrcWitness.start(cluster))!;
+			cluster.startClients({processes: 1, clients: 1});
+			await cluster.waitForMessages(10);
+			await cluster.kill(0);
+			await cluster.waitForMessages(10);
+			const operations = await cluster.stopClients();
+			await witness.expectMessages(cluster, operations);
+			// The check still detects a received message that no client sent.
+			await expect(witness.expectMessages(cluster, operations.toSpliced(-5, 1))).rejects.toThrow(
+				'expected: the IRC client has received the messages of the log',
+			);
+			return 'the same messages';
+		},
+	});
+	expect(await runScenario(scenario, 1, options)).toMatchObject({
+		outcome: 'PASS',
+		seen: 'the same messages',
+	});
+});
 
 /**
  * The scenarios pass on a healthy cluster. These tests sabotage the cluster to prove that they can also fail.
@@ -142,7 +134,7 @@ describe('scenarios fail', () => {
 			outcome: 'FAIL',
 			seen: expect.stringMatching(/^expected: 99 of 100 outages are shorter than 1000 ms; seen: \d{4}$/),
 		});
-	}, 60_000);
+	});
 
 	test('if the view changes unnecessarily', async () => {
 		const scenario = change(
@@ -164,7 +156,7 @@ describe('scenarios fail', () => {
 			outcome: 'FAIL',
 			seen: 'expected: at most 0 view changes after view 0; seen: 1',
 		});
-	}, 60_000);
+	});
 
 	test('if one byte of one log is different', async () => {
 		const scenario = singleClusterScenario<TestCluster>({
@@ -186,5 +178,5 @@ describe('scenarios fail', () => {
 			outcome: 'FAIL',
 			seen: expect.stringMatching(/the logs of replica 2 and replica 0 differ in line \d+/),
 		});
-	}, 60_000);
+	});
 });

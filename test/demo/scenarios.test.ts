@@ -15,7 +15,7 @@ describe('paxos-chat demo', () => {
 			/^PASS {7}normal-operation: 16 clients sent \d+ messages at once, and all replicas have the same log\n$/,
 		);
 		expect(code).toBe(0);
-	}, 60_000);
+	});
 
 	test.each(laterStops)('passes %s', (name, repetitions) => expectDemoToPass(name, repetitions), 300_000);
 
@@ -30,21 +30,17 @@ describe('paxos-chat demo', () => {
 		expect({code, stdout}).toEqual({code: 130, stdout: ''});
 		expect(directories()).toEqual(before);
 		expect(runningProcesses('kill-loop')).toEqual([]);
-	}, 60_000);
+	});
 
 	test.each([
 		[['failovr'], '"failovr"; did you mean failover?'],
 		[['slow-disk'], '"slow-disk"'],
 		[['kill-loop:0'], 'kill-loop:0: expected a positive number after the colon: kills'],
 		[['normal-operation:1:2'], 'expected a positive number after the colon'],
-	])(
-		'refuses %j in one line',
-		async (args, reason) => {
-			const {code, stdout, stderr} = await demo(args);
-			expect({code, stdout}).toEqual({code: 2, stdout: ''});
-			expect(stderr).toContain(reason);
-			expect(stderr.trimEnd().split('\n')).toHaveLength(1);
-		},
-		20_000,
-	);
+	])('refuses %j in one line', async (args, reason) => {
+		const {code, stdout, stderr} = await demo(args);
+		expect({code, stdout}).toEqual({code: 2, stdout: ''});
+		expect(stderr).toContain(reason);
+		expect(stderr.trimEnd().split('\n')).toHaveLength(1);
+	});
 });

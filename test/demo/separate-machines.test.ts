@@ -92,5 +92,4 @@ testWithTools(['ip'], machines ? undefined : 'this user is not allowed to create
 		});
 		expect(checkHistories([readOperations(history)], logs).violations).toEqual([]);
 	},
-	90_000,
 );

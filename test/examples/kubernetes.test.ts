@@ -119,7 +119,7 @@ async function probe(pod: number, {httpGet: {scheme, port, path}}: Probe): Promi
 }
 
 const untilProbe = (pod: number, which: Probe) =>
-	waitUntil(async () => (await probe(pod, which)) === 200, `${which.httpGet.path} of pod ${pod}`, 60_000);
+	waitUntil(async () => (await probe(pod, which)) === 200, `${which.httpGet.path} of pod ${pod}`);
 
 async function untilAllAreReady(): Promise<void> {
 	for (const pod of pods) await untilProbe(pod, container.readinessProbe);
@@ -188,7 +188,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 		});
 		expect(await exec(2, ['--nick', 'alice'], 'two\n')).toMatchObject({code: 0});
 		network!.plugIn(0);
-		await running.get(0)!.waitForLog(/run: paxos-chat replace 0/, 60_000);
+		await running.get(0)!.waitForLog(/run: paxos-chat replace 0/);
 		expect(await exec(0, ['found'])).toMatchObject({code: 1});
 		expect(await probe(0, container.readinessProbe)).toBe(503);
 		expect(await exec(1, ['replace', '0'])).toMatchObject({code: 0});

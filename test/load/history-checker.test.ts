@@ -198,7 +198,7 @@ describe('checkHistories', () => {
 		expect(report).toMatchObject({ok: true, operations: 200_000, logLength: 200_000});
 		// It took about a second when this was written. The bound only catches quadratic time.
 		expect(monotonicMs() - began).toBeLessThan(30_000);
-	}, 60_000);
+	});
 });
 
 describe('checkHistories with a forged history or log', () => {

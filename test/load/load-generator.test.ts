@@ -1,6 +1,6 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {beforeAll, describe, expect, test} from '@jest/globals';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {parseConfig} from '../../source/chat/config.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
@@ -10,9 +10,6 @@ import {type Operation, readOperations} from '../../source/load/operation-log.ts
 import type {LoadOptions} from '../../source/load/running-load.ts';
 import {type InProcessCluster, startCluster} from '../chat/server/test-cluster.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
-
-/** Replicas are slow to start on a busy machine. */
-jest.setTimeout(60_000);
 
 let cluster: InProcessCluster;
 let unreachable: ClusterConfig;

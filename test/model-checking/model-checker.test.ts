@@ -1,11 +1,8 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {firstViewOf} from '../../source/consensus/index.ts';
 import {findViolation} from './invariants.ts';
 import {checkModel, ModelChecker} from './model-checker.ts';
 import {quickScopes, type ScopeName, scopes} from './scopes.ts';
-
-// Takes fifteen seconds on an idle machine.
-jest.setTimeout(60_000);
 
 /** The state limit for scopes that are searched exhaustively. */
 const maxStates = 150_000;

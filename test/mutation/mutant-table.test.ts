@@ -35,7 +35,7 @@ describe('the table of mutants', () => {
 		const output = execFileSync(process.execPath, args, {encoding: 'utf8', timeout: 60_000});
 		const names: Record<string, readonly string[]> = JSON.parse(output);
 		expect(selectors.filter(({file, part}) => !names[file]!.some(name => name.includes(part)))).toEqual([]);
-	}, 60_000);
+	});
 
 	test('names only scripts, simulations, directed runs and scopes that exist', () => {
 		const known = new Set([

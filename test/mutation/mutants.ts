@@ -1387,7 +1387,7 @@ export class ProjectCopy {
 	 * failure, or with undefined if the mutant survives.
 	 * @throws Error if the check times out or is killed, which a busy machine can cause without any mutant.
 	 */
-	run(mutant: Mutant, check?: string, timeoutMs = 120_000): Promise<string | undefined> {
+	run(mutant: Mutant, check?: string, timeoutMs = 180_000): Promise<string | undefined> {
 		return this.#withMutant(mutant, () => this.#runScript(check, timeoutMs));
 	}
 

@@ -1,9 +1,6 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {onCleanup} from '../support/cleanup.ts';
 import {type Mutant, ProjectCopy} from './mutants.ts';
-
-/** Each test starts a process, which is slow on a busy machine. */
-jest.setTimeout(60_000);
 
 describe('ProjectCopy', () => {
 	const copy = new ProjectCopy();

@@ -78,7 +78,7 @@ describe('backpressure', () => {
 		const node = await startOne({apply: (index: number) => index === count++, snapshotBytes: 1e8});
 		const results = await Promise.all(Array.from({length: 150_000}, (_, index) => node.submit(index)));
 		expect(results.indexOf(false)).toBe(-1);
-	}, 60_000);
+	});
 
 	test('a full queue rejects immediately, and accepts commands again once it has drained', async () => {
 		const node = await startOne({apply: () => 1, queueBytes: 25_000});
@@ -117,7 +117,7 @@ describe('signals', () => {
 		await start(ports[1]!, {});
 		await node.submit({key: 'next', value: 1});
 		expect([...values().keys()]).toEqual(['next']);
-	}, 60_000);
+	});
 
 	test('a command that is aborted after it was proposed has an unknown outcome', async () => {
 		let count = 0;

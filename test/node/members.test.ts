@@ -60,7 +60,7 @@ describe('removing a node', () => {
 		}
 
 		await untilVoting({node}, newPorts);
-	}, 60_000);
+	});
 
 	test('one of three voters keeps its vote, and each node logs the reason once', async () => {
 		const lines: string[] = [];
@@ -205,7 +205,7 @@ describe('recoverCluster', () => {
 			join: [addressOf(ports[2]!)],
 		});
 		expect(await lock(newcomer, 'lost', 'alice')).toBeNull();
-	}, 60_000);
+	});
 
 	test('reports the last decided slot, because an undecided vote may have lost to another command', async () => {
 		const identity = {cluster: '0c'.repeat(16), id: 0, storageId: '0a'.repeat(16)};

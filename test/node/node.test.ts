@@ -1,6 +1,5 @@
 import {existsSync, readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
-import {setTimeout as sleep} from 'node:timers/promises';
 import {describe, expect, jest, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {defaultOptions} from '../../source/consensus/index.ts';
@@ -10,6 +9,7 @@ import {ReplicaDriver} from '../../source/replication/replica/driver.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {pollUntil} from '../support/wait.ts';
 import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
 
 describe('startNode', () => {
@@ -39,7 +39,7 @@ describe('startNode', () => {
 		const again = await start(ports[0]!, {});
 		expect(await again.node.read(() => [...again.values()].sort())).toEqual([...second.values()].sort());
 		expect(again.values().get('b5')).toBe(600);
-	}, 60_000);
+	});
 
 	test('an exception in `apply` fails only that command', async () => {
 		const [port] = await freePorts(1);
@@ -98,9 +98,9 @@ describe('startNode', () => {
 		await expect(node.read(() => 1)).rejects.toThrow('cannot read: no quorum');
 		expect(node.status().hasQuorum).toBe(false);
 		await start(ports[1]!, {});
-		while (!node.status().hasQuorum) await sleep(10);
+		await pollUntil(() => node.status().hasQuorum, 'a quorum');
 		expect(await node.read(() => 1)).toBe(1);
-	}, 60_000);
+	});
 
 	test('a read blocked by a hole fails with that reason, and the next one succeeds once it is filled', async () => {
 		// A node has no fault commands and normally fills a hole long before a read times out, so the test
@@ -166,7 +166,7 @@ describe('startNode', () => {
 		await fourth.node.remove(addressOf(ports[1]!));
 		expect((await stopped.promise).message).toContain('was removed from its cluster');
 		expect(fourth.node.status().members.map(({address}) => address)).not.toContain(addressOf(ports[1]!));
-	}, 60_000);
+	});
 
 	test('a node that is leaving refuses commands, and still serves reads', async () => {
 		const {ports, nodes} = await startThree();
@@ -178,7 +178,7 @@ describe('startNode', () => {
 		await waitUntil(() => leaving.node.status().members.some(({isLeaving}) => isLeaving), 'the removal');
 		await expect(leaving.node.submit({key: 'a', value: 2})).rejects.toThrow('was removed');
 		expect(await leaving.node.read(() => leaving.values().get('a'))).toBe(1);
-	}, 60_000);
+	});
 
 	test('rejects unauthenticated requests and keeps running', async () => {
 		const [port] = await freePorts(1);
@@ -204,7 +204,7 @@ describe('startNode', () => {
 		const {nodes} = await startThree({tls: {key, cert}, secret: 'of the test'});
 		await nodes[1].node.submit({key: 'a', value: 1});
 		expect(await nodes[2].node.read(() => nodes[2].values().get('a'))).toBe(1);
-	}, 30_000);
+	});
 });
 
 test('a node that has lost its directory and founds another cluster is not mistaken for the old one', async () => {
@@ -216,7 +216,7 @@ test('a node that has lost its directory and founds another cluster is not mista
 	rmSync(join(directory, `${one}`), {recursive: true});
 	await start(one, {found: true});
 	const expected = `replica 0 at ${addressOf(one)} belongs to another cluster`;
-	while (!lines.includes(expected)) await sleep(10);
+	await pollUntil(() => lines.includes(expected), expected);
 });
 
 describe('startNode refuses', () => {

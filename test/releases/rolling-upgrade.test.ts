@@ -10,8 +10,6 @@ import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts
 import {closeAfterTest} from '../support/cleanup.ts';
 
 jest.setTimeout(300_000);
-/** A generous timeout, because the copied program has no compile cache and the load keeps the CPU busy. */
-const timeoutMs = 60_000;
 
 let directory: TestDirectory;
 let monitor: Monitor;
@@ -44,15 +42,11 @@ function install(version: number): string {
 
 /** Waits until every replica is up and voting, and one of them is the leader. */
 const untilAllVote = () =>
-	waitUntil(
-		() => {
-			const {replicas} = monitor.store.getSnapshot();
-			const roles = replicas.map(({state, status}) => (state === 'up' ? status?.role : undefined));
-			return roles.includes('leader') && roles.every(role => role === 'leader' || role === 'follower');
-		},
-		'the votes of all replicas',
-		timeoutMs,
-	);
+	waitUntil(() => {
+		const {replicas} = monitor.store.getSnapshot();
+		const roles = replicas.map(({state, status}) => (state === 'up' ? status?.role : undefined));
+		return roles.includes('leader') && roles.every(role => role === 'leader' || role === 'follower');
+	}, 'the votes of all replicas');
 
 test('a chat under load can be upgraded and downgraded until all voters run the next release', async () => {
 	const nextRelease = install(nextVersion);
@@ -60,7 +54,7 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	const start = async (id: number, release: string) => {
 		const replica = directory.start(['replica', `${id}`], release);
 		replicas.set(id, replica);
-		await replica.waitForLog(/\bis listening on /, timeoutMs);
+		await replica.waitForLog(/\bis listening on /);
 	};
 	await Promise.all(ids.map(id => start(id, thisRelease)));
 	await untilAllVote();
@@ -77,7 +71,6 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 		await waitUntil(
 			() => counts().every((count, index) => count > before[index]!),
 			'answers to both clients',
-			timeoutMs,
 		);
 	};
 	const move = async (id: number, release: string) => {
@@ -92,11 +85,11 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	const isRaised = (id: number) => chatLog(id).includes(`"logVersion":${nextVersion}`);
 	expect(ids.filter(isRaised)).toEqual([]);
 	await move(2, nextRelease);
-	await waitUntil(() => isRaised(2), 'the new version of the log', timeoutMs);
+	await waitUntil(() => isRaised(2), 'the new version of the log');
 	// After a checkpoint only chat.log and the snapshot, not the journal, tell the old release to stop.
 	const snapshot = join(directory.path, 'data/replica-2/snapshot');
 	const isInSnapshot = () => readFileSync(snapshot, 'utf8').includes(`"version":${nextVersion}`);
-	await waitUntil(() => existsSync(snapshot) && isInSnapshot(), 'a checkpoint', timeoutMs);
+	await waitUntil(() => existsSync(snapshot) && isInSnapshot(), 'a checkpoint');
 	await untilAnswered();
 	for (const {process} of loads) expect(await process.stop('SIGINT')).toMatchObject({code: 130});
 
@@ -116,12 +109,11 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 		new RegExp(
 			`refuses this replica: it speaks protocol ${latestLogVersion}, and the log needs ${nextVersion} since slot \\d+: update it\n`,
 		),
-		timeoutMs,
 	);
 	await refused.stop('SIGTERM');
 	await start(2, nextRelease);
 	await untilAllVote();
-	await waitUntil(() => ids.every(id => chatLog(id).equals(chatLog(0))), 'equal logs', timeoutMs);
+	await waitUntil(() => ids.every(id => chatLog(id).equals(chatLog(0))), 'equal logs');
 	await Promise.all(ids.map(id => replicas.get(id)!.stop('SIGTERM')));
 
 	const histories: Operation[][] = [];

@@ -1,4 +1,4 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {diagnoseCluster, healthOf} from '../../source/chat/monitor/cluster-health.ts';
@@ -11,8 +11,6 @@ import type {RunningChatReplica} from './running-chat-replica.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation, type SimulationOptions} from './simulation.ts';
 import {msPerUnit, tickMs} from './world.ts';
-
-jest.setTimeout(120_000);
 
 /** The timeouts of production, in ticks of the simulator. */
 const timeouts = {heartbeatTicks: 2, suspicionTimeoutTicks: 20, staggerTicks: 6, holeTimeoutTicks: 60};

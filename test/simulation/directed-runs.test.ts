@@ -15,12 +15,12 @@ describe('directed runs', () => {
 			}
 
 			expect(failures).toEqual([]);
-		}, 60_000);
+		});
 	}
 
 	for (const replicas of [1, 3, 5]) {
 		test(`the chat recovers from a crash after its leavers have ended their epoch alone, n=${replicas}`, async () => {
 			for (const seed of seeds) expect(await runInterruptedHandOver(replicas, seed)).toBeUndefined();
-		}, 60_000);
+		});
 	}
 });

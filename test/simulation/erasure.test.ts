@@ -5,8 +5,6 @@ import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
 import {msPerUnit} from './world.ts';
 
-jest.setTimeout(120_000);
-
 const second = 1000 / msPerUnit;
 const password = 'hunter2';
 

@@ -1,11 +1,9 @@
-import {expect, jest, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {noFaults} from './fault-kinds.ts';
 import {hostOf} from './faulty-links.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
 import {msPerUnit} from './world.ts';
-
-jest.setTimeout(60_000);
 
 const second = 1000 / msPerUnit;
 /** Of the events of a handshake and the reports, only a hello is longer than this. */

@@ -1,4 +1,4 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {defaultSettings, toCoreOptions} from '../../source/replication/settings.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
@@ -22,8 +22,6 @@ const localRoundTrip = 6;
  */
 const allowance = localRoundTrip + 2 * sync + 2 * unitsPerTick;
 const leader = 0;
-
-jest.setTimeout(120_000);
 
 /**
  * Runs one client at each of `sites`, which pauses for less than `pause` between its writes. Returns the

@@ -1,16 +1,13 @@
 import {readFileSync, realpathSync, truncateSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, test} from '@jest/globals';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import {ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor, type SupervisorOptions} from '../../source/supervisor/supervisor.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-
-/** The timeout is generous, because these tests start many processes on a machine that may be busy. */
-jest.setTimeout(30_000);
 
 const ids = [0, 1, 2];
 let directory: string;

@@ -73,8 +73,6 @@ export class Shell {
 	}
 
 	async #waitUntil(isTrue: () => boolean, what: string): Promise<void> {
-		await waitUntil(isTrue, what, 60_000).catch((error: Error) => {
-			throw new Error(`${error.message} in:\n${this.#lines.slice(-40).join('\n')}`);
-		});
+		await waitUntil(isTrue, () => `${what} in:\n${this.#lines.slice(-40).join('\n')}`);
 	}
 }

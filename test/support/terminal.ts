@@ -5,6 +5,7 @@ import {spawn} from '@lydell/node-pty';
 import graphemes from '@xterm/addon-unicode-graphemes';
 import xterm, {type IBufferCell} from '@xterm/headless';
 import {onCleanup} from './cleanup.ts';
+import {waitTimeoutMs} from './wait.ts';
 
 /** Runs the program in a pseudo terminal and interprets its output like a terminal emulator. */
 export class TestTerminal {
@@ -205,8 +206,8 @@ export class TestTerminal {
 	}
 
 	/** Waits until the text of the screen matches. A timeout fails with that text. */
-	async waitUntil(condition: RegExp | ((text: string) => boolean), withinMs = 15_000): Promise<string> {
-		const end = performance.now() + withinMs;
+	async waitUntil(condition: RegExp | ((text: string) => boolean)): Promise<string> {
+		const end = performance.now() + waitTimeoutMs;
 		for (;;) {
 			await this.#pendingOutput;
 			const {promise} = this.#nextOutput;

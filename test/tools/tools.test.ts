@@ -43,7 +43,7 @@ describe('simulate', () => {
 		expect(code).toBe(0);
 		expect(stdout).toMatch(/^seed 8: node, .* events, \d+ commands$/m);
 		expect(stderr).toBe('seed 8 is a reconfiguration run, which records no traces; use --verbose\n');
-	}, 60_000);
+	});
 
 	test('records the inputs of a run that fails', async () => {
 		const folder = join(directory, 'with-bug');
@@ -69,5 +69,5 @@ describe('simulate', () => {
 		// Replaying on the correct core produces different outputs.
 		const replays = await Promise.all(names.map(name => replayInputs(join(traces!, name))));
 		expect(replays.some(({difference}) => difference !== null)).toBe(true);
-	}, 60_000);
+	});
 });

@@ -6,6 +6,7 @@ import {type Browser, chromium, type Page} from 'playwright-core';
 import {root} from '../source-files.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {findTool, testWithTools} from '../support/tools.ts';
+import {waitTimeoutMs} from '../support/wait.ts';
 
 export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).href;
 export const testInBrowser = testWithTools(['chromium']);
@@ -35,7 +36,7 @@ export function startBrowser() {
 		// The context must close before the page's server does, or the page would log the lost connection.
 		const context = closeAfterTest(await browser!.newContext({viewport: size, reducedMotion: 'reduce'}));
 		const page = await context.newPage();
-		page.setDefaultTimeout(slowMs);
+		page.setDefaultTimeout(waitTimeoutMs);
 		page.on('pageerror', error => problems.push(String(error.stack)));
 		page.on('console', message => {
 			if (!expectedLog?.test(message.text())) problems.push(message.text());

@@ -179,7 +179,6 @@ describe('the challenges', () => {
 		({tampering, goal}) => {
 			expect(searchForConflict(tampering) !== undefined).toBe(goal === 'break');
 		},
-		120_000,
 	);
 
 	test.each(challenges)(
@@ -205,7 +204,6 @@ describe('the challenges', () => {
 				expect([seed, replayed.isBroken, replayed.failures.size]).toEqual([seed, false, 0]);
 			}
 		},
-		120_000,
 	);
 });
 

@@ -25,9 +25,9 @@ const open = startBrowser();
 async function start(config: object = {}) {
 	const directory = await TestDirectory.create(1, config);
 	const cluster = directory.start(['cluster']);
-	await waitUntil(() => cluster.stderr.split(' is listening on ').length > 3, 'three replicas', slowMs);
+	await waitUntil(() => cluster.stderr.split(' is listening on ').length > 3, 'three replicas');
 	const web = directory.start(['web', '--listen', '127.0.0.1:0']);
-	await waitUntil(() => web.stdout.includes('\n'), 'the address', slowMs);
+	await waitUntil(() => web.stdout.includes('\n'), 'the address');
 	return {directory, web, address: web.stdout.trim()};
 }
 
@@ -209,7 +209,7 @@ test(
 		const directory = new TestDirectory();
 		const args = ['demo', 'normal-operation:1', '--watch', '--record', 'demo.jsonl'];
 		const terminal = new TestTerminal(args, {cwd: directory.path});
-		await terminal.waitUntil(/PROVES/, slowMs);
+		await terminal.waitUntil(/PROVES/);
 		terminal.write('q');
 		await terminal.exited;
 		const {demo, monitor} = readRecording(directory, 'demo.jsonl');

@@ -236,7 +236,7 @@ test('a full journal fits into a small heap', async () => {
 		...[program, source, target],
 	]);
 	expect(stdout).toBe(`${14 + slots.length} ok`);
-}, 60_000);
+});
 
 const laterTexts = (data: string) =>
 	Array.from(logOf(data, 0).matchAll(/"text":"(.*?)"/g), ([, text]) => text).slice(14);

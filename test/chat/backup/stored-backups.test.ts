@@ -17,8 +17,6 @@ import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {replicas, startStorage} from '../log/sample-replica.ts';
 import {InProcessCluster, until} from '../server/test-cluster.ts';
 
-jest.setTimeout(60_000);
-
 /** Copies a backup, and restores the permissions, which git does not keep. */
 function copyBackup(name: string): string {
 	const path = join(temporaryDirectory(), name);

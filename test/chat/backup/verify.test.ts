@@ -10,7 +10,7 @@ import {
 	writeFileSync,
 } from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, test} from '@jest/globals';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
@@ -21,8 +21,6 @@ import {headerBytes} from '../../../source/replication/journal/record.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {createSampleReplica, ensureSecret, openJournalLengths, sampleValue} from '../log/sample-replica.ts';
-
-jest.setTimeout(30_000);
 
 let dataDirectory: string;
 beforeEach(async () => {

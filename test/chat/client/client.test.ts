@@ -652,7 +652,7 @@ describe('Client', () => {
 		r0.behavior.challengeDelayMs = 1200;
 		await session.submit('hello');
 		expect(r0.messageRequests).toHaveLength(1);
-	}, 15_000);
+	});
 
 	test('detects a logged message that differs from the acknowledged one', async () => {
 		const mismatches: string[] = [];
@@ -796,7 +796,7 @@ describe('Client', () => {
 		expect(replicas.map(({messageRequests}) => messageRequests.length)).toEqual([1, 0, 1]);
 		await replicas[2]!.stop();
 		await until('it is back', () => at() === 0);
-	}, 10_000);
+	});
 
 	test('connects to the `via` replica first', async () => {
 		const {replicas, session} = await startClient(3, {via: 2});

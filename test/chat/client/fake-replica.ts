@@ -26,6 +26,7 @@ import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readFrom} from '../../support/message-reader.ts';
+import {pollUntil} from '../../support/wait.ts';
 import {clusterAt, messageAt} from './fixtures.ts';
 
 export type FakeSocket = Socket<ClientToServer, ServerToClient>;
@@ -376,11 +377,4 @@ export function statusOf(id: ReplicaId, change: Partial<Status> = {}): Status {
 	};
 }
 
-/** Polls until `condition` is true; fails with `description` after `timeoutMs`. */
-export async function until(description: string, condition: () => boolean, timeoutMs = 5000): Promise<void> {
-	const deadline = performance.now() + timeoutMs;
-	while (!condition()) {
-		if (performance.now() > deadline) throw new Error(`timed out waiting until ${description}`);
-		await new Promise(resolve => setTimeout(resolve, 5));
-	}
-}
+export const until = (description: string, condition: () => boolean) => pollUntil(condition, description);

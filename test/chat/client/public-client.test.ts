@@ -30,5 +30,5 @@ describe('the exported client', () => {
 		session.close();
 		expect(await session.submit('late')).toMatchObject({status: 'failed', reason: 'the session was closed'});
 		expect(await client.session('bot').submit('still open')).toMatchObject({status: 'ok'});
-	}, 60_000);
+	});
 });

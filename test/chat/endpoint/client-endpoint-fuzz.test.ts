@@ -210,7 +210,7 @@ const frame = fc.oneof(
 
 /** Set FRAMES=10000 for a longer test. */
 const frameCount = Number(process.env.FRAMES ?? 2500);
-const timeoutMs = Math.max(60_000, 24 * frameCount);
+const timeoutMs = Math.max(120_000, 24 * frameCount);
 
 test(
 	'ClientEndpoint survives thousands of malformed frames while serving other clients',
@@ -345,7 +345,7 @@ test('ClientEndpoint releases the memory of closed connections', async () => {
 	const {memoryBytes: after, uncaught} = await connectAndClose();
 	expect(uncaught).toEqual([]);
 	expect(after - before).toBeLessThan(5_000_000);
-}, 60_000);
+});
 
 test('ClientEndpoint closes the connection of a subscriber that never reads', async () => {
 	const activeClient = await connectActiveClient();
@@ -377,4 +377,4 @@ test('ClientEndpoint closes the connection of a subscriber that never reads', as
 	expect(published).toBeGreaterThan(5000);
 	expect(maxBytes - before).toBeLessThan(12_000_000);
 	await activeClient.expectSurvival();
-}, 60_000);
+});

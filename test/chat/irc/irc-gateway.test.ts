@@ -732,7 +732,7 @@ describe('the IRC gateway of a cluster', () => {
 			client.send('PRIVMSG lasting :hi', 'QUIT');
 			await lasting.waitFor(new RegExp(`:u${count}!\\S+ PRIVMSG lasting :hi`));
 		}
-	}, 30_000);
+	});
 
 	test('shows only one nick of a silent stranger who announces many on several connections', async () => {
 		const {cluster, open} = await startRealIrc();
@@ -1264,7 +1264,7 @@ describe('the IRC gateway of a cluster', () => {
 			await until('everybody has everything', () => textsOf(client).length >= expected.length);
 			expect(textsOf(client)).toEqual(expected);
 		}
-	}, 30_000);
+	});
 });
 
 describe('a person with a linked device', () => {

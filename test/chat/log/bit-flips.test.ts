@@ -13,7 +13,7 @@ import {createSampleReplica, openJournalLengths, replaceDirectory, startStorage}
 
 /** Number of bits to flip, for example BIT_FLIPS=2000. */
 const flipCount = Number(process.env.BIT_FLIPS ?? 200);
-jest.setTimeout(60_000 + flipCount * 100);
+jest.setTimeout(120_000 + flipCount * 100);
 
 const peers = [1, 2].map(peer => ({storageId: String(peer).repeat(32), durableRecords: 5}));
 

@@ -1,6 +1,6 @@
 import {readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {beforeEach, describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ChatLog} from '../../../source/chat/log/chat-log.ts';
 import {encodeLogLine} from '../../../source/chat/state/log-lines.ts';
@@ -14,9 +14,6 @@ import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
 import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
-
-// These tests use the real disk, which may be busy.
-jest.setTimeout(30_000);
 
 let directory = '';
 let path = '';

@@ -25,7 +25,7 @@ import {hostWithoutTimers, openStorage} from './sample-replica.ts';
 
 /** Number of crash states to check, for example CRASH_STATES=1000000. */
 const stateCount = Number(process.env.CRASH_STATES ?? 4000);
-const timeoutMs = 60_000 + stateCount * 10;
+const timeoutMs = 120_000 + stateCount * 10;
 
 const {id, storageId} = identity;
 const marker = basename(markerPath(data, id));

@@ -64,7 +64,7 @@ describe('Monitor.once', () => {
 			faults: null,
 			counts: {retriesAnswered: 0, viewsEntered: 0, noOps: 0},
 		});
-	}, 10_000);
+	});
 
 	test('includes everything that a linearizable read has confirmed', async () => {
 		const {cluster, replicas} = await startAt(40);
@@ -93,7 +93,7 @@ describe('Monitor.once', () => {
 		const minority = await startAt(40, 3, [{}, {isDown: true}, {isDown: true}]);
 		const reports = [hole, minority].map(({cluster}) => createMonitor({cluster}).once());
 		expect((await Promise.all(reports)).map(({freshThrough}) => freshThrough)).toEqual([null, null]);
-	}, 10_000);
+	});
 
 	test('compares replicas at one slot while they apply new ones', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
@@ -131,7 +131,7 @@ describe('Monitor.once', () => {
 			faults: null,
 		});
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 7});
-	}, 10_000);
+	});
 
 	const isolated = {faults: {loss: 0, isIsolated: true, dropped: 0}};
 	const newStorage = {role: 'nonVoting'} as const;
@@ -163,7 +163,7 @@ describe('Monitor.once', () => {
 				why: expectedWhy && expect.stringMatching(expectedWhy),
 			});
 		}
-	}, 10_000);
+	});
 
 	test('does not report a short-lived hole as a problem', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
@@ -197,7 +197,7 @@ describe('Monitor.once', () => {
 		}));
 		const report = await createMonitor({cluster: {...cluster, replicas}}).once();
 		expect(report.replicas).toMatchObject([{state: 'up', why: null}]);
-	}, 10_000);
+	});
 
 	test('does not compare a replica of another cluster at a configured address', async () => {
 		// Delay the real replicas, so that the foreign one answers first.
@@ -240,7 +240,7 @@ describe('Monitor.once', () => {
 			null,
 		]);
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 3999});
-	}, 10_000);
+	});
 
 	test('excludes a replica that is too far behind from the comparison', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
@@ -257,7 +257,7 @@ describe('Monitor.once', () => {
 			hash: '0'.repeat(64),
 			hashSlot: 10,
 		});
-	}, 10_000);
+	});
 
 	test('keeps reporting a divergence', async () => {
 		const {cluster, replicas} = await startAt(9);
@@ -291,7 +291,7 @@ describe('Monitor', () => {
 		for (const socket of r0.sockets) socket.emit('events', [viewEntered(1, 0, 1), viewEntered(2, 2, 1)]);
 		await until('the event is here', () => store.getSnapshot().events.length > 0);
 		expect(store.getSnapshot().events).toMatchObject([{view: 1, replica: 0}]);
-	}, 10_000);
+	});
 
 	test('distinguishes a replica that denies access from one that is not running', async () => {
 		const {cluster, r0} = await startFakeCluster(3, [{sendsChallenge: false}, {isDown: true}]);
@@ -305,7 +305,7 @@ describe('Monitor', () => {
 		r0.behavior.sendsChallenge = true;
 		await until('r0 is up', () => store.replica(0)?.state === 'up');
 		expect(store.replica(0)?.isDenied).toBeUndefined();
-	}, 10_000);
+	});
 
 	test('dial connects immediately, and only once', async () => {
 		const {cluster, r0} = await startFakeCluster(3);
@@ -332,7 +332,7 @@ describe('Monitor', () => {
 		monitor.close();
 		monitor.dial(0);
 		expect(r0.hellos).toHaveLength(2);
-	}, 10_000);
+	});
 
 	test('drops invalid events', async () => {
 		const {cluster, r0} = await startFakeCluster(1);
@@ -368,7 +368,7 @@ test('Monitor follows the system clock after the machine has slept', async () =>
 	await replicas[0]!.stop();
 	await until('it is down', () => store.replica(0)!.state === 'down');
 	expect(store.replica(0)!.sinceMs).toBeGreaterThanOrEqual(wakeTime);
-}, 10_000);
+});
 
 describe('MonitorStore', () => {
 	const start = 1_790_000_000_000;

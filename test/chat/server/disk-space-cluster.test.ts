@@ -3,6 +3,7 @@ import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {waitTimeoutMs} from '../../support/wait.ts';
 import {connectClient, createOpenRequest, createRequest, type TestClient} from '../endpoint/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
@@ -20,7 +21,7 @@ const connect = (cluster: InProcessCluster, via: ReplicaId) =>
 	cluster.connect({via, subscribeFrom: {after: 0}});
 
 async function untilReported(monitor: Monitor, why: string): Promise<void> {
-	for (const end = performance.now() + 10_000; ; ) {
+	for (const end = performance.now() + waitTimeoutMs; ; ) {
 		const report = await monitor.once();
 		if (report.why === why) return;
 		if (performance.now() > end) throw new Error(`"${why}" instead of "${report.why}"`);
@@ -109,7 +110,7 @@ describe('a cluster with nearly full disks', () => {
 		]);
 		await cluster.runLoad(10);
 		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 20_000);
+	});
 
 	test('accepts messages with one full disk while both other replicas are up', async () => {
 		const {cluster, freeBytes, start} = await startWithDisks();
@@ -126,7 +127,7 @@ describe('a cluster with nearly full disks', () => {
 		await waiting;
 		await cluster.untilCaughtUp();
 		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
+	});
 
 	test('refuses the first message after a start with full disks', async () => {
 		const {cluster, freeBytes, start} = await startWithDisks();
@@ -142,5 +143,5 @@ describe('a cluster with nearly full disks', () => {
 		freeBytes.fill(1000);
 		await cluster.runLoad(10);
 		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
+	});
 });

@@ -1,12 +1,10 @@
 import {rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {describe, expect, jest} from '@jest/globals';
+import {describe, expect} from '@jest/globals';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {frequentSnapshots, InProcessCluster, until} from './test-cluster.ts';
-
-jest.setTimeout(90_000);
 
 const createClusterWith = (reserveBytes: number) =>
 	InProcessCluster.create(1, {...frequentSnapshots, reserveBytes});

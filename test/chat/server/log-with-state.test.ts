@@ -84,4 +84,4 @@ test('replicas and clients work with a log whose older messages were dropped', a
 	await cluster.runLoad(10);
 	await until(() => none.positions.length === 10, 'new messages');
 	expect(none.positions).toEqual(between(1801, 1810));
-}, 60_000);
+});

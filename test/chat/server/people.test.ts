@@ -1,12 +1,9 @@
-import {describe, expect, jest, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
 import {startCluster, until} from './test-cluster.ts';
-
-/** Each test connects several clients to a real replica, which is slow on a busy machine. */
-jest.setTimeout(60_000);
 
 const idOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
 

@@ -90,7 +90,7 @@ test('SIGTERM stops a busy replica within two seconds and leaves valid files', a
 	expect([ok, replicas[0]!.problems, replicas[0]!.journal!.tornAt]).toEqual([true, [], null]);
 	expect(cluster.violations()).toEqual([]);
 	expect(existsSync(cluster.filePath(0, 'snapshot.new'))).toBe(false);
-}, 20_000);
+});
 
 test('a replica that cannot write exits with a one-line error, and catches up later', async () => {
 	const cluster = await InProcessCluster.create(1, frequentSnapshots);
@@ -110,7 +110,7 @@ test('a replica that cannot write exits with a one-line error, and catches up la
 	await cluster.runLoad(100);
 	await cluster.untilEqualLogs(() => again.stderr);
 	expect(cluster.violations()).toEqual([]);
-}, 30_000);
+});
 
 describe('idle replicas', () => {
 	/** Starts three replicas and resolves once they have been idle for longer than `electionTimeoutMs`. */
@@ -145,7 +145,6 @@ describe('idle replicas', () => {
 
 			expect(perSecond).toBeLessThan(14);
 		},
-		60_000,
 	);
 
 	test.concurrent('stay in the same view after all were suspended for longer than any timeout', async () => {
@@ -157,7 +156,7 @@ describe('idle replicas', () => {
 		for (const {process} of running) process.kill('SIGCONT');
 		await pause(2000);
 		expect(outputs()).toEqual(before);
-	}, 30_000);
+	});
 });
 
 describe('the open file limit', () => {
@@ -206,7 +205,7 @@ describe('the open file limit', () => {
 
 		expect(limited.process.exitCode).toBeNull();
 		expect(cluster.violations()).toEqual([]);
-	}, 60_000);
+	});
 
 	test('causes a one-line error if it is too low', async () => {
 		const cluster = await InProcessCluster.create(0);
@@ -215,7 +214,7 @@ describe('the open file limit', () => {
 		expect(limited.stderr).toMatch(
 			/^paxos-chat: a replica needs 128 open files, but the limit is 100: raise the limit/m,
 		);
-	}, 20_000);
+	});
 });
 
 describe('starting with a long chat log', () => {
@@ -269,5 +268,5 @@ describe('starting with a long chat log', () => {
 		expect([few.appliedSlot, many.appliedSlot]).toEqual([21, 2001]);
 		expect(many.ms).toBeLessThan(few.ms + 500);
 		expect(many.bytes).toBeLessThan(few.bytes + 1_000_000);
-	}, 30_000);
+	});
 });

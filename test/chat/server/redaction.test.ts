@@ -1,6 +1,6 @@
 import {cp, rm} from 'node:fs/promises';
 import {join} from 'node:path';
-import {expect, jest, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {restoreBackup} from '../../../source/chat/backup/restore.ts';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
@@ -8,8 +8,6 @@ import type {ClientOptions} from '../../../source/chat/client/client-options.ts'
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
-
-jest.setTimeout(60_000);
 
 const password = 'correct "horse" battery';
 /** A part of the password that appears unescaped in files. */

@@ -18,7 +18,6 @@ import {type LogFile, systemDisk} from '../../../source/replication/index.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
 
-jest.setTimeout(120_000);
 afterEach(() => {
 	jest.restoreAllMocks();
 });

@@ -1,14 +1,11 @@
 import {cp, rm} from 'node:fs/promises';
-import {setTimeout as pause} from 'node:timers/promises';
-import {expect, jest, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import {type ClusterConfig, withReplicas} from '../../../source/chat/cluster.ts';
 import {secretPath} from '../../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
-
-jest.setTimeout(120_000);
 
 /** Replaces r1 and r2 with r3 and r4. Resolves with the configuration of the resulting cluster. */
 async function replaceTwo(cluster: InProcessCluster): Promise<ClusterConfig> {
@@ -50,7 +47,7 @@ async function foundAgain(cluster: InProcessCluster): Promise<void> {
 		timeoutMs: 5000,
 	});
 	// The command fails until r0 has heard from the others.
-	while (!(await admin.execute(0, {kind: 'found'})).ok) await pause(20);
+	await until(async () => (await admin.execute(0, {kind: 'found'})).ok, 'the second founding', 20);
 }
 
 test.each([

@@ -75,7 +75,7 @@ describe('Server in a cluster of three', () => {
 		const {ok, replicas} = await verifyStorage(cluster.dataDirectory(1));
 		expect([ok, replicas[0]!.problems]).toEqual([true, []]);
 		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 60_000);
+	});
 
 	test('accepts no new requests while it shuts down', async () => {
 		const cluster = await InProcessCluster.create(0);
@@ -121,7 +121,7 @@ test('a monitor gets a confirmation that includes acknowledged messages, but non
 		'all replicas',
 	);
 	expect((await monitor.once()).freshThrough).toBeNull();
-}, 30_000);
+});
 
 describe('Server with lost storage', () => {
 	test('votes with new storage once it has caught up and been given a vote, and never again with the old', async () => {
@@ -165,7 +165,7 @@ describe('Server with lost storage', () => {
 		await cluster.untilLogged(2, 'has no vote because different storage holds the vote of r2');
 		expect([...cluster.fatalErrors]).toEqual([]);
 		expect(cluster.violations()).toEqual([]);
-	}, 60_000);
+	});
 
 	test('is refused by its peers if an older copy of its files was restored', async () => {
 		const cluster = await startCluster(1);
@@ -195,7 +195,7 @@ describe('Server with lost storage', () => {
 		);
 		await cluster.runLoad(100);
 		expect(cluster.violations([0, 1])).toEqual([]);
-	}, 30_000);
+	});
 });
 
 describe('startServer refuses', () => {
@@ -247,7 +247,7 @@ describe('chat log verification', () => {
 
 		expect(cluster.violations()).toEqual([]);
 		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 30_000);
+	});
 
 	test('runs before messages are sent to readers', async () => {
 		const cluster = await startCluster(0, {...frequentSnapshots, scrubMs: 0});
@@ -271,7 +271,7 @@ describe('chat log verification', () => {
 		client.close();
 		expect(cluster.fatalErrors.get(0)!.message).toContain('chat.log is damaged');
 		expect(lines).toEqual([]);
-	}, 20_000);
+	});
 });
 
 test('a replica whose state has diverged stops when the hashes differ, and the others continue', async () => {
@@ -304,7 +304,7 @@ test('a replica whose state has diverged stops when the hashes differ, and the o
 	await cluster.untilCaughtUp();
 	expect(cluster.chatLog(0).equals(cluster.chatLog(1))).toBe(true);
 	expect([...cluster.fatalErrors.keys()]).toEqual([2]);
-}, 30_000);
+});
 
 describe('Server with a failing disk', () => {
 	const ioError = (call: string) => Object.assign(new Error(`EIO: i/o error, ${call}`), {code: 'EIO'});
@@ -339,7 +339,7 @@ describe('Server with a failing disk', () => {
 		await cluster.untilCaughtUp();
 		expect(cluster.violations()).toEqual([]);
 		expect([...cluster.fatalErrors]).toEqual([]);
-	}, 30_000);
+	});
 
 	test('refuses to start with a one-line error', async () => {
 		const cluster = await InProcessCluster.create(0);
@@ -356,7 +356,7 @@ describe('Server with a failing disk', () => {
 		await cluster.start(0);
 		await cluster.runLoad(10);
 		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
+	});
 
 	test('stops the replica with a one-line error if a snapshot cannot be written', async () => {
 		const cluster = await startCluster(0, frequentSnapshots);
@@ -373,5 +373,5 @@ describe('Server with a failing disk', () => {
 		await cluster.start(0);
 		await cluster.runLoad(120);
 		expect(cluster.violations()).toEqual([]);
-	}, 20_000);
+	});
 });

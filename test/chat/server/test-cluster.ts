@@ -1,7 +1,6 @@
 import {existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {copyFile, cp, mkdir, rm} from 'node:fs/promises';
 import {join} from 'node:path';
-import {setTimeout as pause} from 'node:timers/promises';
 import {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
@@ -23,6 +22,7 @@ import {ensureDataDirectory} from '../../../source/replication/disk/private-file
 import {TestProcess} from '../../cli/test-process.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {pollUntil} from '../../support/wait.ts';
 
 /** Settings that take a snapshot about every 100 load messages, and discard the journal up to it. */
 export const frequentSnapshots = {segmentBytes: 32_768, checkpointBytes: 65_536, retainBytes: 0};
@@ -168,16 +168,15 @@ export class InProcessCluster {
 	async giveVote(id: ReplicaId): Promise<void> {
 		const secret = (await readSecret({data: this.dataDirectory(id)}))!;
 		const client = new AdminClient({cluster: this.config, secret, nick: () => 'admin', timeoutMs: 1000});
-		const end = performance.now() + 15_000;
-		for (;;) {
+		let outcomes: ReadonlyArray<{readonly ok: boolean}> = [];
+		const isReplaced = async () => {
 			// Ask every replica, since only the leader can execute the command.
-			const outcomes = await Promise.all(
+			outcomes = await Promise.all(
 				[...this.servers.keys()].map(to => client.execute(to, {kind: 'replace', ids: [id]})),
 			);
-			if (outcomes.some(({ok}) => ok)) return;
-			if (performance.now() > end) throw new Error(`no vote for r${id}: ${JSON.stringify(outcomes)}`);
-			await pause(20);
-		}
+			return outcomes.some(({ok}) => ok);
+		};
+		await pollUntil(isReplaced, () => `a vote for r${id}: ${JSON.stringify(outcomes)}`, 20);
 	}
 
 	/** Sends messages. Throws unless all of them are acknowledged. */
@@ -230,14 +229,13 @@ export class InProcessCluster {
 	}
 
 	/** Waits until all running replicas have applied the same slot and written it to their logs. */
-	async untilCaughtUp(withinMs?: number): Promise<void> {
+	async untilCaughtUp(): Promise<void> {
 		const servers = [...this.servers.values()];
 		const haveCaughtUp = () => new Set(servers.map(({appliedSlot}) => appliedSlot)).size === 1;
 		await until(
 			haveCaughtUp,
 			() =>
 				`all replicas to apply the same slot: ${servers.map(({id, appliedSlot}) => `r${id} ${appliedSlot}`)}`,
-			withinMs,
 		);
 		await until(
 			() => new Set(servers.map(({id}) => this.chatLog(id).length)).size === 1,
@@ -288,18 +286,4 @@ export async function untilDescribed(
 	);
 }
 
-/** Waits for a condition. `description` is part of the error after a timeout. */
-export async function until(
-	condition: () => boolean,
-	description: string | (() => string),
-	withinMs = 30_000,
-): Promise<void> {
-	const end = performance.now() + withinMs;
-	while (!condition()) {
-		if (performance.now() > end)
-			throw new Error(
-				`waited ${withinMs} ms for ${typeof description === 'string' ? description : description()}`,
-			);
-		await pause(5);
-	}
-}
+export const until = pollUntil;

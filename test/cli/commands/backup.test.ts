@@ -31,7 +31,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 			expect(stdout + stderr).not.toMatch(/^ok: forged/m);
 			expect(stdout).toContain('copy\\u000aok: forged');
 		}
-	}, 60_000);
+	});
 
 	test('fails and creates nothing if part of the log is zeroed', async () => {
 		const log = readFileSync(chatLog);

@@ -62,29 +62,25 @@ const shells = {
 	fish: {args: ['--no-config'], setup: 'paxos-chat completion fish | source'},
 };
 for (const [shell, {args, setup}] of Object.entries(shells))
-	testWithTools([shell])(
-		`works in ${shell}`,
-		async () => {
-			const terminal = new TestTerminal([], {
-				cwd: directory.path,
-				program: ['/usr/bin/env', shell, ...args],
-				environment: {PATH: [bin, dirname(process.execPath), process.env.PATH].join(delimiter)},
-			});
-			await terminal.type(`${setup}; printf 'rea%s\\n' dy\r`);
-			await terminal.waitUntil(/ready/);
-			let line = 'paxos-chat';
-			await terminal.type(line);
-			for (const [typed, completed] of [
-				['kil', 'kill'],
-				['4 --no', '--no-color'],
-				['--conf', '--config'],
-				['clus', 'cluster.json'],
-				['--data=b', '--data=bin/'],
-			] as const) {
-				await terminal.type(` ${typed}\t`);
-				line += ` ${typed.replace(/\S+$/, completed)}`;
-				await terminal.waitUntil(text => text.replace(/ +/g, ' ').includes(line));
-			}
-		},
-		60_000,
-	);
+	testWithTools([shell])(`works in ${shell}`, async () => {
+		const terminal = new TestTerminal([], {
+			cwd: directory.path,
+			program: ['/usr/bin/env', shell, ...args],
+			environment: {PATH: [bin, dirname(process.execPath), process.env.PATH].join(delimiter)},
+		});
+		await terminal.type(`${setup}; printf 'rea%s\\n' dy\r`);
+		await terminal.waitUntil(/ready/);
+		let line = 'paxos-chat';
+		await terminal.type(line);
+		for (const [typed, completed] of [
+			['kil', 'kill'],
+			['4 --no', '--no-color'],
+			['--conf', '--config'],
+			['clus', 'cluster.json'],
+			['--data=b', '--data=bin/'],
+		] as const) {
+			await terminal.type(` ${typed}\t`);
+			line += ` ${typed.replace(/\S+$/, completed)}`;
+			await terminal.waitUntil(text => text.replace(/ +/g, ' ').includes(line));
+		}
+	});

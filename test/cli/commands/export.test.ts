@@ -1,9 +1,7 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {beforeAll, describe, expect, test} from '@jest/globals';
 import {runCommand, TestDirectory} from '../test-process.ts';
-
-jest.setTimeout(60_000);
 
 describe('paxos-chat export via an isolated, lagging replica', () => {
 	const directory = new TestDirectory();

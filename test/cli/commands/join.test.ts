@@ -1,6 +1,6 @@
 import {existsSync, mkdirSync, renameSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeAll, describe, expect, jest, test} from '@jest/globals';
+import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../../source/chat/client/client.ts';
 import {decodeInvitation, encodeInvitation} from '../../../source/chat/client/invitation.ts';
 import {credentialsOfPassword} from '../../../source/chat/irc/login.ts';
@@ -10,9 +10,6 @@ import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(60_000);
 
 describe('a user who has joined a cluster, in a directory without cluster.json', () => {
 	const home = temporaryDirectory();

@@ -1,12 +1,9 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, expect, jest, test} from '@jest/globals';
+import {beforeEach, expect, test} from '@jest/globals';
 import {filesWith} from '../../support/files-with.ts';
 import {failure, success} from '../results.ts';
 import {TestDirectory, type TestProcess, waitUntil} from '../test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(120_000);
 
 const ids = [0, 1, 2];
 let directory: TestDirectory;

@@ -1,11 +1,8 @@
 import {existsSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeAll, expect, jest, test} from '@jest/globals';
+import {beforeAll, expect, test} from '@jest/globals';
 import {success} from '../results.ts';
 import {TestDirectory, type TestProcess} from '../test-process.ts';
-
-/** These tests start real replicas, which is slow on a busy machine. */
-jest.setTimeout(120_000);
 
 const directory = new TestDirectory();
 let cluster: TestProcess;

@@ -41,7 +41,7 @@ describe('TUI on a running cluster', () => {
 		});
 		onCleanup(() => replicas.stop(0));
 		await Promise.all(cluster.replicas.map(({id}) => replicas.launch(id)));
-	}, 30_000);
+	});
 
 	const logPath = (id: number) => join(directory.path, 'data', `replica-${id}`, 'chat.log');
 	const lines = (id: number) => parseLog({replica: id, bytes: readFileSync(logPath(id))}).messages;
@@ -118,7 +118,7 @@ describe('TUI on a running cluster', () => {
 				slots.length === 3 && new Set(slots).size === 1 && /identical up to slot \d+ on r0 r1 r2/.test(text)
 			);
 		});
-	}, 60_000);
+	});
 
 	test('sends several typed or pasted lines as one message', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
@@ -149,7 +149,7 @@ describe('TUI on a running cluster', () => {
 		await waitUntil(() => lastMessage() === halves[1], 'the second part of a paste of 5,000 bytes');
 		expect(lines(0)).toHaveLength(before + 2);
 		expect(screen.overflowCount).toBe(0);
-	}, 30_000);
+	});
 
 	test('stores hostile text unchanged in every chat log, and escaped in files and output', async () => {
 		const texts = hostile.map(([, text]) => text.toWellFormed()).filter(text => text !== '');
@@ -170,7 +170,7 @@ describe('TUI on a running cluster', () => {
 				.map(({text}) => text),
 		).toEqual(texts);
 		expect(printed.join('\n')).toMatch(/^[\n -~]*$/);
-	}, 30_000);
+	});
 
 	test('works with pipes, files and closed input, without escape sequences', async () => {
 		writeFileSync(join(directory.path, 'in'), 'from a file\nand more\n');
@@ -193,7 +193,7 @@ describe('TUI on a running cluster', () => {
 		await screen.waitUntil(/all done/);
 		expect(await screen.waitForExit()).toBe(0);
 		expect(screen.rawOutput).toMatch(withoutControls);
-	}, 30_000);
+	});
 
 	test('switches replicas on request and after a crash, and sends queued messages later', async () => {
 		const screen = open(['--nick', 'alice']);
@@ -212,10 +212,10 @@ describe('TUI on a running cluster', () => {
 		await screen.type('is anybody there?\r');
 		await screen.waitUntil(/is anybody there\? +queued/);
 		await Promise.all([0, 1, 2].map(id => replicas.launch(id)));
-		await screen.waitUntil(/✓ is anybody there\? +(decided )?#\d+/, 20_000);
+		await screen.waitUntil(/✓ is anybody there\? +(decided )?#\d+/);
 		await screen.waitUntil(/up 3\/3/);
 		expect(screen.text.match(/is anybody there\?/g)).toHaveLength(1);
-	}, 60_000);
+	});
 
 	test('scrolls with the wheel only once it is enabled, and runs commands from the menu', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
@@ -252,7 +252,7 @@ describe('TUI on a running cluster', () => {
 		await screen.waitUntil(/▸ \/plain/);
 		await screen.type('\r');
 		await screen.waitUntil(/any key: back to the chat/);
-	}, 30_000);
+	});
 
 	test('keeps messages in order behind a hole that its own /skip did not create', async () => {
 		const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
@@ -276,7 +276,7 @@ describe('TUI on a running cluster', () => {
 		}
 
 		await screen.waitUntil(/✓ first[\s\S]*✓ second/);
-	}, 30_000);
+	});
 
 	test('refuses all messages and fault commands with --read-only', async () => {
 		const screen = open(['--read-only']);
@@ -302,7 +302,7 @@ describe('TUI on a running cluster', () => {
 		}
 
 		expect(screen.text).toMatch(/up 3\/3/);
-	}, 30_000);
+	});
 
 	test('--plain prints no escape sequences and no load messages', async () => {
 		const screen = open(['--plain', '--nick', 'alice']);
@@ -353,7 +353,7 @@ describe('TUI on a running cluster', () => {
 		const next = open(['--plain', '--nick', 'alice']);
 		await next.waitUntil(/#\d+ @ann alice: also to myself\n[\s\S]*you are ann, in #main/);
 		expect(next.text).not.toMatch(/in ops|load/);
-	}, 60_000);
+	});
 
 	test('shows --batch in the TUI, and prints the summary when it ends or is interrupted', async () => {
 		const short = open(['--batch', '200', '--clients', '4']);
@@ -366,5 +366,5 @@ describe('TUI on a running cluster', () => {
 		expect(await long.waitForExit()).toBe(130);
 		expect([long.isAlternate, long.isCursorShown]).toEqual([false, true]);
 		expect(long.text).toMatch(/\d+ of 1000000 messages acknowledged by 4 clients/);
-	}, 30_000);
+	});
 });

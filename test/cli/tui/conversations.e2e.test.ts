@@ -5,61 +5,57 @@ import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
-testInTmux(
-	'two people talk in two rooms and privately, and one of them comes back later',
-	async () => {
-		const directory = await TestDirectory.create(1);
-		const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
-		const alice = new Tmux(directory.path, `${program} --nick alice`, {columns: 80, rows: 24});
-		// A separate data directory gives bob his own identity, not just a different nick.
-		const openBob = async () => {
-			const environment = {XDG_DATA_HOME: join(directory.path, 'bob')};
-			const bob = new TestTerminal(['--nick', 'bob'], {cwd: directory.path, environment});
-			await bob.waitUntil(/up 3\/3/);
-			return bob;
-		};
-		await alice.waitUntil(/up 3\/3/);
-		const first = await openBob();
-		await first.type('/join ops\r');
-		await first.waitUntil(/\[#ops\]/);
-		await first.type('in ops\r');
-		await first.waitUntil(/in ops +decided #1/);
-		// Write Alt+Up in one piece; sent byte by byte, it could be read as Esc.
-		first.write('\u001b[1;3A');
-		await first.type('in main\r');
-		await first.waitUntil(/in main +decided #2/);
-		await alice.waitUntil(/bob {3}in main/);
-		alice.sendKeys('/join #ops', 'Enter');
-		await alice.waitUntil(/ #main {2}\[#ops\] [\s\S]*bob {3}in ops/);
-		alice.sendKeys('/topic release on Friday', 'Enter');
-		await first.waitUntil(/\[#main\] {2}#ops /);
-		alice.sendKeys('bob: look', 'Enter', 'a draft', 'M-Up');
-		await first.waitUntil(/\[#main\] {2}#ops 1! /);
-		await alice.waitUntil(/\[#main\] {2}#ops [\s\S]* alice> *│/);
-		alice.sendKeys('M-Down');
-		await alice.waitUntil(/#ops alice> a draft/);
-		await first.type('/quit\r');
-		expect(await first.waitForExit()).toBe(0);
-		alice.sendKeys('C-u', '/msg bob are you there?', 'Enter');
-		await alice.waitUntil(/\[@bob\] [\s\S]*are you there\? +decided #5/);
-		alice.sendKeys('not sent yet');
+testInTmux('two people talk in two rooms and privately, and one of them comes back later', async () => {
+	const directory = await TestDirectory.create(1);
+	const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
+	const alice = new Tmux(directory.path, `${program} --nick alice`, {columns: 80, rows: 24});
+	// A separate data directory gives bob his own identity, not just a different nick.
+	const openBob = async () => {
+		const environment = {XDG_DATA_HOME: join(directory.path, 'bob')};
+		const bob = new TestTerminal(['--nick', 'bob'], {cwd: directory.path, environment});
+		await bob.waitUntil(/up 3\/3/);
+		return bob;
+	};
+	await alice.waitUntil(/up 3\/3/);
+	const first = await openBob();
+	await first.type('/join ops\r');
+	await first.waitUntil(/\[#ops\]/);
+	await first.type('in ops\r');
+	await first.waitUntil(/in ops +decided #1/);
+	// Write Alt+Up in one piece; sent byte by byte, it could be read as Esc.
+	first.write('\u001b[1;3A');
+	await first.type('in main\r');
+	await first.waitUntil(/in main +decided #2/);
+	await alice.waitUntil(/bob {3}in main/);
+	alice.sendKeys('/join #ops', 'Enter');
+	await alice.waitUntil(/ #main {2}\[#ops\] [\s\S]*bob {3}in ops/);
+	alice.sendKeys('/topic release on Friday', 'Enter');
+	await first.waitUntil(/\[#main\] {2}#ops /);
+	alice.sendKeys('bob: look', 'Enter', 'a draft', 'M-Up');
+	await first.waitUntil(/\[#main\] {2}#ops 1! /);
+	await alice.waitUntil(/\[#main\] {2}#ops [\s\S]* alice> *│/);
+	alice.sendKeys('M-Down');
+	await alice.waitUntil(/#ops alice> a draft/);
+	await first.type('/quit\r');
+	expect(await first.waitForExit()).toBe(0);
+	alice.sendKeys('C-u', '/msg bob are you there?', 'Enter');
+	await alice.waitUntil(/\[@bob\] [\s\S]*are you there\? +decided #5/);
+	alice.sendKeys('not sent yet');
 
-		const second = await openBob();
-		await second.waitUntil(/\[#main\] {2}#ops 1! {2}@alice 1! /);
-		await second.type('\u000f');
-		await second.waitUntil(/\[#ops\] {2}@alice 1! {2}topic: release on Friday[\s\S]*unread[\s\S]*bob: look/);
-		await second.type('\u000f');
-		await second.waitUntil(/unread[\s\S]*are you there\?/);
-		await second.type('I am\r');
-		await alice.waitUntil(/bob @? *I am/);
-		// Drafts are saved periodically, so they survive an unclean exit.
-		const saved = join(directory.path, 'paxos-chat', 'rooms');
-		const hasDraft = (name: string) =>
-			name.endsWith('.json') && readFileSync(join(saved, name), 'utf8').includes('not sent yet');
-		await waitUntil(() => readdirSync(saved).some(hasDraft), 'the draft to be saved');
-	},
-	60_000,
-);
+	const second = await openBob();
+	await second.waitUntil(/\[#main\] {2}#ops 1! {2}@alice 1! /);
+	await second.type('\u000f');
+	await second.waitUntil(/\[#ops\] {2}@alice 1! {2}topic: release on Friday[\s\S]*unread[\s\S]*bob: look/);
+	await second.type('\u000f');
+	await second.waitUntil(/unread[\s\S]*are you there\?/);
+	await second.type('I am\r');
+	await alice.waitUntil(/bob @? *I am/);
+	// Drafts are saved periodically, so they survive an unclean exit.
+	const saved = join(directory.path, 'paxos-chat', 'rooms');
+	const hasDraft = (name: string) =>
+		name.endsWith('.json') && readFileSync(join(saved, name), 'utf8').includes('not sent yet');
+	await waitUntil(() => readdirSync(saved).some(hasDraft), 'the draft to be saved');
+});
 
 testInTmux(
 	'three people reply, edit, react and delete while the leader is killed, and a latecomer sees the same',
@@ -96,5 +92,4 @@ testInTmux(
 		await dan.waitUntil(expected);
 		await dan.waitUntil(/#ops +1!/);
 	},
-	120_000,
 );

@@ -55,7 +55,7 @@ describe('the TUI table of docs/assignment.md', () => {
 		async (columns, rows) => {
 			const directory = await TestDirectory.create(2);
 			const screen = new TestTerminal(['--nick', 'ann'], {cwd: directory.path, columns, rows});
-			await screen.waitUntil(/leader r0 +up 5\/5/, 60_000);
+			await screen.waitUntil(/leader r0 +up 5\/5/);
 			// Wait until the command menu no longer marks fault commands as unavailable.
 			screen.write('\u0007kill');
 			await screen.waitUntil(/\/kill \[replicas\] +kill replicas/);
@@ -64,7 +64,7 @@ describe('the TUI table of docs/assignment.md', () => {
 			const seen = new Map<string, string>();
 			for (const {name, keys, texts} of steps) {
 				for (const key of keys) await press(screen, key);
-				for (const text of texts) seen.set(name, await screen.waitUntil(patternOf(text), 60_000));
+				for (const text of texts) seen.set(name, await screen.waitUntil(patternOf(text)));
 			}
 
 			expect(seen.size).toBe(14);

@@ -26,17 +26,13 @@ testInTmux(
 		let replicas = await startReplicas();
 		const killLeader = async () => {
 			let leaderId: number | undefined;
-			await waitUntil(
-				async () => {
-					const report: MonitorReport = JSON.parse(
-						(await directory.run(['monitor', '--once', '--json'])).stdout,
-					);
-					leaderId = report.replicas.find(({id, state, leader}) => state === 'up' && leader === id)?.id;
-					return leaderId !== undefined;
-				},
-				'a leader',
-				60_000,
-			);
+			await waitUntil(async () => {
+				const report: MonitorReport = JSON.parse(
+					(await directory.run(['monitor', '--once', '--json'])).stdout,
+				);
+				leaderId = report.replicas.find(({id, state, leader}) => state === 'up' && leader === id)?.id;
+				return leaderId !== undefined;
+			}, 'a leader');
 			await replicas[leaderId!]!.stop('SIGKILL');
 		};
 		const killAll = () => Promise.all(replicas.map(replica => replica.stop('SIGKILL')));

@@ -77,7 +77,7 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 				},
 			});
 			const before = screen.modes;
-			await screen.waitUntil(/NO QUORUM/, 30_000);
+			await screen.waitUntil(/NO QUORUM/);
 			screen.write('/set mouse on\r');
 			await screen.waitUntil(() => screen.isMouseTracked);
 			expect({kind, modes: screen.modes}).not.toEqual({kind, modes: before});
@@ -96,7 +96,7 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 			);
 		}),
 	);
-}, 60_000);
+});
 
 test('exits when the window is closed', async () => {
 	const screen = new TestTerminal(['--read-only'], {cwd: directory.path});
@@ -104,7 +104,7 @@ test('exits when the window is closed', async () => {
 	const {pid} = screen;
 	screen.hangUp();
 	await waitUntil(() => !isAlive(pid), `the end of process ${pid}`);
-}, 20_000);
+});
 
 function isAlive(pid: number): boolean {
 	try {

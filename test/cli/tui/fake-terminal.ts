@@ -3,6 +3,7 @@ import {PassThrough} from 'node:stream';
 import {setTimeout as sleep} from 'node:timers/promises';
 import graphemes from '@xterm/addon-unicode-graphemes';
 import xterm from '@xterm/headless';
+import {waitTimeoutMs} from '../../support/wait.ts';
 
 /** A character width table: that of an old xterm, or the grapheme-aware one of current terminals. */
 export type WidthTable = 'old' | 'current';
@@ -85,9 +86,9 @@ export class FakeTerminal extends EventEmitter {
 		this.emit('resize');
 	}
 
-	/** Waits until the screen satisfies `isTrue`. Throws with the screen's text after `timeoutMs`. */
-	async waitFor(isTrue: (text: string) => boolean, timeoutMs = 4000): Promise<string> {
-		const end = performance.now() + timeoutMs;
+	/** Waits until the screen satisfies `isTrue`. Throws with the screen's text after `waitTimeoutMs`. */
+	async waitFor(isTrue: (text: string) => boolean): Promise<string> {
+		const end = performance.now() + waitTimeoutMs;
 		for (;;) {
 			await this.#queue;
 			const text = this.lines.join('\n');

@@ -116,7 +116,7 @@ test('shows each of 10,000 messages while paging up', async () => {
 
 	terminal.keys.write('\u001b[1;5H');
 	await terminal.waitFor(text => /message 1 /.test(text));
-}, 30_000);
+});
 
 test('writes nothing if the frame has not changed', async () => {
 	const {terminal, updateClient} = start(120, 36);

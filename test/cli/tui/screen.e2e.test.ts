@@ -33,7 +33,7 @@ describe('TUI', () => {
 		await second.waitUntil(/^╭─ #main ─+╮$/m);
 		await second.type('/set \r');
 		await second.waitUntil(/theme light, notices off, sidebar off/);
-	}, 30_000);
+	});
 
 	test('supports chat, faults, resizing and exit with two users', async () => {
 		await directory.writeConfig(1, {skipHoldMs: 1000});
@@ -149,7 +149,7 @@ describe('TUI', () => {
 		await bob.waitUntil(/offline/);
 		bob.write('\u0003\u0003');
 		expect(await bob.waitForExit()).toBe(0);
-	}, 60_000);
+	});
 
 	test('shows a divergence, exits with code 5, and loads history while scrolling', async () => {
 		const {cluster, replicas, chat} = await startFakeCluster(3);
@@ -185,7 +185,7 @@ describe('TUI', () => {
 		screen.write('\u0003\u0003');
 		expect(await screen.waitForExit()).toBe(5);
 		expect(screen.text).toContain('DIVERGENCE r0 != r1');
-	}, 30_000);
+	});
 
 	test('picks up the secret created on first start, and so can post in a closed chat', async () => {
 		await directory.writeConfig(1, {open: false});
@@ -193,7 +193,7 @@ describe('TUI', () => {
 		await screen.waitUntil(/alice>/);
 		await screen.type('hello\r');
 		await screen.waitUntil(/alice ✓ hello +decided #1/);
-	}, 20_000);
+	});
 
 	test('shows that no replica answers, queues messages, and exits', async () => {
 		await directory.writeConfig(1);
@@ -209,5 +209,5 @@ describe('TUI', () => {
 		screen.write('\u0003\u0003');
 		expect(await screen.waitForExit()).toBe(0);
 		expect(screen.isAlternate).toBe(false);
-	}, 20_000);
+	});
 });

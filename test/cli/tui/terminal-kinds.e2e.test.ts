@@ -37,7 +37,7 @@ test('adapts colour, characters and mode to the terminal', async () => {
 	}
 
 	expect([plain, dumb].map(({isAlternate}) => isAlternate)).toEqual([true, false]);
-}, 30_000);
+});
 
 test('follows the background that the terminal reports, or else COLORFGBG', async () => {
 	const lightNick = /\u001b\[38;2;(?:0;95;215|215;0;135|0;135;135|175;95;0|135;0;215|95;135;0|135;95;95)m/;
@@ -47,11 +47,11 @@ test('follows the background that the terminal reports, or else COLORFGBG', asyn
 	]) {
 		const environment = {COLORTERM: 'truecolor', COLORFGBG};
 		const screen = open(['--read-only'], {environment, ...(background && {background})});
-		await screen.waitUntil(() => lightNick.test(screen.rawOutput), 60_000);
+		await screen.waitUntil(() => lightNick.test(screen.rawOutput));
 		expect(screen.text).toMatch(/read-only> +│/);
 		await screen.dispose();
 	}
-}, 120_000);
+});
 
 test('assumes 80x24 in a terminal that reports no size', async () => {
 	const script = `stty cols 0 rows 0; exec '${process.execPath}' '${resolve('cli/bin.js')}' --read-only`;
@@ -86,7 +86,7 @@ test('exits with code 0 when the reader of a pipe closes it', () => {
 		{encoding: 'utf8'},
 	);
 	expect([status, stderr]).toEqual([0, 'code 0\n']);
-}, 20_000);
+});
 
 testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text verbatim', async () => {
 	const {cluster, chat} = await startFakeCluster(3);
@@ -125,21 +125,17 @@ testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text 
 	await tmux.waitUntil(isWhole);
 });
 
-testInTmux(
-	'adopts the new window size after a resize while suspended',
-	async () => {
-		const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
-		await tmux.waitUntil(/shell\$/);
-		tmux.sendKeys(`'${process.execPath}' '${resolve('cli/bin.js')}' --read-only`, 'Enter');
-		await tmux.waitUntil(/read-only>/);
-		tmux.sendKeys('C-z');
-		await tmux.waitUntil(/Stopped/);
-		tmux.run('resize-window', '-t', 'main', '-x', '80', '-y', '24');
-		tmux.sendKeys('until [ "$(stty size)" = "24 80" ]; do :; done; fg', 'Enter');
-		await tmux.waitUntil(/^│ read-only> +│\n╰─{78}╯$/m);
-	},
-	30_000,
-);
+testInTmux('adopts the new window size after a resize while suspended', async () => {
+	const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
+	await tmux.waitUntil(/shell\$/);
+	tmux.sendKeys(`'${process.execPath}' '${resolve('cli/bin.js')}' --read-only`, 'Enter');
+	await tmux.waitUntil(/read-only>/);
+	tmux.sendKeys('C-z');
+	await tmux.waitUntil(/Stopped/);
+	tmux.run('resize-window', '-t', 'main', '-x', '80', '-y', '24');
+	tmux.sendKeys('until [ "$(stty size)" = "24 80" ]; do :; done; fg', 'Enter');
+	await tmux.waitUntil(/^│ read-only> +│\n╰─{78}╯$/m);
+});
 
 /** Job control needs a terminal with a shell, which tmux provides. */
 testInTmux(
@@ -176,7 +172,6 @@ testInTmux(
 		tmux.sendKeys('stty -a | grep -c -- "[^-]echo "', 'Enter');
 		await tmux.waitUntil(/^1$/m);
 	},
-	30_000,
 );
 
 testInTmux(
@@ -206,5 +201,4 @@ testInTmux(
 		tmux.sendKeys('/quit', 'Enter');
 		await untilShown('#{pane_title}', 'my shell');
 	},
-	120_000,
 );

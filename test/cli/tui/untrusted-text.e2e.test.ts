@@ -112,7 +112,7 @@ test('shows hostile messages, nicks and refusals without any effect on the termi
 	await screen.waitUntil(/no tsrif/);
 	for (const replica of fakes.replicas) delete replica.behavior.submit;
 	expectNoInjection(screen);
-}, 60_000);
+});
 
 test('prints hostile messages in line mode as one line each, without escape sequences', async () => {
 	const screen = open(['--plain', '--nick', 'alice'], {columns: 400, rows: 200});
@@ -129,7 +129,7 @@ test('prints hostile messages in line mode as one line each, without escape sequ
 	expect(screen.rawOutput).not.toMatch(
 		/[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/,
 	);
-}, 30_000);
+});
 
 test('survives a message with an impossible time or slot, and exits with code 0', async () => {
 	const screen = open(['--nick', 'alice']);
@@ -146,7 +146,7 @@ test('survives a message with an impossible time or slot, and exits with code 0'
 	await say('after the lies');
 	screen.write('/quit\r');
 	expect(await screen.waitForExit()).toBe(0);
-}, 30_000);
+});
 
 const wide = [
 	'漢字かな交じり文、한국어 메시지、ＦＵＬＬ ｗｉｄｔｈ',
@@ -206,7 +206,7 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 	);
 	expect(ends.length).toBeGreaterThan(2);
 	expect(new Set(ends).size).toBe(1);
-}, 60_000);
+});
 
 test('pages up through 10,000 messages in less than 50 ms of CPU time per page', async () => {
 	for (let count = 1; count <= 10_000; count++) fakes.chat.add('bob', `message ${count}`);
@@ -226,4 +226,4 @@ test('pages up through 10,000 messages in less than 50 ms of CPU time per page',
 
 	expect((screen.cpuMs - start) / pages).toBeLessThan(50);
 	expect(seen[0]).toBeLessThan(10_000 - pages * 8);
-}, 60_000);
+});

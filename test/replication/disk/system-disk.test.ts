@@ -31,7 +31,7 @@ describe('systemDisk', () => {
 		const {stdout} = await promisify(execFile)('sh', args, {env});
 		expect(stdout).toBe('all operations wait, then all finish');
 		expect(readFileSync(path, 'utf8')).toBe('written');
-	}, 20_000);
+	});
 
 	test("syncs files and directories even with Yarn's Plug'n'Play file handles, which cannot sync", async () => {
 		const directory = temporaryDirectory();

@@ -1,6 +1,5 @@
 import {createServer, type Server as HttpServer} from 'node:http';
 import type {AddressInfo, Socket as TcpSocket} from 'node:net';
-import {setTimeout as pause} from 'node:timers/promises';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {protocolVersion} from '../../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
@@ -16,6 +15,7 @@ import type {ClusterIdentity, Founding, StorageClaim} from '../../../source/repl
 import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts';
 import type {OldestVersion} from '../../../source/replication/wire/versions.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {pollUntil} from '../../support/wait.ts';
 
 export const secret = Buffer.from('5e'.repeat(32), 'hex');
 /** Returns the id of a replica's original storage. */
@@ -176,15 +176,5 @@ export const addressesOf = (
 	peers: ReadonlyArray<{readonly id: ReplicaId; readonly port: number}>,
 ): PeerAddress[] => peers.map(({id, port}) => ({id, host: '127.0.0.1', port}));
 
-/** Polls until the condition holds. Rejects after `timeoutMs` with an error that includes the description. */
-export async function until(
-	condition: () => boolean,
-	description = 'a condition',
-	timeoutMs = 5000,
-): Promise<void> {
-	const end = performance.now() + timeoutMs;
-	while (!condition()) {
-		if (performance.now() > end) throw new Error(`waited ${timeoutMs} ms for ${description}`);
-		await pause(2);
-	}
-}
+export const until = (condition: () => boolean, description = `${condition}`) =>
+	pollUntil(condition, description, 2);

@@ -163,7 +163,7 @@ describe('PeerTransport: connections', () => {
 		);
 		await two.close();
 		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
-		await until(areReported, 'the disconnection, before the suspicion timeout', defaults.electionTimeoutMs);
+		await until(areReported, 'the disconnection, before the suspicion timeout');
 		expect([zero.connectedPeers, one.connectedPeers, zero.disconnected, one.disconnected]).toEqual([
 			[1],
 			[0],
@@ -243,12 +243,12 @@ describe('PeerTransport: time limits', () => {
 		zero.open(addresses);
 		one.open(addresses);
 		const away = `replica 2 at 127.0.0.1:${two.port} cannot be reached: refused`;
-		await until(() => zero.logLines.length > 0 && one.logLines.length > 0, 'a line in both logs', 15_000);
+		await until(() => zero.logLines.length > 0 && one.logLines.length > 0, 'a line in both logs');
 		const back = (await listen(2, two.port)).open(addresses);
 		await untilConnected([zero, one, back]);
 		const lines = [away, `replica 2 at 127.0.0.1:${two.port} is connected`];
 		expect([zero.logLines, one.logLines]).toEqual([lines, lines]);
-	}, 30_000);
+	});
 
 	test.concurrent('closes a silent connection within seconds', async () => {
 		const [zero] = await connectPeers(2);
@@ -517,7 +517,7 @@ describe('PeerTransport: untrusted input', () => {
 		zero.transport.broadcast([vote(1)]);
 		await until(() => one.received.length === 1);
 		expect([zero.connectedPeersHistory, one.connectedPeersHistory]).toEqual([[[1]], [[0]]]);
-	}, 30_000);
+	});
 
 	test('closes the connection of an authenticated peer that keeps sending events', async () => {
 		const zero = await openAlone();
@@ -606,7 +606,7 @@ describe('PeerTransport: untrusted input', () => {
 		await until(() => next >= frames.length * 2, 'every frame to be received');
 		expect(zero.connectedPeers).toEqual([]);
 		expect(zero.logLines.length).toBeLessThanOrEqual(frames.length);
-	}, 20_000);
+	});
 
 	test('closes the connection to a peer after three malformed packets, then reconnects', async () => {
 		const malformedEvents = [
@@ -800,7 +800,7 @@ describe('PeerTransport: performance', () => {
 		const {peer: again} = await RawPeer.authenticate(zero.port, 2);
 		zero.transport.broadcast([vote(1)]);
 		expect(await again.event('message')).toEqual(encodePacket([vote(1)]));
-	}, 30_000);
+	});
 
 	test('closes the connection of a peer that does not read many small packets', async () => {
 		const zero = await openAlone();
@@ -810,7 +810,7 @@ describe('PeerTransport: performance', () => {
 		for (let slot = 1; slot <= 15_000; slot++) zero.transport.broadcast([vote(slot)]);
 		peer.socket.resume();
 		await peer.closed();
-	}, 30_000);
+	});
 });
 
 /** Returns the bytes in use on the heap and in buffers, after a full garbage collection. */

@@ -89,4 +89,4 @@ test('clients that wait for skips time out only once the leader has lost its maj
 	expect(timedOut).toEqual(['impatient']);
 	await Promise.all([cluster.stop(0), cluster.stop(2)]);
 	await until(() => timedOut.length === 4, 'the other timeouts');
-}, 60_000);
+});

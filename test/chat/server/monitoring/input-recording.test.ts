@@ -193,4 +193,4 @@ test('replays a replica process that was killed and restarted', async () => {
 		stderr:
 			'paxos-chat: cluster.json is not a recording: its first line does not start a run; record one with replica --trace\n',
 	});
-}, 60_000);
+});

@@ -13,6 +13,7 @@ import {
 } from '../../../../source/chat/server/monitoring/metrics.ts';
 import {Histogram} from '../../../../source/replication/latency/histogram.ts';
 import {testWithTools} from '../../../support/tools.ts';
+import {waitTimeoutMs} from '../../../support/wait.ts';
 import {statusOf as replicaStatusOf} from '../../client/fake-replica.ts';
 import {type InProcessCluster, startCluster} from '../test-cluster.ts';
 
@@ -30,7 +31,7 @@ describe("a replica's monitoring endpoints", () => {
 	}
 
 	async function untilHealthIs(expected: readonly [number, string]): Promise<void> {
-		for (const end = performance.now() + 15_000; ; await pause(20)) {
+		for (const end = performance.now() + waitTimeoutMs; ; await pause(20)) {
 			const answer = await ask('/healthz');
 			if (answer.join() === expected.join()) return;
 			if (performance.now() > end) expect(answer).toEqual(expected);
