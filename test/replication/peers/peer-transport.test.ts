@@ -5,7 +5,6 @@ import {setFlagsFromString} from 'node:v8';
 import {runInNewContext} from 'node:vm';
 import {describe, expect, test} from '@jest/globals';
 import type {WebSocket} from 'ws';
-import {defaults} from '../../../source/chat/cluster.ts';
 import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
 import {type Handshake, proofOf} from '../../../source/replication/wire/authentication.ts';
@@ -163,7 +162,7 @@ describe('PeerTransport: connections', () => {
 		);
 		await two.close();
 		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
-		await until(areReported, 'the disconnection, before the suspicion timeout');
+		await until(areReported, 'the disconnection');
 		expect([zero.connectedPeers, one.connectedPeers, zero.disconnected, one.disconnected]).toEqual([
 			[1],
 			[0],
