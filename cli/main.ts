@@ -1,7 +1,7 @@
 import {commands} from './arguments/command-table.ts';
 import {helpOf, mainHelp} from './arguments/help.ts';
 import {parseArguments} from './arguments/parse-arguments.ts';
-import {handleClosedOutput, logError, printLine, printLines} from './output.ts';
+import {flushLog, handleClosedOutput, logError, printLine, printLines} from './output.ts';
 import {listenForSignals, shutdownSignal} from './shutdown.ts';
 
 async function run(argv: readonly string[]): Promise<number> {
@@ -20,8 +20,12 @@ async function run(argv: readonly string[]): Promise<number> {
 	}
 }
 
+/** How long an exiting service waits for a stalled reader of its log. The reason for a failure is worth more. */
+const flushTimeoutMs = {afterStop: 100, afterFailure: 5000};
+
 /** The only function that exits the process. A nonzero exit code from a shutdown signal overrides `code`. */
 function exit(code: number): void {
+	flushLog(code === 0 || shutdownSignal.aborted ? flushTimeoutMs.afterStop : flushTimeoutMs.afterFailure);
 	process.exit((shutdownSignal.aborted && (shutdownSignal.reason as number)) || code || process.exitCode);
 }
 

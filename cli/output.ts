@@ -1,8 +1,11 @@
 import {explainError} from '../source/chat/advice.ts';
+import {countOf} from '../source/common/count-of.ts';
 import {UserError} from '../source/common/errors.ts';
-import type {Logger} from '../source/common/logger.ts';
+import type {Logger, LogLevel} from '../source/common/logger.ts';
+import {openNonBlocking} from '../source/common/platform.ts';
 import {escapeLine, escapeUnprintable} from '../source/common/safe-text.ts';
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
+import {LogWriter} from './log-writer.ts';
 
 /**
  * Writes lines of text or JSON to standard output. Unprintable characters and newlines within a line are
@@ -16,11 +19,24 @@ export function printLines(lines: readonly string[]): void {
 export const printLine = (line: string): void => printLines([line]);
 
 let hasProgressLine = false;
+/** Undefined unless the process is a service. */
+let serviceWriter: LogWriter | undefined;
+
+/** From now on, `log` never waits for the reader of standard error, and drops lines if it has to. */
+export function logWithoutWaiting(): void {
+	serviceWriter ??= new LogWriter(openNonBlocking(process.stderr), count =>
+		withTimeAndLevel(`dropped ${countOf(count, 'log line')}, because the output was blocked`, 'warn'),
+	);
+}
+
+/** Gives the reader of a service's log up to `timeoutMs` to take the last lines. Nothing else runs meanwhile. */
+export const flushLog = (timeoutMs: number): void => serviceWriter?.flush(timeoutMs);
 
 /** Writes a progress or error line to standard error, in place of the line that `showProgress` has drawn. */
 export function log(line: string): void {
 	clearProgress();
-	process.stderr.write(`${toSingleLine(line)}\n`);
+	if (serviceWriter) serviceWriter.write(toSingleLine(line));
+	else process.stderr.write(`${toSingleLine(line)}\n`);
 }
 
 /** Draws a line on standard error, which must be a terminal. The next line replaces it. */
@@ -39,8 +55,11 @@ let hasTimestamps = false;
 /** The logger for long-running commands. Prefixes each line with the UTC time and the level. */
 export const serviceLog: Logger = (line, level = 'info') => {
 	hasTimestamps = true;
-	log(`${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${line}`);
+	log(withTimeAndLevel(line, level));
 };
+
+const withTimeAndLevel = (line: string, level: LogLevel): string =>
+	`${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${line}`;
 
 /** Logs an error as one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack trace. */
 export function logError(error: unknown): number {

@@ -1,6 +1,7 @@
 import {getEventListeners} from 'node:events';
 import {constants} from 'node:os';
 import type {Logger} from '../source/common/logger.ts';
+import {logWithoutWaiting} from './output.ts';
 
 const controller = new AbortController();
 
@@ -15,10 +16,11 @@ let logSignal: Logger | undefined;
 
 /**
  * Reports signals to `log`, and makes SIGTERM exit with code 0, because service managers such as systemd
- * treat any other code as a failure.
+ * treat any other code as a failure. A service never waits for the reader of its log.
  */
 export function runAsService(log: Logger): void {
 	logSignal = log;
+	logWithoutWaiting();
 }
 
 /**

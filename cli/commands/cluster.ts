@@ -35,7 +35,8 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		dataDirectory: flags.data,
 		secretFile: flags.secretFile,
 		extraArguments: flags.noFaults ? [] : ['--faults'],
-		output: 'inherit',
+		// Relay the lines, because a replica that shared this process's output could be blocked by it.
+		output: (_id, line) => log(line),
 		onExit: async (id, how, exitCode) => {
 			if (shutdownSignal.aborted) return;
 			const code = exitCode ?? 1;

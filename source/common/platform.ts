@@ -3,7 +3,7 @@
  * only its clients. See docs/installing.md.
  */
 import {execFileSync} from 'node:child_process';
-import {readFileSync, readlinkSync} from 'node:fs';
+import {constants, fstatSync, openSync, readFileSync, readlinkSync} from 'node:fs';
 import {UserError} from './errors.ts';
 
 const isWindows = process.platform === 'win32';
@@ -65,12 +65,25 @@ export const isZombie = (pid: number): boolean => /\) Z /.test(readProc(`${pid}/
 /** Returns the kernel's tables of TCP connections, described in proc(5). Empty except on Linux. */
 export const tcpTables = (): string => (readProc('self/net/tcp') ?? '') + (readProc('self/net/tcp6') ?? '');
 
+/**
+ * Returns a descriptor for an output stream on which a write fails with EAGAIN instead of waiting for the reader.
+ * Node's own descriptor blocks on a terminal, and any process that shares a pipe can make that block too, so
+ * both are opened anew where the system allows it. A Windows console always blocks.
+ */
+export function openNonBlocking({fd, isTTY}: {readonly fd: number; readonly isTTY: boolean}): number {
+	// Creating the stream has put a pipe or a socket into non-blocking mode.
+	if (isWindows || !(isTTY || fstatSync(fd).isFIFO())) return fd;
+	const open = (path: string) =>
+		attempt(() => openSync(path, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY));
+	return open(`/proc/self/fd/${fd}`) ?? (isTTY ? open('/dev/tty') : undefined) ?? fd;
+}
+
 const readProc = (name: string): string | undefined =>
 	process.platform === 'linux' ? attempt(() => readFileSync(`/proc/${name}`, 'latin1')) : undefined;
 
-function attempt(read: () => string): string | undefined {
+function attempt<T>(action: () => T): T | undefined {
 	try {
-		return read();
+		return action();
 	} catch {
 		return undefined;
 	}

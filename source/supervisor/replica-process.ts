@@ -14,8 +14,8 @@ export type ReplicaMessage =
 	/** The replica is about to exit for this reason. */
 	| {readonly type: 'failed'; readonly reason: string};
 
-/** The destination of a replica's output: this terminal, a file to append to, or a callback for each line. */
-export type ReplicaOutput = 'inherit' | {readonly path: string} | ((line: string) => void);
+/** The destination of a replica's output: a file to append to, or a callback for each line. */
+export type ReplicaOutput = {readonly path: string} | ((line: string) => void);
 
 export type ReplicaProcessOptions = {
 	readonly id: ReplicaId;
@@ -65,7 +65,7 @@ export class ReplicaProcess {
 		if (secretFile !== undefined) paths.push('--secret-file', resolve(secretFile));
 		const args = ['replica', String(id), ...paths, ...extraArguments];
 		const file = typeof output === 'object' ? openRegularSync(output.path, 'append') : undefined;
-		const target = file ?? (output === 'inherit' ? 'inherit' : 'pipe');
+		const target = file ?? 'pipe';
 		const options: SpawnOptions = {
 			stdio: ['ignore', target, target, 'ipc'],
 			detached: true,

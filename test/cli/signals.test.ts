@@ -25,6 +25,10 @@ beforeEach(async () => {
 const pathOf = (...names: readonly string[]) => join(directory.path, ...names);
 const textOf = (name: string) => (existsSync(pathOf(name)) ? readFileSync(pathOf(name), 'utf8') : '');
 
+/** Ctrl+S and Ctrl+Q. */
+const pauseOutput = '\u0013';
+const resumeOutput = '\u0011';
+
 describe('a service', () => {
 	test.each([
 		['replica 0', / is listening on /],
@@ -60,6 +64,22 @@ describe('a service', () => {
 		await directory.run(['stop']);
 		await waitUntil(() => !isAlive(owner), 'the cluster to stop');
 		expect(textOf('cluster.log')).toMatch(/ INFO {2}all replicas have stopped: exiting$/m);
+	});
+
+	test.each(['cluster', 'replica 0'])('keeps working while its terminal is paused: %s', async command => {
+		const terminal = new TestTerminal(command.split(' '), {cwd: directory.path});
+		await terminal.waitUntil(/ is listening on /);
+		await terminal.type(pauseOutput);
+		// The signal makes the replica log a line.
+		process.kill((await runningReplicas(pathOf('data')))[0]!.pid, 'SIGUSR1');
+		expect(await directory.run(['--nick', 'ann'], 'hello\n')).toMatchObject({stdout: '#1 ann: hello\n'});
+		expect(terminal.text).not.toContain('SIGUSR1');
+		await terminal.type(resumeOutput);
+		await terminal.waitUntil(/r0 received SIGUSR1/);
+
+		await terminal.type(pauseOutput);
+		process.kill(terminal.pid, 'SIGTERM');
+		expect(await terminal.exited).toBe(0);
 	});
 
 	test('stops on SIGHUP if its output is a terminal', async () => {
