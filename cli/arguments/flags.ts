@@ -12,7 +12,7 @@ import {
 } from '../../source/chat/argument-types.ts';
 import {defaultConfigPath} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {bundledPath} from '../../source/common/installation.ts';
+import {builtInConfigPath} from '../../source/common/installation.ts';
 
 /** A flag that takes a value. A `repeated` flag may be given more than once. */
 type ValueFlag<Value, Type extends 'value' | 'repeated' = 'value'> = {
@@ -187,6 +187,6 @@ export function parseFlags(given: FlagTexts): Flags {
 	});
 	const flags = Object.fromEntries(entries) as Flags;
 	const config = flags.config ?? defaultConfigPath();
-	const isBuiltIn = flags.config === undefined && config === bundledPath('cluster.json');
+	const isBuiltIn = flags.config === undefined && config === builtInConfigPath();
 	return {...flags, config, isBuiltIn, data: flags.data ?? 'data'};
 }

@@ -4,6 +4,7 @@ import {isIP} from 'node:net';
 import * as v from 'valibot';
 import {defaultConfigPath} from '../common/config-path.ts';
 import {UserError} from '../common/errors.ts';
+import {builtInConfigPath, readBundledFile} from '../common/installation.ts';
 import {isLoopback} from '../common/local-address.ts';
 import {programName} from '../common/program-name.ts';
 import {suggestion} from '../common/suggestion.ts';
@@ -272,6 +273,7 @@ function hasUnexpectedToken(text: string): boolean {
 const maxConfigBytes = 1_048_576;
 
 function readConfigText(path: string): string {
+	if (path === builtInConfigPath()) return readBundledFile('cluster.json');
 	const buffer = Buffer.alloc(maxConfigBytes + 1);
 	const file = openSync(path, 'r');
 	let length = 0;

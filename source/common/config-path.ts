@@ -1,6 +1,6 @@
 import {existsSync} from 'node:fs';
 import {join} from 'node:path';
-import {unpack} from './installation.ts';
+import {builtInConfigPath} from './installation.ts';
 import {userDirectory} from './user-directory.ts';
 
 /** Returns the path of the configuration that `paxos-chat join` writes. */
@@ -11,4 +11,4 @@ export const joinedConfig = (): string => join(userDirectory('CONFIG'), 'cluster
  * built-in one.
  */
 export const defaultConfigPath = (): string =>
-	['cluster.json', joinedConfig()].find(existsSync) ?? unpack('cluster.json');
+	['cluster.json', joinedConfig()].find(existsSync) ?? builtInConfigPath();

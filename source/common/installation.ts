@@ -3,7 +3,7 @@
  * from the compiled package, or as a single executable; only this module knows the difference.
  */
 import {existsSync, mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+import {basename, dirname, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {heapFlags} from './node-flags.ts';
 import {toUserError} from './system-errors.ts';
@@ -25,17 +25,20 @@ const inPackage = (name: string): string =>
 export const readBundledFile = (name: BundledFile): string =>
 	isExecutable ? sea.getAsset(name, 'utf8') : readFileSync(inPackage(name), 'utf8');
 
-/** Returns the path of one of the program's files. In the executable, it exists only after `unpack`. */
-export const bundledPath = (name: BundledFile): string =>
-	isExecutable ? join(userDirectory('CACHE'), name.replace('dist/', '')) : inPackage(name);
+/**
+ * Returns the path of the built-in configuration. In the executable it names no real file: `readConfig` recognizes it,
+ * so that the program runs without a writable home directory.
+ */
+export const builtInConfigPath = (): string =>
+	isExecutable ? join(process.execPath, 'cluster.json') : inPackage('cluster.json');
 
 /**
  * Returns a path from which another process can read one of the program's files. The executable writes the
  * file to the user's cache directory, and throws a UserError if it cannot.
  */
 export function unpack(name: BundledFile): string {
-	const path = bundledPath(name);
-	if (!isExecutable) return path;
+	if (!isExecutable) return inPackage(name);
+	const path = join(userDirectory('CACHE'), basename(name));
 	const text = readBundledFile(name);
 	try {
 		if (existsSync(path) && readFileSync(path, 'utf8') === text) return path;

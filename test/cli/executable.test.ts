@@ -1,5 +1,5 @@
 import {execFile} from 'node:child_process';
-import {readFileSync} from 'node:fs';
+import {readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {promisify} from 'node:util';
@@ -36,11 +36,16 @@ describe('the single executable, without Node on the PATH', () => {
 			expect(licenses).toContain(`\n${name} ${version}\n`);
 	});
 
-	test('unpacks the playground and the built-in configuration', async () => {
+	test('unpacks the playground', async () => {
 		const home = temporaryDirectory();
 		const {stdout} = await run(home, ['playground']);
 		expect(readFileSync(fileURLToPath(stdout.trim()), 'utf8')).toBe(textOf('dist/playground.html'));
-		expect(readFileSync(join(home, '.cache/paxos-chat/cluster.json'), 'utf8')).toBe(textOf('cluster.json'));
+	});
+
+	test('reads the built-in configuration without writing to the home directory', async () => {
+		const home = temporaryDirectory();
+		await expect(run(home, ['kill', '9'])).rejects.toThrow(/a replica of the cluster: 0, 1, 2/);
+		expect(readdirSync(home)).toEqual([]);
 	});
 
 	test('starts replicas from the TUI, formats a message, and survives the loss of the leader', async () => {
