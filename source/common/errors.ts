@@ -53,10 +53,17 @@ export class StorageError extends UserError {
 /** Creates the error for storage that is missing, damaged or an older copy. `problem` names the file. */
 export const storageLostError = (problem: string): StorageError => new StorageError('lost', problem);
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+/** Returns the message of any thrown value. Never throws, so that reporting an error cannot cause another. */
+export function messageOf(error: unknown): string {
+	try {
+		return String(error instanceof Error ? error.message : error);
+	} catch {
+		return 'the thrown value cannot be converted to a string';
+	}
+}
 
 /** Converts any thrown value to an error. Accepts errors from another realm. */
 export const toError = (error: unknown): Error =>
 	typeof error === 'object' && error !== null && 'message' in error
 		? (error as Error)
-		: new Error(String(error));
+		: new Error(messageOf(error));

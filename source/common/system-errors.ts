@@ -1,5 +1,5 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import {UserError} from './errors.ts';
+import {toError, UserError} from './errors.ts';
 
 /** Advice for the user, by system error code. */
 const adviceByCode: Readonly<Record<string, string>> = {
@@ -39,9 +39,7 @@ export const adviceFor = (error: unknown): string => adviceByCode[codeOf(error) 
  */
 export function toUserError(path: string, error: unknown): UserError {
 	if (error instanceof UserError) return error;
-	const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
-	const reason = hasMessage ? String(error.message) : String(error);
-	return new UserError(`${path}: ${reason}`, 1, {
+	return new UserError(`${path}: ${toError(error).message}`, 1, {
 		cause: error,
 		advice: `${adviceFor(error)}, then start again`,
 	});

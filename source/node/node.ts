@@ -1,4 +1,6 @@
+import {messageOf} from '../common/errors.ts';
 import {expose} from '../common/expose.ts';
+import type {Logger} from '../common/logger.ts';
 import {escapeLine} from '../common/safe-text.ts';
 import {createSystemEnvironment, defaultSettings, systemHost, systemSleptMs} from '../replication/index.ts';
 import {HttpJoinChannel} from './http-join-channel.ts';
@@ -19,13 +21,12 @@ export async function startNode<Command, Result, State>(
 	options: NodeOptions<Command, Result, State>,
 ): Promise<Node<Command, Result>> {
 	checkOptions(options);
-	const {log = warn} = options;
 	const joinChannel = new HttpJoinChannel(options);
 	const environment = await createSystemEnvironment({httpServer: joinChannel.httpServer});
 	const node = await openNode(
 		options as NodeOptions<unknown, unknown, unknown>,
 		{...environment, settings: defaultSettings, joinChannel, sleptMs: systemSleptMs},
-		line => log(line),
+		loggerOf(options),
 	);
 	return expose(node, ['submit', 'read', 'remove', 'status', 'stop']) as Node<Command, Result>;
 }
@@ -43,12 +44,23 @@ export async function recoverCluster<Command, Result, State>(
 	options: RecoveryOptions<Command, Result, State>,
 ): Promise<Recovery> {
 	checkOptions(options);
-	const {from, log = warn} = options;
+	const {from} = options;
 	if (typeof from !== 'string') throw new TypeError('`from` must be the directory of a surviving node');
 	const application = options as RecoveryOptions<unknown, unknown, unknown>;
-	return recoverDirectory(application, systemHost, line => log(line)).catch((error: unknown) => {
+	return recoverDirectory(application, systemHost, loggerOf(options)).catch((error: unknown) => {
 		throw toNodeError(error);
 	});
+}
+
+/** Returns the application's `log`, guarded so that reporting a problem cannot cause another. */
+function loggerOf({log = warn}: {readonly log?: (line: string) => void}): Logger {
+	return line => {
+		try {
+			log(line);
+		} catch (error) {
+			warn(`${line} (\`log\` failed: ${messageOf(error)})`);
+		}
+	};
 }
 
 const warn = (line: string): void => process.emitWarning(escapeLine(line), 'PaxosNode');

@@ -127,7 +127,7 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly signal?: AbortSignal;
 	/**
-	 * Receives log lines for the operator.
+	 * Receives log lines for the operator. The node waits while it runs, and a write to a paused terminal blocks.
 	 * @default `process.emitWarning`, which prints to stderr
 	 */
 	readonly log?: (line: string) => void;

@@ -33,7 +33,7 @@ export function outcomeOf(run: () => unknown): Outcome {
 		const {digest, size} = fingerprintOf(result) ?? cyclic;
 		return {result, digest, size};
 	} catch (error) {
-		const message = describeThrown(error);
+		const message = messageOf(error).slice(0, maxMessageLength);
 		if (hasReturned) return {code: 'RESULT_LOST', message};
 		const applyCode = codeOfThrown(error);
 		return {code: 'COMMAND_FAILED', message, ...(applyCode !== undefined && {applyCode})};
@@ -41,18 +41,9 @@ export function outcomeOf(run: () => unknown): Outcome {
 }
 
 /**
- * Returns the message of a thrown value. Must never throw itself, or replaying the log would crash every node
- * on each start.
+ * Returns the `code` of a thrown value, if a snapshot can hold it. Must never throw itself, or replaying the log
+ * would crash every node on each start.
  */
-function describeThrown(error: unknown): string {
-	try {
-		return String(messageOf(error)).slice(0, maxMessageLength);
-	} catch {
-		return '`apply` threw a value that cannot be converted to a string';
-	}
-}
-
-/** Returns the `code` of a thrown value, if a snapshot can hold it. Like `describeThrown`, it never throws. */
 function codeOfThrown(error: unknown): string | number | undefined {
 	try {
 		const {code} = error as {readonly code?: unknown};

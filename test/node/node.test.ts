@@ -124,6 +124,18 @@ describe('startNode', () => {
 		expect(await node.read(() => values().get('a'))).toBe(2);
 	});
 
+	test('joins although its `log` throws', async () => {
+		const [one, two] = (await freePorts(2)) as [number, number];
+		const logged = Promise.withResolvers<void>();
+		const log = () => {
+			logged.resolve();
+			throw new Error('the log file is closed');
+		};
+		const founded = logged.promise.then(() => start(one, {found: true}));
+		const [{node}] = await Promise.all([start(two, {join: [addressOf(one)], log}), founded]);
+		expect(await node.submit({key: 'a', value: 1})).toBeNull();
+	});
+
 	test('logs why it cannot join yet', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		const line = Promise.withResolvers<string>();
