@@ -42,6 +42,7 @@ export {replayAndCompare} from './replica/replay-check.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
 export {type ReplicaLatency, RunningReplica} from './replica/running-replica.ts';
 export {startReplica} from './replica/start-replica.ts';
+export {readVerdict, verdictPath} from './replica/verdicts.ts';
 export type {Versioning} from './replica/version-policy.ts';
 export {defaultSettings, type Settings} from './settings.ts';
 export type {

@@ -110,6 +110,10 @@ describe('an older copy of a directory', () => {
 			/is an older copy.*if a majority of the others is running, start it .* otherwise call `recoverCluster`/,
 		);
 		expect(lines.filter(line => line.includes('empty'))).toEqual([]);
+
+		// The copy stays stopped even if no peer is left to refuse it.
+		await Promise.all(nodes.map(({node}) => node.stop()));
+		await expect(start(ports[2]!, options)).rejects.toThrow('is an older copy');
 	});
 });
 

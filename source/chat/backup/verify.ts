@@ -15,6 +15,7 @@ import {
 	readJournal,
 	readReplicaIdentity,
 	readRunningJournal,
+	readVerdict,
 	systemDisk,
 	systemHost,
 	withReusedBuffer,
@@ -161,6 +162,11 @@ async function readReplica(
 		checkReplicaIdentity(path, found, {...found, id, cluster: clusterId ?? found.cluster});
 		return found;
 	});
+	const divergence = await collectProblem(problems, path, () => readVerdict(systemDisk, path, 'diverged'));
+	if (divergence)
+		problems.push(
+			`${path} diverged from the other replicas after slot ${divergence.slot}, and must be replaced`,
+		);
 	const onProblem = {onError: () => {}, log: (line: string) => problems.push(line)};
 	const journalLengths = await collectProblem(problems, path, () =>
 		JournalLengths.open({host: systemHost, path: replicaPaths(path).journalLengths, ...onProblem}),

@@ -69,7 +69,10 @@ export class DivergenceDetector {
 		}
 
 		if (!this.#differing.has(from)) {
-			log(`the log up to slot ${slot} differs from that of r${from}: one of the two is damaged`, 'warn');
+			log(
+				`the log up to slot ${slot} differs from that of r${from}: one of the two runs different code or is damaged`,
+				'warn',
+			);
 			// Report again: the peer may have missed the last report, and an idle cluster sends no further ones.
 			this.#reportedSlot = 0;
 		}

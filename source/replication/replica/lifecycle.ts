@@ -10,7 +10,7 @@ export class Lifecycle {
 	hasFailed = false;
 	/** Resolves with the error that has stopped the replica. Stays pending after a normal stop. */
 	readonly failure: Promise<Error>;
-	readonly #onFailure: (error: Error) => void;
+	readonly #onFailure: (error: Error | Promise<Error>) => void;
 
 	constructor() {
 		const {promise, resolve} = Promise.withResolvers<Error>();
@@ -18,12 +18,15 @@ export class Lifecycle {
 		this.#onFailure = resolve;
 	}
 
-	readonly fail = (error: unknown): void => {
+	readonly fail = (error: unknown): void => this.failWith(toError(error));
+
+	/** Stops at once. Given a promise, which must not reject, `failure` resolves only when that does. */
+	failWith(error: Error | Promise<Error>): void {
 		if (this.isStopped) return;
 		this.isStopped = true;
 		this.hasFailed = true;
-		this.#onFailure(toError(error));
-	};
+		this.#onFailure(error);
+	}
 
 	readonly guard: Guard =
 		run =>

@@ -50,6 +50,7 @@ export type ReplicaSetup<Command, Transfer> = {
 	onRefused?(address: string, problem: HandshakeError): void;
 	/**
 	 * Creates the error with which this replica stops when no majority of the voters can agree with its state.
+	 * Unless the voters were tied, every later start with this storage fails with it too.
 	 */
 	diverged(divergence: Divergence): Error;
 	/**

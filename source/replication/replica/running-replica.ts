@@ -1,3 +1,4 @@
+import {messageOf} from '../../common/errors.ts';
 import type {
 	Configuration,
 	Heartbeat,
@@ -30,7 +31,7 @@ import {createPacketCodec} from '../wire/packet-codec.ts';
 import type {PeerReport} from '../wire/peer-events.ts';
 import {Checkpoints} from './checkpoints.ts';
 import {ClusterClock} from './cluster-clock.ts';
-import {DivergenceDetector} from './divergence-detector.ts';
+import {type Divergence, DivergenceDetector} from './divergence-detector.ts';
 import type {DriverCallbacks} from './driver.ts';
 import {ReplicaDriver} from './driver.ts';
 import {HandOver} from './hand-over.ts';
@@ -40,6 +41,7 @@ import {ResultRecorder} from './replay-check.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
 import {ReportTimer} from './report-timer.ts';
 import {TickTimer} from './tick-timer.ts';
+import {type Verdicts, writeVerdict} from './verdicts.ts';
 import {VersionPolicy} from './version-policy.ts';
 import {VoterPolicy} from './voter-policy.ts';
 
@@ -143,6 +145,8 @@ export class RunningReplica<
 	#replicaSet: ReplicaSet | undefined;
 	/** The pending write of the release marker; set when the cluster releases this replica. Never rejects. */
 	#releasing: Promise<void> | undefined;
+	/** The pending write of a verdict. Never rejects. */
+	#writingVerdict: Promise<void> | undefined;
 	#stopping: Promise<void> | undefined;
 
 	/** Creates the replica and synchronously applies the decisions in the journal. */
@@ -214,7 +218,7 @@ export class RunningReplica<
 			machine,
 			voters: () => core.voters.configuration.voters,
 			storageIdOf: peer => this.peers.senderOf(peer)?.storageId,
-			onDivergence: divergence => this.fail(setup.diverged(divergence)),
+			onDivergence: divergence => this.#onDivergence(divergence),
 			log: setup.log,
 		});
 		this.#checkpoints = new Checkpoints({
@@ -430,7 +434,8 @@ export class RunningReplica<
 				for (const observer of this.#observers) observer.onPeerReport?.(peer, report);
 			}),
 			onDisconnected: this.guard(peer => this.faults.disconnected(peer)),
-			onStorageLost: peer => this.fail(olderCopyError(directory.path, identity.id, peer)),
+			onStorageLost: peer =>
+				this.#failForGood('outdated', {peer}, olderCopyError(directory.path, identity.id, peer)),
 			onReleased: () => this.#release(),
 			onProblem: this.#setup.onPeerProblem,
 			onRefused: this.#setup.onRefused,
@@ -534,6 +539,23 @@ export class RunningReplica<
 		if (this.peers.isReleased(this.core.options.id)) this.#release();
 	}
 
+	#onDivergence(divergence: Divergence): void {
+		const error = this.#setup.diverged(divergence);
+		// A tie is no verdict: it also stops the intact half, which must be able to start again.
+		if (divergence.isTie) this.fail(error);
+		else this.#failForGood('diverged', divergence, error);
+	}
+
+	/** Stops at once, but reports the error, which may end the process, only when the verdict is durable. */
+	#failForGood<Kind extends keyof Verdicts>(kind: Kind, evidence: Verdicts[Kind], error: Error): void {
+		if (this.isStopped) return;
+		const {directory, environment, log} = this.#setup;
+		this.#writingVerdict = writeVerdict(environment.disk, directory.path, kind, evidence).catch(cause =>
+			log(`cannot mark ${directory.path} as ${kind}: ${messageOf(cause)}; do not start it again`, 'warn'),
+		);
+		this.#lifecycle.failWith(this.#writingVerdict.then(() => error));
+	}
+
 	/** Records the release durably, and only then stops with the error that reports it (rule R13). */
 	#release(): void {
 		if (this.isStopped) return;
@@ -597,7 +619,7 @@ export class RunningReplica<
 	async #close(): Promise<void> {
 		// Close the peer transport first: that stops the listener, so clients fail over quickly.
 		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
-		await Promise.all([this.#checkpoints.close(), this.#releasing]);
+		await Promise.all([this.#checkpoints.close(), this.#releasing, this.#writingVerdict]);
 		const results = await Promise.allSettled([this.machine.close()]);
 		results.push(...(await Promise.allSettled([this.#journal.close()])));
 		results.push(...(await Promise.allSettled([this.#results?.close()])));

@@ -1,6 +1,7 @@
 import {Replica} from '../../consensus/index.ts';
 import {releasedError, releaseMarkerPath} from '../disk/release-marker.ts';
 import type {JournalContent} from '../journal/journal.ts';
+import {olderCopyError} from '../journal/journal-lengths.ts';
 import {openJournal} from '../journal/open-journal.ts';
 import {toCoreOptions} from '../settings.ts';
 import type {MachineContext, StateMachine, TransferChannel} from '../state-machine.ts';
@@ -9,14 +10,15 @@ import {Lifecycle} from './lifecycle.ts';
 import {replayAndCompare} from './replay-check.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
 import {type OpenMachine, RunningReplica} from './running-replica.ts';
+import {readVerdict} from './verdicts.ts';
 
 /**
  * Starts a replica: recovers the journal, lets `openMachine` recover the checkpoint at which it starts,
  * applies the decisions since then, and listens for peers. The replica begins to take part on the next turn
  * of the event loop, so observers that are added as soon as the promise resolves miss nothing.
  *
- * Rejects, after closing and unlocking everything, if the storage is damaged or released, if the replay
- * differs from the recorded one, or if listening fails.
+ * Rejects, after closing and unlocking everything, if the storage is damaged, diverged, outdated or released,
+ * if the replay differs from the recorded one, or if listening fails.
  */
 export async function startReplica<
 	Command,
@@ -33,6 +35,10 @@ export async function startReplica<
 	let cleanups: Array<() => Promise<void>> = [directory.unlock];
 	try {
 		if (await environment.disk.exists(releaseMarkerPath(directory.path))) throw releasedError(identity.id);
+		const divergence = await readVerdict(environment.disk, directory.path, 'diverged');
+		if (divergence) throw setup.diverged(divergence);
+		const outdated = await readVerdict(environment.disk, directory.path, 'outdated');
+		if (outdated) throw olderCopyError(directory.path, identity.id, outdated.peer);
 		const transfers = deferredChannel(() => replica.transfers);
 		const open = async ({start, run}: JournalContent<Command>): Promise<OpenMachine<Machine>> => {
 			const machine = await openMachine({start, run, transfers, guard, fail});

@@ -19,6 +19,7 @@ import {readReplicaIdentity} from '../../../source/replication/disk/replica-iden
 import {systemDisk} from '../../../source/replication/index.ts';
 import {headerBytes} from '../../../source/replication/journal/record.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
+import {writeVerdict} from '../../../source/replication/replica/verdicts.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {createSampleReplica, ensureSecret, openJournalLengths, sampleValue} from '../log/sample-replica.ts';
 
@@ -58,6 +59,14 @@ describe('verifyStorage', () => {
 			expect(journal).toMatchObject({startSlot: [0, 20, 17][index], entries: [60, 11, 3][index]});
 		}
 		expect(JSON.parse(JSON.stringify(report))).toEqual(report);
+	});
+
+	test('reports a replica that has stopped as diverged, although its files are intact', async () => {
+		const {path} = await createReplica(0, 20);
+		await writeVerdict(systemDisk, path, 'diverged', {slot: 9, against: [1, 2], isTie: false});
+		expect(await problemsOf()).toEqual([
+			expect.stringContaining('diverged from the other replicas after slot 9'),
+		]);
 	});
 
 	test('does not modify any file', async () => {

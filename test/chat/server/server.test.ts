@@ -300,6 +300,7 @@ test('a replica whose state has diverged stops when the hashes differ, and the o
 	);
 	client.close();
 	await cluster.stop(2);
+	await expect(cluster.start(2)).rejects.toThrow(/diverged after slot .* replace 2/);
 	await cluster.runLoad(100);
 	await cluster.untilCaughtUp();
 	expect(cluster.chatLog(0).equals(cluster.chatLog(1))).toBe(true);

@@ -32,7 +32,9 @@ describe('DivergenceDetector', () => {
 		const {receive, divergences, logged} = createDetector(3);
 		receive(1, 10, 'b');
 		receive(1, 15, 'b');
-		expect(logged).toEqual(['the log up to slot 10 differs from that of r1: one of the two is damaged']);
+		expect(logged).toEqual([
+			'the log up to slot 10 differs from that of r1: one of the two runs different code or is damaged',
+		]);
 		expect(divergences).toEqual([]);
 		receive(2, 12, 'c');
 		expect(divergences).toEqual([{slot: 12, against: [1, 2], isTie: false}]);
