@@ -28,8 +28,8 @@ const node = await startNode({
 	onApplied({type, command, slot}) {
 		for (const watch of watches) {
 			if (slot <= watch.slot) continue;
-			// A snapshot may have skipped changes of any key.
-			if (type === 'snapshot') sendCurrentValue(watch);
+			// A snapshot or an upgrade may have changed any key.
+			if (type !== 'command') sendCurrentValue(watch);
 			else if (command.key === watch.key) send(watch, command.value);
 		}
 	},

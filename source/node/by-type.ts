@@ -22,9 +22,16 @@ type ApplyOf<Handlers> =
 		? (command: CommandOf<Handlers>, context: ApplyContext) => ReturnType<Handlers[keyof Handlers]>
 		: never;
 
+const typesByApply = new WeakMap<object, readonly string[]>();
+
+/** Returns the command types that an `apply` handles; undefined unless `byType` has created it. */
+export const typesOf = (apply: object): readonly string[] | undefined => typesByApply.get(apply);
+
 /**
  * Creates an `apply` that passes each command to the handler that its `type` names. In TypeScript, `submit`
- * then resolves with the result type of that handler. A command of any other type fails.
+ * then resolves with the result type of that handler. The cluster records the types of each version, so a new
+ * type needs a new `version`, and fails with `UNKNOWN_COMMAND` until that is in effect. Pass the result to
+ * `startNode` as it is, because a wrapper hides the types.
  */
 export function byType<Handlers extends Record<string, Handler>>(handlers: Handlers): ApplyOf<Handlers> {
 	const apply = (command: {readonly type: unknown}, context: ApplyContext) => {
@@ -32,5 +39,6 @@ export function byType<Handlers extends Record<string, Handler>>(handlers: Handl
 		if (!Object.hasOwn(handlers, type)) throw new TypeError(`there is no command of the type "${type}"`);
 		return handlers[type]!(command as never, context);
 	};
+	typesByApply.set(apply, Object.keys(handlers));
 	return apply as ApplyOf<Handlers>;
 }

@@ -6,9 +6,10 @@ import type {ReplicaId} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
 import {isSameDigest, randomId} from '../replication/index.ts';
 import {unlessAborted} from './abort.ts';
+import {assertTableFits, type ProgramOptions, type VersionTypes} from './command-types.ts';
 import type {Join, Member} from './requests.ts';
 import {decodeJoin} from './requests.ts';
-import {assertImplemented, type VersionOptions, versionsOf} from './versions.ts';
+import {assertImplemented, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
 export type ClusterDescription = {
@@ -18,12 +19,13 @@ export type ClusterDescription = {
 	readonly members: readonly Member[];
 	/** The version of the state machine that is in effect; 0 until the member has received the state. */
 	readonly version: number;
+	readonly commandTypes?: VersionTypes['commandTypes'];
 };
 
 /** The response to a successful join request. */
 export type JoinWelcome = ClusterDescription & {readonly id: ReplicaId};
 
-type NewMember = Pick<Member, 'address' | 'storageId'> & VersionOptions;
+type NewMember = Pick<Member, 'address' | 'storageId'> & ProgramOptions;
 
 /** An HTTP status and a JSON body. */
 export type JoinResponse = {readonly status: number; readonly body: string};
@@ -179,10 +181,14 @@ export class JoinClient {
 		clusters: ClustersByAddress,
 		signal?: AbortSignal,
 	): Promise<JoinWelcome> {
-		const {cluster, nextId, version} = await unlessAborted(this.#request(address, joinTimeoutMs), signal);
+		const {cluster, commandTypes, nextId, version} = await unlessAborted(
+			this.#request(address, joinTimeoutMs),
+			signal,
+		);
 		// Check again, because this node may have been too slow for `#clustersAt`.
 		assertOneCluster(clusters.set(address, cluster));
 		if (version > 0) assertImplemented(member, version, `the cluster at ${address}`);
+		assertTableFits(member, {version, commandTypes}, `the cluster at ${address}`);
 		const join = {
 			address: member.address,
 			storageId: member.storageId,

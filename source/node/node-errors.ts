@@ -1,7 +1,7 @@
 import type {StorageErrorKind} from '../common/errors.ts';
 import {messageOf, StorageError, toError} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import type {Divergence, HandshakeError} from '../replication/index.ts';
+import {type Divergence, type HandshakeError, verdictPath} from '../replication/index.ts';
 import type {CommandOutcome} from './types.ts';
 import {NodeError} from './types.ts';
 
@@ -59,10 +59,10 @@ export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError 
 	return new NodeError(code, outcome, reason.message, {cause: reason});
 }
 
-/** Creates the error with which a node stops when a majority of the voters has computed different results. */
-export const diverged = ({slot, against}: Divergence): Error =>
+/** Creates the error for the storage at `path`, whose results a majority of the voters has contradicted. */
+export const diverged = (path: string, {slot, against}: Divergence): Error =>
 	new Error(
-		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}: \`apply\` depends on something besides the commands and the state, or the directory is damaged; this node stops, and the others continue without it`,
+		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}, and stays stopped: it ran different code, \`apply\` is not deterministic, or the directory is damaged; start it with the others' code, an empty directory and \`join\`; if no majority is left, call \`recoverCluster\` with another node's directory, or with this one after deleting ${verdictPath(path, 'diverged')}`,
 	);
 
 /** Creates the error for a replay whose results differ from those that the node had recorded. */

@@ -12,7 +12,7 @@ import type {
 	ReplicaSet,
 	StateMachine,
 } from '../replication/index.ts';
-import {type CommandListener, maxStateBytes, NodeState} from './node-state.ts';
+import {maxStateBytes, NodeState, type StateListener} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 import type {Outcome} from './outcome.ts';
@@ -20,6 +20,7 @@ import type {Member, NodeRequest} from './requests.ts';
 import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-fetcher.ts';
 import {SnapshotFetcher} from './snapshot-fetcher.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
+import {type UpgradeBackup, writeUpgradeBackup} from './upgrade-backup.ts';
 
 /** The default journal size at which a snapshot is taken. */
 const defaultSnapshotBytes = 16_777_216;
@@ -30,7 +31,7 @@ const defaultSnapshotBytes = 16_777_216;
  */
 const snapshotRetryMs = 10_000;
 
-type NodeMachineOptions = {
+type NodeMachineOptions = Pick<StateListener, 'onCommand' | 'onUpgrade'> & {
 	readonly application: NodeOptions<unknown, unknown, unknown>;
 	readonly identity: ReplicaIdentity;
 	/** The storage directory. */
@@ -39,7 +40,6 @@ type NodeMachineOptions = {
 	readonly log: Logger;
 	/** Called with the outcome of each request that this run of the node has submitted. */
 	onOutcome(sequence: number, outcome: Outcome): void;
-	readonly onCommand: CommandListener;
 	/** Called after a snapshot has replaced the state. */
 	onRestore(slot: Slot): void;
 	/** Called after the state has changed. */
@@ -58,6 +58,8 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	#replicaSet: (ReplicaSet & {readonly members: readonly Member[]}) | undefined;
 	/** A snapshot that was fetched from a peer, until it is written to this node's disk. */
 	#fetched: {readonly slot: Slot; readonly content: Buffer} | undefined;
+	/** The state from before an upgrade, until the next checkpoint. After a crash, the replay recreates it. */
+	#upgradeBackup: UpgradeBackup | undefined;
 	/** The slot of the last failed snapshot, and the earliest time to retry. */
 	#failed: {readonly slot: Slot; readonly retryAtMs: number} | undefined;
 	/** The leaving members that have already been logged as unable to give up their vote. */
@@ -80,7 +82,11 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		context: MachineContext<SnapshotTransfer>,
 		snapshots: SnapshotFiles,
 	) {
-		this.state = new NodeState(options.application, options.onCommand);
+		this.state = new NodeState(options.application, {
+			onCommand: options.onCommand,
+			beforeUpgrade: to => this.#backUp(to),
+			onUpgrade: options.onUpgrade,
+		});
 		this.run = context.run;
 		this.#options = options;
 		this.#context = context;
@@ -156,7 +162,14 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 			return {persist: async () => snapshots.latest, release, extraRetainBytes};
 		const content = this.#fetched?.slot === appliedSlot ? this.#fetched.content : this.#tryToEncode();
 		this.#fetched = undefined;
-		return content && {persist: () => snapshots.write(appliedSlot, content), release, extraRetainBytes};
+		if (!content) return undefined;
+		const backup = this.#upgradeBackup;
+		this.#upgradeBackup = undefined;
+		const persist = async () => {
+			if (backup) await writeUpgradeBackup(this.#options.host.disk, this.#options.path, backup);
+			return snapshots.write(appliedSlot, content);
+		};
+		return {persist, release, extraRetainBytes};
 	}
 
 	fetchState(from: ReplicaId): void {
@@ -198,6 +211,17 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 				`cannot take a snapshot: ${messageOf(error)}; the log is kept, but commands block once it reaches 64 MiB: shrink or repair the state, or change \`snapshot\``,
 			);
 			return undefined;
+		}
+	}
+
+	/** Captures the state before an upgrade. A failure is only logged, because the upgrade may be the repair. */
+	#backUp(version: number): void {
+		try {
+			this.#upgradeBackup = {version, snapshot: this.state.encode()};
+		} catch (error) {
+			this.#options.log(
+				`cannot keep the state from before version ${version}: ${messageOf(error)}; the upgrade continues, so keep your last backup`,
+			);
 		}
 	}
 

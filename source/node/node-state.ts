@@ -1,5 +1,7 @@
 import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} from '../consensus/index.ts';
 import {chainStart, type LogVersion, nextHash, RecentHashes, releases} from '../replication/index.ts';
+import {typesOf} from './by-type.ts';
+import {assertHandled, assertTableFits, refuseUnlisted} from './command-types.ts';
 import {NodeSession, type SessionContent} from './node-session.ts';
 import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
 import {type Outcome, outcomeOf} from './outcome.ts';
@@ -14,8 +16,15 @@ type Application = Pick<
 	'apply' | 'snapshot' | 'restore' | 'upgrade' | 'version' | 'oldestVersion'
 >;
 
-/** Called after the application's `apply` has run for a serialized command. */
-export type CommandListener = (command: string, outcome: Outcome, context: ApplyContext) => void;
+/** Hooks around the calls of the application's state machine. */
+export type StateListener = {
+	/** Called after `apply` has run for a serialized command. */
+	onCommand(command: string, outcome: Outcome, context: ApplyContext): void;
+	/** Called while the state is still that of the slot before the one that raises the version. */
+	beforeUpgrade(to: number): void;
+	/** Called after the version has been raised to `context.version`. */
+	onUpgrade(from: number, context: ApplyContext): void;
+};
 
 /** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
 type SnapshotHeader = {
@@ -24,6 +33,7 @@ type SnapshotHeader = {
 	readonly time: number;
 	readonly generation: number;
 	readonly logVersion: LogVersion;
+	readonly commandTypes: readonly string[] | undefined;
 	readonly configuration: Configuration;
 	readonly members: readonly Member[];
 	readonly nextId: ReplicaId;
@@ -42,7 +52,7 @@ export const maxStateBytes = 500_000_000;
  */
 export class NodeState {
 	readonly #application: Application;
-	readonly #onCommand: CommandListener | undefined;
+	readonly #listener: StateListener | undefined;
 	#slot: Slot = 0;
 	#hash = chainStart;
 	readonly #hashes = new RecentHashes(retainedHashes);
@@ -52,6 +62,8 @@ export class NodeState {
 	generation = 0;
 	/** The version in effect, and the slot that raised it. A new cluster starts at its founder's latest one. */
 	logVersion: LogVersion;
+	/** The command types of the version in effect; undefined if its `apply` was not made by `byType`. */
+	commandTypes: readonly string[] | undefined;
 	/** The voters that decide the next slot (rule R12). */
 	configuration = noVoters;
 	members: readonly Member[] = [];
@@ -60,10 +72,11 @@ export class NodeState {
 	#sessions = new Map<ReplicaId, NodeSession>();
 	#retries = new RetryWindow();
 
-	constructor(application: Application, onCommand?: CommandListener) {
-		this.#onCommand = onCommand;
+	constructor(application: Application, listener?: StateListener) {
+		this.#listener = listener;
 		this.#application = application;
 		this.logVersion = {version: versionsOf(application).latest, slot: 0};
+		this.commandTypes = typesOf(application.apply);
 	}
 
 	get appliedSlot(): Slot {
@@ -87,7 +100,7 @@ export class NodeState {
 		if (slot !== this.#slot + 1) throw new Error(`cannot apply slot ${slot} after slot ${this.#slot}`);
 		// Raise the version first, so that all commands of a slot have the same one.
 		for (const request of requests)
-			if ('version' in request && !this.isObsolete(request)) this.#raiseVersion(request, slot);
+			if ('version' in request && !this.isObsolete(request)) this.#raiseVersion(request, slot, at);
 		const {version} = this.logVersion;
 		const results: string[] = [];
 		for (const request of requests) {
@@ -152,6 +165,7 @@ export class NodeState {
 			time: this.time,
 			generation: this.generation,
 			logVersion: this.logVersion,
+			commandTypes: this.commandTypes,
 			configuration: this.configuration,
 			members: this.members,
 			nextId: this.nextId,
@@ -168,13 +182,15 @@ export class NodeState {
 
 	/**
 	 * Replaces the state with the result of `encode`, which may come from another node. Throws, and changes
-	 * nothing, if the application does not implement its version.
+	 * nothing, if the application does not implement its version and its command types.
 	 */
 	restore(snapshot: Buffer): void {
 		const headerEnd = snapshot.indexOf('\n');
 		const header: SnapshotHeader = JSON.parse(snapshot.toString('utf8', 0, headerEnd));
 		const {version} = header.logVersion;
-		assertImplemented(this.#application, version, `the snapshot of slot ${header.slot}`);
+		const holder = `the snapshot of slot ${header.slot}`;
+		assertImplemented(this.#application, version, holder);
+		assertTableFits(this.#application, {version, commandTypes: header.commandTypes}, holder);
 		const state = deserialize(snapshot.toString('utf8', headerEnd + 1));
 		assertSynchronous('restore', this.#application.restore(state, {version}));
 		this.#slot = header.slot;
@@ -183,6 +199,7 @@ export class NodeState {
 		this.time = header.time;
 		this.generation = header.generation;
 		this.logVersion = header.logVersion;
+		this.commandTypes = header.commandTypes;
 		this.configuration = header.configuration;
 		this.members = header.members;
 		this.nextId = header.nextId;
@@ -190,16 +207,24 @@ export class NodeState {
 		this.#retries = new RetryWindow(header.retries);
 	}
 
-	#raiseVersion({version}: VersionRequest, slot: Slot): void {
+	#raiseVersion(request: VersionRequest, slot: Slot, time: number): void {
+		const {commandTypes, version} = request;
 		const from = this.logVersion.version;
-		assertImplemented(this.#application, version, `the log from slot ${slot} on`);
+		const holder = `the log from slot ${slot} on`;
+		assertImplemented(this.#application, version, holder);
+		// An extra handler is never called, so it is no reason to stop a running node.
+		assertHandled(this.#application, request, holder);
+		if (this.logVersion.slot < slot) this.#listener?.beforeUpgrade(version);
+		const context = {slot, time, generation: this.generation, version};
 		try {
-			assertSynchronous('upgrade', this.#application.upgrade?.(from, version));
+			assertSynchronous('upgrade', this.#application.upgrade?.(from, version, context));
 		} catch (error) {
 			throw upgradeFailed(from, version, slot, error);
 		}
 
 		this.logVersion = {version, slot};
+		this.commandTypes = commandTypes;
+		this.#listener?.onUpgrade(from, context);
 	}
 
 	#sessionOf({node, run}: SessionRequest): NodeSession {
@@ -215,8 +240,10 @@ export class NodeState {
 			// A decoding failure stops this node instead of failing the command, because other nodes may have
 			// applied it.
 			const command = deserialize(text);
+			const refusal = refuseUnlisted(command, {version: context.version, commandTypes: this.commandTypes});
+			if (refusal) return refusal;
 			const outcome = outcomeOf(() => assertSynchronous('apply', this.#application.apply(command, context)));
-			this.#onCommand?.(text, outcome, context);
+			this.#listener?.onCommand(text, outcome, context);
 			return outcome;
 		};
 		if (change === null) return outcomeOf(() => undefined);

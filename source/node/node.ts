@@ -37,8 +37,8 @@ export async function startNode<Command, Result, State>(
  * with `startNode`, and let the others join with empty directories.
  *
  * Acknowledged commands are lost if the survivor did not have them. The new cluster has an id of its own, so
- * old members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use or damaged,
- * or if the code does not fit its log.
+ * old members that return cannot connect to it. Rejects, and creates nothing, if `from` is in use, damaged or
+ * diverged, or if the code does not fit its log.
  */
 export async function recoverCluster<Command, Result, State>(
 	options: RecoveryOptions<Command, Result, State>,

@@ -48,6 +48,11 @@ export class Notifier {
 		}));
 	}
 
+	/** Reports that the version has been raised to `context.version`. */
+	upgraded(from: number, context: ApplyContext, isReplayed: boolean): void {
+		this.#add(() => ({type: 'upgrade', from, ...context, isReplayed}));
+	}
+
 	/** Reports that a snapshot has replaced the state. */
 	snapshotRestored(slot: Slot): void {
 		this.#add(() => ({type: 'snapshot', slot}));
@@ -80,7 +85,7 @@ export class Notifier {
 		if (!listeners.onStatus) return;
 		const status = this.#status!();
 		const members = status.members.map(({address, isVoting, isLeaving}) => [address, isVoting, isLeaving]);
-		const summary = JSON.stringify([status.leader, status.hasQuorum, members]);
+		const summary = JSON.stringify([status.leader, status.hasQuorum, status.version, members]);
 		if (summary === this.#reported) return;
 		this.#reported = summary;
 		void this.#call('onStatus', () => listeners.onStatus!(status));

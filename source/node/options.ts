@@ -5,7 +5,7 @@ import {serialize} from './serialization.ts';
 import type {NodeError, NodeStatus} from './types.ts';
 import {versionsOf} from './versions.ts';
 
-/** The second argument of `apply`. It is the same on all nodes. */
+/** The second argument of `apply`, and the third of `upgrade`. It is the same on all nodes. */
 export type ApplyContext = {
 	/** The position in the log. It never decreases within a generation, but several commands may share it. */
 	readonly slot: number;
@@ -34,6 +34,8 @@ export type AppliedEvent<Command, Result> =
 				| {readonly result: Result; readonly error?: undefined}
 				| {readonly result?: undefined; readonly error: NodeError}
 			))
+	/** The version has been raised from `from` to `version`, and `upgrade` may have changed the state. */
+	| (ApplyContext & {readonly type: 'upgrade'; readonly from: number; readonly isReplayed: boolean})
 	/** A snapshot has replaced the state. The commands up to `slot` that were not reported yet never will be. */
 	| {readonly type: 'snapshot'; readonly slot: number};
 
@@ -92,10 +94,10 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	restore(state: State, context: {readonly version: number}): void;
 	/**
-	 * The latest version of the state machine that this code implements. Increase it whenever a command gets a
-	 * different effect or result, or the state a different shape, and keep the earlier behavior for earlier
-	 * values of `ApplyContext.version`. A new cluster starts at this version. An existing one moves to it once
-	 * every member implements it, and can never move back.
+	 * The latest version of the state machine that this code implements. Increase it whenever a command is new
+	 * or gets a different effect or result, or the state a different shape, and keep the earlier behavior for
+	 * earlier values of `ApplyContext.version`. A new cluster starts at this version. An existing one moves to it
+	 * once every member implements it, and can never move back.
 	 * @default 1
 	 */
 	readonly version?: number;
@@ -109,7 +111,7 @@ export type NodeOptions<Command, Result, State> = {
 	 * runs on every node at the same point in the log, is replayed, and must be synchronous and deterministic.
 	 * If it throws, the node stops.
 	 */
-	upgrade?(from: number, to: number): void;
+	upgrade?(from: number, to: number, context: ApplyContext): void;
 	/**
 	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB.
 	 * @default 16 MiB
@@ -132,14 +134,14 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly log?: (line: string) => void;
 	/**
-	 * Called, in log order, after `apply` or `restore` has run on this node. It is the place for side effects:
+	 * Called, in log order, after each command, upgrade or `restore` on this node. It is the place for side effects:
 	 * it runs in a later turn of the event loop and only once `startNode` has resolved, gets copies, and may
 	 * call the node. The state may already be further ahead. An exception or a rejection is only logged.
 	 */
 	onApplied?(event: NoInfer<AppliedEvent<Command, Result>>): unknown;
 	/**
-	 * Called with the result of `status` after the start, and whenever the leader, the quorum or the members
-	 * have changed, including by a stop. An exception or a rejection is only logged.
+	 * Called with the result of `status` after the start, and whenever the leader, the quorum, the version or
+	 * the members have changed, including by a stop. An exception or a rejection is only logged.
 	 */
 	onStatus?(status: NodeStatus): unknown;
 	/**
@@ -153,6 +155,7 @@ export type NodeOptions<Command, Result, State> = {
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
 	/**
 	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
+	 * To undo an upgrade, pass the file `node/before-version-N` in such a directory instead.
 	 */
 	readonly from: string;
 };

@@ -11,7 +11,7 @@ import {CommandError, NodeError} from './types.ts';
 export type Outcome =
 	| ({readonly result: string} & Fingerprint)
 	| {
-			readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT';
+			readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT' | 'UNKNOWN_COMMAND';
 			readonly message: string;
 			readonly applyCode?: string | number;
 	  };
@@ -48,7 +48,8 @@ function codeOfThrown(error: unknown): string | number | undefined {
 	try {
 		const {code} = error as {readonly code?: unknown};
 		if (typeof code === 'string') return code.slice(0, maxCodeLength);
-		return Number.isFinite(code) ? (code as number) : undefined;
+		// Adding zero turns -0 into 0, as the JSON in a snapshot does.
+		return Number.isFinite(code) ? (code as number) + 0 : undefined;
 	} catch {
 		return undefined;
 	}

@@ -7,16 +7,18 @@ import {
 	randomId,
 	readJournal,
 	readReplicaIdentity,
+	readVerdict,
 	replayAndCompare,
 } from '../replication/index.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
-import {replayDiffers, toSourceError} from './node-errors.ts';
+import {diverged, replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {RecoveryOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 import type {Recovery} from './types.ts';
+import {isUpgradeBackup, readUpgradeBackup} from './upgrade-backup.ts';
 
 type Application = RecoveryOptions<unknown, unknown, unknown>;
 
@@ -24,14 +26,16 @@ type Application = RecoveryOptions<unknown, unknown, unknown>;
 export async function recoverDirectory(application: Application, host: Host, log: Logger): Promise<Recovery> {
 	const {directory, from} = application;
 	const {disk} = host;
-	if (!(await disk.exists(storagePath(from))))
-		throw new Error(`${from} is not the directory of a node: check \`from\``);
+	const isDirectory = await disk.exists(storagePath(from));
+	if (!isDirectory && !(isUpgradeBackup(from) && (await disk.exists(from))))
+		throw new Error(
+			`${from} is not the directory of a node, or its file from before an upgrade: check \`from\``,
+		);
 	if (await disk.exists(storagePath(directory)))
 		throw new Error(`${directory} already holds a log: choose an empty \`directory\` for the new cluster`);
-	const source = await lockNodeDirectory(disk, from, log).catch((error: unknown) => {
-		throw toSourceError(error);
-	});
-	const {state, ...found} = await replay(application, host, source.path, log).finally(source.unlock);
+	const {state, ...found} = await (isDirectory
+		? loadDirectory(application, host, log)
+		: loadUpgradeBackup(application, host));
 
 	// Use the clock to order independent recoveries, such as two from the same directory.
 	const generation = Math.max(host.clock.time(), state.generation + 1);
@@ -45,12 +49,30 @@ export async function recoverDirectory(application: Application, host: Host, log
 	return recovery;
 }
 
+async function loadUpgradeBackup(application: Application, {disk}: Host) {
+	const state = new NodeState(application);
+	state.restore(await readUpgradeBackup(disk, application.from));
+	const otherMembers = state.members
+		.map(({address}) => address)
+		.filter(other => other !== application.address);
+	return {state, slot: state.appliedSlot, time: state.time, unconfirmedSlots: 0, otherMembers};
+}
+
+async function loadDirectory(application: Application, host: Host, log: Logger) {
+	const source = await lockNodeDirectory(host.disk, application.from, log).catch((error: unknown) => {
+		throw toSourceError(error);
+	});
+	return replay(application, host, source.path, log).finally(source.unlock);
+}
+
 /**
  * Replays everything in a storage directory, including undecided votes, whose commands may have been
  * acknowledged.
  */
 async function replay(application: Application, host: Host, path: string, log: Logger) {
 	const {id, storageId} = await readReplicaIdentity(path, host.disk);
+	const divergence = await readVerdict(host.disk, path, 'diverged');
+	if (divergence) throw diverged(path, divergence);
 	const entries: JournalEntry<NodeRequest>[] = [];
 	const {start} = await readJournal(host.disk, nodeCodecs.values, journalPaths(path).journal, entry =>
 		entries.push(entry),

@@ -2,6 +2,7 @@ import {isCount, isRandomId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
 import type {TransferCodec} from '../replication/index.ts';
 import {createValueCodec, isHash} from '../replication/index.ts';
+import type {VersionTypes} from './command-types.ts';
 import {isAddress} from './options.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 
@@ -47,7 +48,7 @@ export type NodeRequest = SessionRequest | VersionRequest;
  * The leader's request to raise the version. It is valid only if `nextId` is still the next unused member id,
  * because the leader has not checked a member that joined later.
  */
-export type VersionRequest = {readonly version: number; readonly nextId: ReplicaId};
+export type VersionRequest = VersionTypes & {readonly nextId: ReplicaId};
 
 /** A node's request. The triple (node, run, sequence) identifies it across retransmissions. */
 export type SessionRequest = {
@@ -66,12 +67,14 @@ const commands: CommandFunctions<NodeRequest> = {
 		'version' in request
 			? `version ${request.version}/${request.nextId}`
 			: `${request.node}/${request.run}/${request.sequence}`,
-	sizeOf: request => sizeOfChange('version' in request ? null : request.change),
+	sizeOf: request =>
+		sizeOfChange('version' in request ? (request.commandTypes?.join() ?? null) : request.change),
 };
 
 const values = createValueCodec<NodeRequest>({
 	encode(request) {
-		if ('version' in request) return {version: request.version, nextId: request.nextId};
+		if ('version' in request)
+			return {version: request.version, nextId: request.nextId, commandTypes: request.commandTypes};
 		const {node, run, sequence, answered, change} = request;
 		return [node, run, sequence, answered, change];
 	},
@@ -88,8 +91,11 @@ const values = createValueCodec<NodeRequest>({
 });
 
 function decodeVersionRequest(data: unknown): VersionRequest | undefined {
-	const {version, nextId} = (data ?? {}) as Record<string, unknown>;
-	return isCount(version) && isCount(nextId) ? {version, nextId} : undefined;
+	const {version, nextId, commandTypes} = (data ?? {}) as Record<string, unknown>;
+	if (!isCount(version) || !isCount(nextId)) return undefined;
+	if (commandTypes === undefined) return {version, nextId};
+	const isList = Array.isArray(commandTypes) && commandTypes.every(type => typeof type === 'string');
+	return isList ? {version, nextId, commandTypes} : undefined;
 }
 
 function decodeChange(data: unknown): Change | undefined {

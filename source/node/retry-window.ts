@@ -54,6 +54,8 @@ export class RetryWindow {
 		}
 
 		const outcome = apply();
+		// The command was not applied, so a retry after the upgrade must get its chance.
+		if ('code' in outcome && outcome.code === 'UNKNOWN_COMMAND') return outcome;
 		const isTooLarge = 'result' in outcome && outcome.size > maxResultSize;
 		this.#add([id, commandHash, isTooLarge ? resultNotKept : outcome]);
 		return outcome;

@@ -11,6 +11,7 @@ import type {
 } from '../replication/index.ts';
 import {startReplica} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
+import {typesOf} from './by-type.ts';
 import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
 import {
@@ -87,6 +88,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	static async start(application: Application, parts: NodeParts): Promise<RunningNode> {
 		const {directory, environment, identity, key, log, seeds} = parts;
 		const own = {id: identity.id, address: application.address};
+		const commandTypes = typesOf(application.apply);
 		const setup: ReplicaSetup<NodeRequest, SnapshotTransfer> = {
 			environment,
 			settings: environment.settings,
@@ -101,7 +103,12 @@ export class RunningNode implements Node<unknown, unknown> {
 				supportedVersion: versionsOf(application).latest,
 				waitsFor: 'replicas',
 				isProtocolVersion: false,
-				createRequest: version => ({version, nextId: replica.machine.state.nextId}),
+				needsSameVersion: commandTypes !== undefined,
+				createRequest: version => ({
+					version,
+					nextId: replica.machine.state.nextId,
+					...(commandTypes && {commandTypes}),
+				}),
 				describeRaise: version =>
 					`all members implement version ${version}: the log now requires it, and older code can no longer start`,
 			},
@@ -109,7 +116,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			log,
 			replayDiffers,
 			onPeerProblem: (peer, problem) => log(`${peer} ${describePeerProblem(problem)}`),
-			diverged,
+			diverged: divergence => diverged(directory.path, divergence),
 		};
 		const notifier = new Notifier(application, environment.clock, log);
 		// Undefined during journal replay, when no caller can be waiting for an outcome yet.
@@ -126,6 +133,7 @@ export class RunningNode implements Node<unknown, unknown> {
 						if (node) node.#pending.answer(sequence, outcome);
 					},
 					onCommand: (...applied) => notifier.commandApplied(...applied, node === undefined),
+					onUpgrade: (from, context) => notifier.upgraded(from, context, node === undefined),
 					onRestore: slot => notifier.snapshotRestored(slot),
 					onChange: () => {
 						notifier.checkStatus();
@@ -162,8 +170,14 @@ export class RunningNode implements Node<unknown, unknown> {
 
 	/** The cluster according to this node's log. It has no members until a joining node has the first slot. */
 	get description(): ClusterDescription {
-		const {members, nextId} = this.#state;
-		return {cluster: this.#parts.identity.cluster, nextId, members, version: this.#version};
+		const {commandTypes, members, nextId} = this.#state;
+		return {
+			cluster: this.#parts.identity.cluster,
+			nextId,
+			members,
+			version: this.#version,
+			commandTypes: this.#version > 0 ? commandTypes : undefined,
+		};
 	}
 
 	/** Connects to members reported by another node, in case the local log does not list them yet. */

@@ -13,6 +13,8 @@ export type NodeErrorCode =
 	| 'REMOVED'
 	/** The `id` of the command was recently used for a different one. */
 	| 'ID_CONFLICT'
+	/** The version in effect has no command of this `type`; see `byType`. */
+	| 'UNKNOWN_COMMAND'
 	/** `apply` threw, or the cluster refused to remove a member. */
 	| 'COMMAND_FAILED'
 	/** `apply` returned, but its result cannot be serialized or was too large to keep. */
@@ -141,7 +143,7 @@ type HandlerResult<Given, Command> = Command extends {
 	readonly type: infer Type;
 	readonly [resultKey]?: [infer Result];
 }
-	? Given extends {readonly type: Type}
+	? Type extends Given[keyof Given & 'type']
 		? Result
 		: never
 	: never;
@@ -153,10 +155,13 @@ export type Node<Command, Result> = {
 	 * one node are applied in the order of the calls, each exactly once, despite failures of other nodes.
 	 * Without a quorum it waits until `signal` aborts.
 	 */
-	submit<Given extends Command>(
-		command: Given,
+	submit<Type extends string | number>(
+		// Only the type is inferred, because TypeScript does not check an inferred object for misspelled fields.
+		command: Command & {readonly type: Type},
 		options?: SubmitOptions,
-	): Promise<ResultOf<Given, Command, Result>>;
+	): Promise<ResultOf<{readonly type: Type}, Command, Result>>;
+	/** Submits a command that has no `type`, with the same guarantees. */
+	submit(command: Command, options?: SubmitOptions): Promise<Result>;
 	/**
 	 * Linearizable read: calls `query` once the state includes every command that any node acknowledged before
 	 * this call, and resolves with its result. Waits until `signal` aborts. Without a signal it rejects after

@@ -22,7 +22,7 @@ test('byType passes each command to its handler, and `submit` has the result typ
 		address: addressOf(port!),
 		found: true,
 		apply: byType({
-			add: ({job}: {job: string}) => jobs.push(job),
+			add: ({job}: {job: string; options?: {isUrgent?: boolean}}) => jobs.push(job),
 			take: () => jobs.shift(),
 			stamp: (_command, {slot}) => ({slot}),
 		}),
@@ -41,6 +41,15 @@ test('byType passes each command to its handler, and `submit` has the result typ
 	expect(added).toEqual(['mail']);
 	// @ts-expect-error: there is no such handler.
 	await expect(node.submit({type: 'toString'})).rejects.toThrow('there is no command of the type "toString"');
+	await node.submit({type: 'add', job: 'mail', options: {isUrgent: true}});
+	// @ts-expect-error: an optional field is misspelled.
+	await node.submit({type: 'add', job: 'mail', option: {}});
+	// @ts-expect-error: a nested field is misspelled.
+	await node.submit({type: 'add', job: 'mail', options: {isUrgent: true, urgent: true}});
+	// @ts-expect-error: the field belongs to another command.
+	await node.submit({type: 'take', job: 'mail'});
+	for (const command of [{type: 'add', job: 'mail'}, {type: 'take'}] as const)
+		expectType<number | string | undefined>()(await node.submit(command));
 	// @ts-expect-error: the job is missing.
 	await node.submit({type: 'add'});
 });

@@ -20,6 +20,21 @@ describe('a node whose results differ', () => {
 		expect(await world.result(first!.submit('command'))).toBe('right');
 	});
 
+	test('stays stopped after a power cut, even if too few voters are left to contradict it', async () => {
+		const world = new SimulatedNodes(3);
+		const [first] = await world.startCluster(3, wrongOn(2));
+		await world.result(first!.submit('command'));
+		await world.until(() => world.stops.has(2));
+		for (const id of [1, 2]) world.machines[id]!.crash({isPowerCut: true});
+		const refusal = /stays stopped: it ran different code.* an empty directory and `join`/;
+		await expect(world.start(2, wrongOn(2)(2))).rejects.toThrow(refusal);
+		await expect(world.recover(2, '/node', wrongOn(2)(2))).rejects.toThrow(refusal);
+
+		await world.start(1, wrongOn(2)(1));
+		const replaced = await world.start(2, {...wrongOn()(2), directory: '/empty'});
+		expect(await world.result(replaced.submit('command'))).toBe('right');
+	});
+
 	test('does not stop the only voter if it has no vote itself', async () => {
 		const world = new SimulatedNodes(2);
 		const [voter] = await world.startCluster(2, wrongOn(1));

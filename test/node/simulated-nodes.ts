@@ -1,6 +1,8 @@
 import {openNode} from '../../source/node/open-node.ts';
 import type {NodeOptions} from '../../source/node/options.ts';
+import {recoverDirectory} from '../../source/node/recovery.ts';
 import type {RunningNode} from '../../source/node/running-node.ts';
+import type {Recovery} from '../../source/node/types.ts';
 import {noFaults} from '../simulation/fault-kinds.ts';
 import {hostOf} from '../simulation/faulty-links.ts';
 import {JoinNetwork} from '../simulation/reconfiguration/join-channel.ts';
@@ -55,6 +57,15 @@ export class SimulatedNodes extends World {
 			...options,
 		};
 		return this.result(openNode(application, environment, line => this.lines[id]!.push(line)));
+	}
+
+	/** Creates a new cluster in `/recovered`, in a new process. */
+	recover(id: number, from: string, options: Options): Promise<Recovery> {
+		const machine = this.machines[id]!;
+		machine.crash();
+		const stateless = {apply() {}, snapshot() {}, restore() {}};
+		const application = {...stateless, ...options, from, directory: '/recovered', address: addressOf(id)};
+		return this.result(recoverDirectory(application, machine.spawn().environment, () => {}));
 	}
 
 	/** Founds a cluster on the first `size` machines. Of an even number, the last one has no vote. */

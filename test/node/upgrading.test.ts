@@ -208,6 +208,25 @@ describe('upgrading as docs/node.md describes it', () => {
 		expect(await (await start(0, withoutVersionOne())).submit(1)).toEqual({paid: 501, count: 1});
 	});
 
+	test('a faulty `upgrade` is undone from the file that it has left, unless that is damaged', async () => {
+		await payAndStop();
+		const program = versionTwo();
+		const node = await start(0, {
+			...program,
+			upgrade: () => program.restore({paid: 0, count: 0}, {version: 2}),
+		});
+		await waitUntil(() => !snapshotsOf(0).includes('snapshot-1'), 'a snapshot of version 2');
+		await node.stop();
+		const from = join(storageOf(0), 'before-version-2');
+		await recoverCluster({...optionsOf(1, versionTwo()), from});
+		const recovered = await start(1, versionTwo());
+		await untilVersion(recovered, 2);
+		expect(await recovered.submit(1)).toEqual({paid: 501, count: 1});
+
+		writeFileSync(from, readFileSync(from, 'utf8').replaceAll('[500]', '[501]'));
+		await expect(recoverCluster({...optionsOf(2, versionTwo()), from})).rejects.toThrow(`${from} is damaged`);
+	});
+
 	test('code that is too old for the log is refused', async () => {
 		await payAndStop();
 		const program = versionTwo();
@@ -241,8 +260,8 @@ describe('upgrading as docs/node.md describes it', () => {
 		const errors: Error[] = [];
 		const broken = (): Program => {
 			const program = versionTwo();
-			const upgrade = (from: number, to: number) => {
-				program.upgrade!(from, to);
+			const upgrade: Options['upgrade'] = (...args) => {
+				program.upgrade!(...args);
 				throw new Error('a typo');
 			};
 			return {...program, upgrade, onStop: error => errors.push(error)};

@@ -14,6 +14,11 @@ export type Versioning<Command> = {
 	 * is then refused in the handshake.
 	 */
 	readonly isProtocolVersion: boolean;
+	/**
+	 * True if those replicas must all have the same `supportedVersion`, because the request describes the
+	 * leader's code. By default, the log is raised to the lowest one.
+	 */
+	readonly needsSameVersion?: boolean;
 	/** Creates the command that raises the version. It must be obsolete once the log has that version. */
 	createRequest(version: number): Command;
 	/** Returns the line that the leader logs when it proposes that command. */
@@ -44,13 +49,15 @@ export class VersionPolicy<Command> {
 	}
 
 	/**
-	 * The replicas that keep the version from being raised, because they are down or support no later one.
+	 * The replicas that keep the version from being raised, because they are down or run older code.
 	 * Empty unless another replica supports a later one.
 	 */
 	get holdingBack(): readonly ReplicaId[] {
 		const {version} = this.#options.machine.logVersion;
 		const required = this.#requiredVersions;
-		const behind = [...required].flatMap(([id, supported]) => (supported > version ? [] : [id]));
+		const {needsSameVersion} = this.#options.versioning;
+		const needed = Math.max(version + 1, ...(needsSameVersion ? required.values() : []));
+		const behind = [...required].flatMap(([id, supported]) => (supported >= needed ? [] : [id]));
 		return behind.length < required.size ? behind : [];
 	}
 
@@ -69,6 +76,8 @@ export class VersionPolicy<Command> {
 		if (voters.active.length < core.voters.ids.length) return;
 		const version = Math.min(versioning.supportedVersion, ...this.#requiredVersions.values());
 		if (version <= machine.logVersion.version) return;
+		if (versioning.needsSameVersion && (version < versioning.supportedVersion || this.holdingBack.length > 0))
+			return;
 		log(versioning.describeRaise(version));
 		propose(versioning.createRequest(version));
 	}
