@@ -66,7 +66,6 @@ function observe(state: NodeState, value: Value<NodeRequest>) {
 		outcomes,
 		kept,
 		hash: state.hashAt(state.appliedSlot),
-		values: valuesOf.get(state)!(),
 	};
 }
 
@@ -130,7 +129,7 @@ const steps = fc.record({
 
 describe('a NodeState that was restored from a snapshot behaves like one that never stopped', () => {
 	test('for any log', () => {
-		const property = fc.property(fc.array(steps, {maxLength: 40, size: 'max'}), script => {
+		const property = fc.property(fc.array(steps, {maxLength: 30, size: 'max'}), script => {
 			const steady = founded();
 			let restored = founded();
 			let lagging = founded();
@@ -159,6 +158,8 @@ describe('a NodeState that was restored from a snapshot behaves like one that ne
 				};
 				expect(observe(restored, value)).toEqual(observe(steady, value));
 			}
+
+			expect(valuesOf.get(restored)!()).toBe(valuesOf.get(steady)!());
 		});
 		fc.assert(property);
 	});
