@@ -15,6 +15,7 @@ export const slowFiles: readonly string[] = [
 	'demo/scenarios.test.ts',
 	'cli/tui/screen.e2e.test.ts',
 	'cli/commands/machines.test.ts',
+	'cli/erased-texts.test.ts',
 	'chat/irc/real-clients.test.ts',
 	'node/linearizability.test.ts',
 	'node/upgrading.test.ts',
