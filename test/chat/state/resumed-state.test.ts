@@ -37,9 +37,13 @@ const fromLog: Resume = (sessions, {end, references}, {slots}) => {
 	return resumed;
 };
 
-/** Like `toEqual`, which takes seconds for a full table. */
-function expectSame(actual: unknown, expected: unknown): void {
-	if (!isDeepStrictEqual(actual, expected)) expect(actual).toEqual(expected);
+/** Like `toEqual`, but reports only the first difference, because the diff of a full table takes minutes. */
+function expectSame(actual: unknown, expected: unknown, path: string): void {
+	if (isDeepStrictEqual(actual, expected)) return;
+	if (actual instanceof Object && expected instanceof Object)
+		for (const key of Object.keys({...actual, ...expected}))
+			expectSame(Reflect.get(actual, key), Reflect.get(expected, key), `${path}.${key}`);
+	expect({[path]: actual}).toEqual({[path]: expected});
 }
 
 /**
@@ -54,10 +58,10 @@ function checkResuming(chat: RandomChat, sessions: number, ways: readonly Resume
 	});
 	for (const {resume, snapshot} of stops) {
 		const resumed = resume(sessions, snapshot, chat);
-		expectSame(resumed.state(), snapshot);
+		expectSame(resumed.state(), snapshot, `${resume.name}: first state`);
 		for (const {value, outcome} of chat.slots.slice(snapshot.end.slot))
-			expectSame(outcomeOf(resumed, value), outcome);
-		expectSame(resumed.state(), chat.state.state());
+			expectSame(outcomeOf(resumed, value), outcome, `${resume.name}: slot ${outcome.end.slot}`);
+		expectSame(resumed.state(), chat.state.state(), `${resume.name}: last state`);
 	}
 }
 
