@@ -131,17 +131,6 @@ export const commands = {
 		notes: ['FILE must not exist yet. The recording includes public messages, but no private ones.'],
 		run: async (args, flags) => (await import('../commands/record.ts')).record(args, flags),
 	},
-	replay: {
-		group: 'Demonstrate',
-		description: 'replay a trace on the consensus core',
-		arguments: 'FILE',
-		flags: ['json'],
-		examples: [
-			['paxos-chat replay r0.trace', 'check a trace from `paxos-chat replica 0 --trace r0.trace`'],
-			['paxos-chat replay r0.trace --json', 'report the first differing line, if any, and exit with 1'],
-		],
-		run: async (args, flags) => (await import('../commands/replay.ts')).replay(args, flags),
-	},
 	kill: {
 		group: 'Inject faults',
 		description: 'kill replicas with SIGKILL',
@@ -256,15 +245,13 @@ export const commands = {
 		group: 'Operate',
 		description: 'run one replica in the foreground',
 		arguments: '[ID]',
-		flags: ['skip', 'loss', 'faults', 'trace'],
+		flags: ['skip', 'loss', 'faults'],
 		examples: [
 			['paxos-chat replica 0', 'run replica 0 from cluster.json'],
 			['paxos-chat replica 0 --skip 12', 'leave slot 12 empty and continue with slot 13'],
-			['paxos-chat replica 0 --trace r0.trace', 'record every input of the consensus core, for `replay`'],
 		],
 		notes: [
 			'The first slots found the cluster, and cannot be skipped: slot 1 on one machine, and up to slot f+2 on several.',
-			'A trace contains the messages in plain text, and grows by a few hundred bytes per message.',
 		],
 		run: async (args, flags) => (await import('../commands/replica.ts')).replica(args, flags),
 	},

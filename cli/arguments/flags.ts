@@ -96,7 +96,6 @@ export const flagTable = {
 	noFaults: booleanFlag('refuse fault commands'),
 	watch: booleanFlag('present the scenarios in the TUI; space pauses, → continues'),
 	record: valueFlag('FILE', path, 'also record the presentation to FILE, for the playground'),
-	trace: valueFlag('PATH', path, 'record every input to the consensus core in PATH, for `replay`'),
 
 	listen: valueFlag(
 		'ADDRESS',

@@ -2,7 +2,6 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {explainError} from '../../source/chat/advice.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {findUnreachable} from '../../source/chat/server/listen.ts';
-import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
 import {startServer} from '../../source/chat/server/server.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
@@ -23,24 +22,15 @@ export async function replica(idTexts: readonly string[], flags: Flags): Promise
 	// Prefix the id, because replicas on one machine may share a terminal or log file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);
 	runAsService(log);
-	const recorder = flags.trace === undefined ? undefined : new InputRecorder(flags.trace, log);
 	try {
-		return await runReplica(cluster, id, flags, recorder, log);
+		return await runReplica(cluster, id, flags, log);
 	} catch (error) {
 		await notifyParent({type: 'failed', reason: explainError(error)});
 		throw error;
-	} finally {
-		recorder?.close();
 	}
 }
 
-async function runReplica(
-	cluster: ClusterConfig,
-	id: ReplicaId,
-	flags: Flags,
-	recorder: InputRecorder | undefined,
-	log: Logger,
-): Promise<number> {
+async function runReplica(cluster: ClusterConfig, id: ReplicaId, flags: Flags, log: Logger): Promise<number> {
 	const fatalError = Promise.withResolvers<never>();
 	const server = await startServer({
 		cluster,
@@ -52,7 +42,6 @@ async function runReplica(
 		hasFaultInjection: flags.faults,
 		log,
 		onFatal: fatalError.reject,
-		recorder,
 	});
 	const {bind, port} = addressOf(cluster, id)!;
 	log(

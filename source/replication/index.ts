@@ -34,7 +34,6 @@ export type {SlowSync} from './latency/sync-timer.ts';
 export type {HandshakeError} from './peers/handshake.ts';
 export {TransferSource} from './peers/transfer-source.ts';
 export type {Divergence} from './replica/divergence-detector.ts';
-export type {StepObserver} from './replica/driver.ts';
 export {releases} from './replica/hand-over.ts';
 export {chainStart, nextHash} from './replica/hash-chain.ts';
 export {RecentHashes} from './replica/recent-hashes.ts';

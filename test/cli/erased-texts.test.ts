@@ -39,7 +39,6 @@ const coverage: Record<
 	playground: 'has its own chat',
 	remove: 'documented exception',
 	replace: 'documented exception',
-	replay: 'documented exception',
 	completion: 'reads no messages',
 	kill: 'reads no messages',
 	skip: 'reads no messages',

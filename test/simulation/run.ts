@@ -1,7 +1,5 @@
-import type {Request} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {majorityOf, viewsBetween} from '../../source/consensus/views.ts';
-import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {diskFaultChances} from './disk-faults.ts';
@@ -192,8 +190,6 @@ export type RunConfig = {
 	readonly reader?: Trace['reader'];
 	/** Adds a hash of the trace to the report. */
 	readonly isHashed?: boolean;
-	/** Observes the core of every replica. */
-	readonly createObserver?: CoreTracer<Request>;
 };
 
 export type RunReport = {
@@ -305,7 +301,7 @@ async function observe(world: World, config: ResolvedRunConfig<ProfileName>, run
 	};
 }
 
-type ObserverOption = 'reader' | 'isHashed' | 'createObserver';
+type ObserverOption = 'reader' | 'isHashed';
 type ResolvedRunConfig<Profile = ChatProfile> = Required<Omit<RunConfig, ObserverOption | 'profile'>> &
 	Pick<RunConfig, ObserverOption> & {readonly profile: Profile};
 
@@ -340,7 +336,6 @@ class SimulationRun {
 
 	async report(): Promise<RunReport> {
 		const simulation = this.#simulation;
-		simulation.createObserver = this.#config.createObserver;
 		const outcome = await observe(simulation, this.#config, async () => {
 			await this.#start();
 			await this.#injectFaults();

@@ -250,12 +250,11 @@ export class RunningChatReplica {
 			checker.logIsComplete(id, start.slot, this.log);
 			coverageTracker.onStarted(start.slot, cachedSlot);
 			this.#machine.onRecovered();
-			const observer = simulation.createObserver?.(options, entries, start);
 			let deliveredSlot = start.slot;
 			return (input, step) => {
 				const maySleep = input.type === 'tick' && this.isStarted && this.core.nextDueTick > 1;
 				coverageTracker.onInput(this.#machine, input);
-				const output = observer ? observer(input, step) : step();
+				const output = step();
 				if (maySleep) simulation.cover('an idle replica slept');
 				if (maySleep && Object.values(output).some(part => Array.isArray(part) && part.length > 0))
 					throw new InvariantViolation(

@@ -2,10 +2,9 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {defaults} from '../../source/chat/cluster.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../source/chat/state/log-version.ts';
-import type {ClientRequest, Request} from '../../source/chat/state/types.ts';
+import type {ClientRequest} from '../../source/chat/state/types.ts';
 import type {ReplicaId, ReplicaOptions, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
-import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
 import type {Settings as LibrarySettings} from '../../source/replication/settings.ts';
 import {type CoveragePoint, CoverageTracker} from './coverage.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
@@ -50,8 +49,6 @@ const segmentBytes = 2048;
  * A deterministic, single-threaded simulation of a chat cluster with its clients, network, disks and clocks.
  */
 export class Simulation extends World {
-	/** Called when a run of a replica starts; the observer sees every step of its core. */
-	createObserver: CoreTracer<Request> | undefined;
 	/** Called with every line that a replica logs. */
 	onLogLine: (id: ReplicaId, line: string) => void = () => {};
 	readonly checker: InvariantChecker;

@@ -1,13 +1,8 @@
-import {mkdirSync, mkdtempSync} from 'node:fs';
-import {tmpdir} from 'node:os';
-import {join} from 'node:path';
-import {integer, path} from '../../source/chat/argument-types.ts';
-import {InputRecorder} from '../../source/chat/server/monitoring/input-recording.ts';
+import {integer} from '../../source/chat/argument-types.ts';
 import {countOf} from '../../source/common/count-of.ts';
-import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
 import {isReconfigurationProfile, type RunReport, simulate} from '../simulation/run.ts';
-import {exitWithUsageError, parseCommandLine} from './command-line.ts';
+import {parseCommandLine} from './command-line.ts';
 
 const tool = {
 	name: 'simulate',
@@ -30,11 +25,6 @@ const tool = {
 			description: 'run for this long instead of a fixed number of runs',
 		},
 		verbose: {description: 'print everything that happens in a single run'},
-		trace: {
-			valueName: 'DIR',
-			type: path,
-			description: 'record the core inputs of a single or failed run in DIR, for `paxos-chat replay`',
-		},
 		json: {description: 'print JSON'},
 	},
 } as const;
@@ -58,43 +48,15 @@ async function simulateMany(): Promise<boolean> {
 		if (!report.ok) for (const name of report.missing) print(`FAIL never covered: ${name}`);
 	}
 
-	if (report.failedSeed !== null) await recordInputs(report.failedSeed);
 	return report.ok;
 }
 
 async function simulateOne(): Promise<boolean> {
 	const reader = flags.verbose && !flags.json ? (_kind: string, line: string) => print(line) : undefined;
 	const report = await simulate({seed, isHashed: true, ...(reader && {reader})});
-	if (!report.ok || flags.trace !== undefined) await recordInputs(seed);
 	if (flags.json) print(JSON.stringify({ok: report.ok, seed, runs: 1, profiles: [report]}));
 	else for (const line of formatRun(report)) print(line);
 	return report.ok;
-}
-
-/** Repeats the run and records the inputs of each core. */
-async function recordInputs(failedSeed: number) {
-	const directory = flags.trace ?? mkdtempSync(join(tmpdir(), 'paxos-chat-trace-'));
-	try {
-		mkdirSync(directory, {recursive: true});
-	} catch (error) {
-		exitWithUsageError(tool.name, `--trace: cannot create ${directory}: ${(error as Error).message}`);
-	}
-
-	const recorders = new Map<ReplicaId, InputRecorder>();
-	const recorderOf = (id: ReplicaId) => {
-		const recorder =
-			recorders.get(id) ?? new InputRecorder(join(directory, `seed-${failedSeed}-r${id}.trace`), log);
-		recorders.set(id, recorder);
-		return recorder;
-	};
-	const {profile} = await simulate({
-		seed: failedSeed,
-		createObserver: (options, ...state) => recorderOf(options.id).startRun(options, ...state),
-	});
-	for (const recorder of recorders.values()) recorder.close();
-	if (isReconfigurationProfile(profile))
-		log(`seed ${failedSeed} is a reconfiguration run, which records no traces; use --verbose`);
-	else log(`traces of ${recorders.size} replicas: ${directory}; see paxos-chat replay`);
 }
 
 function formatProfile(report: ProfileReport): string[] {

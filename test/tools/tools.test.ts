@@ -1,7 +1,6 @@
-import {cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
+import {cpSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {replayInputs} from '../../source/chat/server/monitoring/input-recording.ts';
 import {runCommand} from '../cli/test-process.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -38,14 +37,13 @@ test('model-check reports each scope', async () => {
 });
 
 describe('simulate', () => {
-	test('reports no slot count and no traces for a reconfiguration run', async () => {
-		const {code, stdout, stderr} = await runTool('simulate', '--seed', '8', '--trace', 'traces');
+	test('reports no slot count for a reconfiguration run', async () => {
+		const {code, stdout} = await runTool('simulate', '--seed', '8');
 		expect(code).toBe(0);
 		expect(stdout).toMatch(/^seed 8: node, .* events, \d+ commands$/m);
-		expect(stderr).toBe('seed 8 is a reconfiguration run, which records no traces; use --verbose\n');
 	});
 
-	test('records the inputs of a run that fails', async () => {
+	test('reports the seed of a run that fails', async () => {
 		const folder = join(directory, 'with-bug');
 		for (const part of ['source', 'cli', 'test/simulation', 'test/model-checking', 'test/tools'])
 			cpSync(part, join(folder, part), {recursive: true});
@@ -56,18 +54,11 @@ describe('simulate', () => {
 		const text = readFileSync(path, 'utf8');
 		writeFileSync(path, text.replace('Math.floor(voters / 2) + 1;', 'Math.ceil(voters / 3);'));
 		expect(readFileSync(path, 'utf8')).not.toBe(text);
-		const {code, stdout, stderr} = await runCommand(['--seed', '1', '--runs', '20', '--json'], {
+		const {code, stdout} = await runCommand(['--seed', '1', '--runs', '20', '--json'], {
 			cwd: folder,
 			script: join(folder, 'test/tools/simulate.ts'),
-			environment: {TMPDIR: folder},
 		});
 		expect(code).toBe(1);
-		const {failedSeed} = JSON.parse(stdout) as {failedSeed: number};
-		const [, count, traces] = /^traces of (\d) replicas: (\S+); see paxos-chat replay$/m.exec(stderr)!;
-		const names = Array.from({length: Number(count)}, (_, id) => `seed-${failedSeed}-r${id}.trace`);
-		expect(readdirSync(traces!)).toEqual(names);
-		// Replaying on the correct core produces different outputs.
-		const replays = await Promise.all(names.map(name => replayInputs(join(traces!, name))));
-		expect(replays.some(({difference}) => difference !== null)).toBe(true);
+		expect(JSON.parse(stdout)).toMatchObject({ok: false, failedSeed: expect.any(Number)});
 	});
 });

@@ -2,7 +2,6 @@ import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import type {InputRecorder} from './monitoring/input-recording.ts';
 
 /** Options for `startServer`. */
 export type ServerOptions = {
@@ -22,8 +21,6 @@ export type ServerOptions = {
 	readonly log: Logger;
 	/** Called once if the replica stops permanently because of a disk failure or a violated invariant. */
 	readonly onFatal: (error: Error) => void;
-	/** Records all inputs of the consensus core. The caller closes it when the server has stopped. */
-	readonly recorder?: InputRecorder | undefined;
 	/** The disk for the journal and the chat log. Default: the real file system. */
 	readonly disk?: Disk;
 };

@@ -39,7 +39,7 @@ export type Server = {
 
 /** Recovers the storage, then accepts connections. Rejects with a UserError if the replica must not start. */
 export async function startServer(options: ServerOptions): Promise<Server> {
-	const {cluster, id, dataDirectory, secretFile, log, recorder} = options;
+	const {cluster, id, dataDirectory, secretFile, log} = options;
 	const address = addressOf(cluster, id);
 	if (!address) throw new UserError(`there is no replica ${id} in this cluster`, 2);
 	checkWsInternals();
@@ -82,7 +82,6 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 		id,
 		log,
 		skipSlots: options.skipSlots,
-		traceCore: recorder && ((...start) => recorder.startRun(...start)),
 		onRefused: (from, reason) => accessLog.refuse(from, `as a replica, it ${reason}`),
 		sleptMs: systemSleptMs,
 	});

@@ -275,7 +275,6 @@ export type ChatPromised = core.Promised<Request>;
 export type ChatLogEntries = core.LogEntries<Request>;
 export type ChatJournalEntry = core.JournalEntry<Request>;
 export type ChatInput = core.Input<Request>;
-export type ChatOutput = core.Output<Request>;
 export type ChatDecision = core.Decision<Request>;
 
 /** An applied message. Its line in chat.log has the keys in this order. */

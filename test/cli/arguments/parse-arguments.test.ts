@@ -131,7 +131,7 @@ describe('parseArguments rejects with exit code 2', () => {
 		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, got "101%"'],
 		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, got "0"'],
 		['replica 0 --no-faults', '--no-faults: not valid for replica, only for cluster'],
-		['kill 1 --json', '--json: not valid for kill, only for chat, demo, monitor, replay, verify'],
+		['kill 1 --json', '--json: not valid for kill, only for chat, demo, monitor, verify'],
 		[
 			'remove 2 --read-only',
 			'--read-only: not valid for remove, only for chat, web, export, monitor, record, verify, backup, invite',

@@ -34,7 +34,7 @@ test('completes commands, their flags and their arguments', async () => {
 	expect(await wordsFor('--batch', '5', '--')).toContain('--clients');
 	expect(await wordsFor('demo', 'skip-slot', '')).toEqual(scenarios.map(({name}) => name));
 	expect(await wordsFor('completion', '')).toEqual(['bash', 'zsh', 'fish']);
-	expect(await wordsFor('replay', '')).toBe('files');
+	expect(await wordsFor('record', '')).toBe('files');
 	expect(await wordsFor('replica', '1', '')).toEqual([]);
 	expect(await wordsFor('kil', '')).toEqual([]);
 });
