@@ -244,7 +244,6 @@ export class Playground {
 				store.forget(effect.key);
 				break;
 			case 'redact':
-			case 'machines':
 				this.#dispatch(outcome(false, 'this needs a real cluster'));
 				break;
 			case 'demo': {

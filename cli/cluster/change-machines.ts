@@ -1,5 +1,5 @@
 import {hostAndPort, parseValue} from '../../source/chat/argument-types.ts';
-import {addressOf, type ClusterConfig, type MachineChange, withReplicas} from '../../source/chat/cluster.ts';
+import {addressOf, type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
@@ -12,6 +12,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {log} from '../output.ts';
 import {administer, pollUntilClear, requireAnswer, withMonitor} from './cluster-access.ts';
 import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from './cluster-flags.ts';
 import {requireSecret} from './credentials.ts';
@@ -19,14 +20,16 @@ import {LocalReplicas} from './local-replicas.ts';
 import {checkNewAddress, isOwnAddress} from './new-address.ts';
 
 /**
+ * A change of replicas as an operator types it: the ids of the replicas to remove, and the addresses of those
+ * to add.
+ */
+export type MachineChange = {readonly leaving: readonly string[]; readonly addresses: readonly string[]};
+
+/**
  * Commits the new replica list to the log, and waits until the change has taken effect. Resolves with a
  * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
  */
-export function changeMachines(
-	change: MachineChange,
-	flags: Flags,
-	report: (line: string) => void,
-): Promise<string> {
+export function changeMachines(change: MachineChange, flags: Flags): Promise<string> {
 	return withWorkingCluster(flags, async monitor => {
 		const leaving = change.leaving.map(id => parseReplicaId(monitor.cluster, 'ID', id));
 		const wanted = newPlaces(monitor.cluster, monitor.known, change.addresses);
@@ -34,9 +37,9 @@ export function changeMachines(
 		const voters = monitor.leader?.voters ?? [];
 		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
 			return `${namesOf(started.map(({id}) => id))}: already voting; nothing was changed`;
-		const added = started ?? (await startChange(monitor, leaving, wanted, flags, report));
-		for (const place of added) await startNew(monitor, place, flags, report);
-		await untilVoting(monitor, flags, added, leaving, report);
+		const added = started ?? (await startChange(monitor, leaving, wanted, flags));
+		for (const place of added) await startNew(monitor, place, flags);
+		await untilVoting(monitor, flags, added, leaving);
 		return [
 			...(added.length > 0 ? [`${namesOf(added.map(({id}) => id))}: now voting`] : []),
 			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
@@ -48,7 +51,7 @@ export function changeMachines(
  * Resets the replica list to the current voters, which is an ordinary change in the log. Resolves with a
  * summary.
  */
-export function cancelMachineChange(flags: Flags, report: (line: string) => void): Promise<string> {
+export function cancelMachineChange(flags: Flags): Promise<string> {
 	return withWorkingCluster(flags, async monitor => {
 		const {known, leader, cluster} = monitor;
 		const voters = leader?.voters ?? [];
@@ -66,7 +69,7 @@ export function cancelMachineChange(flags: Flags, report: (line: string) => void
 		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
 		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
 		await decide(monitor, places, flags);
-		await untilVoting(monitor, flags, [], dropped, report);
+		await untilVoting(monitor, flags, [], dropped);
 		return `the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}`;
 	});
 }
@@ -79,7 +82,7 @@ async function withWorkingCluster<Result>(
 	flags: Flags,
 	use: (monitor: Monitor) => Promise<Result>,
 ): Promise<Result> {
-	const listed = loadCluster(flags, true);
+	const listed = loadCluster(flags);
 	await requireSecret(flags, 'this');
 	return withMonitor(listed, flags, async monitor => {
 		const {state, why} = await monitor.once();
@@ -125,7 +128,6 @@ async function startChange(
 	leaving: readonly ReplicaId[],
 	added: readonly ReplicaPlace[],
 	flags: Flags,
-	report: (line: string) => void,
 ): Promise<readonly ReplicaPlace[]> {
 	const {cluster} = monitor;
 	const before = placesOf(monitor).map(place =>
@@ -134,23 +136,18 @@ async function startChange(
 	refuseLossOfMajority(monitor, before.filter(({isLeaving}) => !isLeaving).length, added.length, leaving);
 	const places = [...before, ...added];
 	const next = withReplicas(cluster, {places});
-	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, flags.force, report);
+	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, flags.force, log);
 	await decide(monitor, places, flags);
 	return added;
 }
 
 /** Starts a new replica if its address is on this machine, and otherwise reports how to start it. */
-async function startNew(
-	monitor: Monitor,
-	place: ReplicaPlace,
-	flags: Flags,
-	report: (line: string) => void,
-): Promise<void> {
+async function startNew(monitor: Monitor, place: ReplicaPlace, flags: Flags): Promise<void> {
 	const {id, host} = place;
 	const seen = monitor.store.replica(id);
 	if (seen?.status && seen.state !== 'down') return;
 	if (!(await isOwnAddress(place))) {
-		report(
+		log(
 			`to start r${id} on ${host}, copy ${secretPath(flags)} and ${flags.config} there, and run: ${programName} cluster ${id}`,
 		);
 		return;
@@ -201,7 +198,6 @@ async function untilVoting(
 	flags: Flags,
 	added: readonly ReplicaPlace[],
 	leaving: readonly ReplicaId[],
-	report: (line: string) => void,
 ): Promise<void> {
 	const findObstacle = () => {
 		const {replicas} = monitor.store.getSnapshot();
@@ -224,7 +220,7 @@ async function untilVoting(
 		});
 		return progress.join(', ') || 'waiting for the remaining replicas to take over';
 	};
-	const obstacle = await pollUntilClear(flags, findObstacle, {report, intervalMs: 100});
+	const obstacle = await pollUntilClear(flags, findObstacle, {report: log, intervalMs: 100});
 	if (obstacle === undefined) return;
 	const undoAdvice = added.length > 0 ? `, or undo it: ${programName} cancel${clusterFlags(flags)}` : '';
 	throw new UserError(

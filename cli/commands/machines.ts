@@ -1,7 +1,6 @@
-import type {MachineChange} from '../../source/chat/cluster.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {cancelMachineChange, changeMachines} from '../cluster/change-machines.ts';
-import {log, printLine} from '../output.ts';
+import {cancelMachineChange, changeMachines, type MachineChange} from '../cluster/change-machines.ts';
+import {printLine} from '../output.ts';
 
 /** `paxos-chat add HOST:PORT…` */
 export const add = (addresses: readonly string[], flags: Flags): Promise<number> =>
@@ -19,11 +18,11 @@ export function move(changes: readonly string[], flags: Flags): Promise<number> 
 
 /** `paxos-chat cancel`: undoes a change that has not taken effect yet. */
 export async function cancel(flags: Flags): Promise<number> {
-	printLine(await cancelMachineChange(flags, log));
+	printLine(await cancelMachineChange(flags));
 	return 0;
 }
 
 async function run(change: MachineChange, flags: Flags): Promise<number> {
-	printLine(await changeMachines(change, flags, log));
+	printLine(await changeMachines(change, flags));
 	return 0;
 }

@@ -355,10 +355,6 @@ export class Application {
 				this.#publishPresence(screen);
 				this.#publishReadMarks(screen);
 				return this.#saveConversations();
-			case 'machines': {
-				const {changeMachines} = await import('../cluster/change-machines.ts');
-				return this.#notify(await changeMachines(effect.change, replicas.flags, this.#notify));
-			}
 			case 'redact': {
 				const failure = await this.#client.administer(effect, this.#session.nick);
 				if (failure) throw new Error(failure.reason);

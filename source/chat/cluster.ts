@@ -148,9 +148,3 @@ export function rulesHash(cluster: ClusterConfig): string {
 	};
 	return hash('sha256', JSON.stringify(rules)).slice(0, 32);
 }
-
-/**
- * A change of replicas as an operator types it: the ids of the replicas to remove, and the addresses of those
- * to add.
- */
-export type MachineChange = {readonly leaving: readonly string[]; readonly addresses: readonly string[]};

@@ -12,7 +12,6 @@ import type {
 } from './slash-commands/command.ts';
 import {displayCommands} from './slash-commands/display.ts';
 import {faultCommands, networkCommands} from './slash-commands/faults.ts';
-import {machineCommands} from './slash-commands/machines.ts';
 import {messageCommands} from './slash-commands/messages.ts';
 import {loadCommands, requestCommands} from './slash-commands/requests.ts';
 import {roomCommands} from './slash-commands/rooms.ts';
@@ -64,7 +63,6 @@ const slashCommands = {
 	...chatCommands,
 	...roomCommands,
 	...requestCommands,
-	...machineCommands,
 	...displayCommands,
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
@@ -83,7 +81,6 @@ const groups = {
 	Search: searchCommands,
 	Screens: {...viewCommands, ...paneCommands},
 	'Faults and load': {...faultCommands, ...networkCommands, ...loadCommands},
-	Machines: machineCommands,
 	General: {...helpCommands, ...displayCommands},
 };
 

@@ -1,6 +1,5 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {Renames} from '../chat/client/names.ts';
-import type {MachineChange} from '../chat/cluster.ts';
 import type {MonitorSnapshot} from '../chat/monitor/monitor-store.ts';
 import type {MessageRange, Presence, Profile, ReadRequest} from '../chat/protocol/events.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
@@ -381,7 +380,6 @@ export type WaitingCommand = {
 
 export type ConfirmedAction =
 	| {readonly type: 'fault'; readonly fault: Fault}
-	| {readonly type: 'machines'; readonly change: MachineChange}
 	/** Redact the message at `position`. */
 	| {readonly type: 'redact'; readonly position: number}
 	/** Sends a message, a reply or an amendment. */

@@ -173,11 +173,11 @@ test('a replica survives if the restart command is killed midway, and later stop
 	await untilStopped();
 });
 
-test('replicas added from the TUI stop with the others', async () => {
+test('replicas added by a command stop with those that the TUI started', async () => {
 	const alice = await openScreen(['--nick', 'alice']);
 	await untilStarted(alice);
 	const addresses = (await freePorts(2)).map(port => `127.0.0.1:${port}`);
-	await alice.type(`/add ${addresses.join(' ')}!\r`);
+	expect(await directory.run(['add', ...addresses])).toMatchObject({code: 0});
 	await alice.waitUntil(/up 5\/5/);
 	await untilRunning(5);
 	alice.kill('SIGKILL');

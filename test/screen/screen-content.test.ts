@@ -413,7 +413,7 @@ describe('an invited member', () => {
 	});
 
 	test('is offered no command that needs the secret, and is told why', () => {
-		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact|\/remove/);
+		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact/);
 		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');
 		expect(textAfter("'/monitor ' enter")).not.toContain('K kill');
 		expect(textAfter("'/kill' enter")).toContain('only operators of the chat can do that');

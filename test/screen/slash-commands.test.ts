@@ -65,15 +65,6 @@ describe('slash commands', () => {
 		expect(press(state, 'up').state.line.text).toBe('/mention');
 	});
 
-	test.each(['/replace r2 dog:7100 r3 eel:7100', '/replace r2=dog:7100 r3=eel:7100'])(
-		'%s asks for confirmation',
-		text => {
-			expect(enterLine(text, screenInputOf()).state.overlay).toMatchObject({
-				onConfirm: {type: 'machines', change: {leaving: ['r2', 'r3'], addresses: ['dog:7100', 'eel:7100']}},
-			});
-		},
-	);
-
 	test('/redact quotes the message and asks for confirmation', () => {
 		const messages = [chatMessageOf(1, {text: 'hunter2', nick: 'bob'})];
 		const {overlay} = enterLine('/redact 1', screenInputOf({client: {messages}})).state;
