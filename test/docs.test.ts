@@ -90,6 +90,7 @@ test('docs/operating.md lists the settings with their defaults and ranges', () =
 
 describe('docs/cli.md', () => {
 	const reference = textOf('docs/cli.md');
+	const [shared = ''] = matchesOf(/^## Shared flags$(.*?)^## /gms, reference);
 	const usages = matchesOf(/^\| `paxos-chat([^`]*)` \| \S/gm, reference);
 
 	test('lists every command with its arguments and flags, and no other', () => {
@@ -98,7 +99,7 @@ describe('docs/cli.md', () => {
 			const isUsage = (usage: string) =>
 				name === 'chat' ? /^ \[?--/.test(usage) : usage.startsWith(` ${name}`);
 			const usage = usages.filter(isUsage).join();
-			const flags = command.flags.map(spellingOf);
+			const flags = command.flags.map(spellingOf).filter(flag => !shared.includes(`\`${flag}`));
 			const names = command.arguments.split(' ').map(argument => argument.replace(/[[\]…]/g, ''));
 			return {
 				name,

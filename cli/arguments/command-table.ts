@@ -1,5 +1,6 @@
 import {scenarioNames} from '../../source/demo/scenario-names.ts';
 import type {Command} from './command.ts';
+import {clientFlags, displayFlags} from './flags.ts';
 
 const faultRequirements =
 	'Requires DATA/secret, and replicas running with --faults (the default for `paxos-chat` and `cluster`).';
@@ -10,7 +11,19 @@ export const commands = {
 		group: 'Chat',
 		description: 'open the chat and the monitor (the default)',
 		arguments: '',
-		flags: ['leaveRunning', 'replicas', 'batch', 'clients', 'size', 'history', 'json', 'readOnly'],
+		flags: [
+			'leaveRunning',
+			'replicas',
+			'batch',
+			'clients',
+			'size',
+			'history',
+			'json',
+			'readOnly',
+			...clientFlags,
+			'plain',
+			...displayFlags,
+		],
 		needs: {clients: 'batch', size: 'batch', history: 'batch'},
 		examples: [
 			['paxos-chat --nick alice', 'open the chat, and start the replicas if none is running'],
@@ -33,7 +46,7 @@ export const commands = {
 		group: 'Chat',
 		description: 'run a gateway for IRC clients',
 		arguments: '',
-		flags: ['listen'],
+		flags: ['listen', 'nick'],
 		examples: [
 			['paxos-chat irc', 'then connect an IRC client to 127.0.0.1 and join #main'],
 			['paxos-chat irc --listen 0.0.0.0:6697', 'for a team, with TLS and a password per person'],
@@ -45,7 +58,7 @@ export const commands = {
 		group: 'Chat',
 		description: 'serve a read-only view for browsers',
 		arguments: '',
-		flags: ['listen', 'expires', 'readOnly'],
+		flags: ['listen', 'expires', ...clientFlags],
 		examples: [
 			['paxos-chat web', 'print a link for browsers on this machine'],
 			['paxos-chat web --listen 0.0.0.0:8080', 'for viewers on the same network; also prints a QR code'],
@@ -60,7 +73,7 @@ export const commands = {
 		group: 'Chat',
 		description: 'print all messages of a room',
 		arguments: '[ROOM]',
-		flags: ['readOnly'],
+		flags: [...clientFlags],
 		examples: [
 			['paxos-chat export', 'export #main'],
 			['paxos-chat export ops', 'export #ops'],
@@ -73,6 +86,7 @@ export const commands = {
 		description: 'print a completion script for bash, zsh or fish',
 		arguments: 'SHELL [WORD…]',
 		flags: [],
+		isStandalone: true,
 		examples: [
 			['source <(paxos-chat completion bash)', 'in ~/.bashrc; for zsh, in ~/.zshrc after compinit'],
 			['paxos-chat completion fish | source', 'in ~/.config/fish/config.fish'],
@@ -85,7 +99,8 @@ export const commands = {
 		group: 'Demonstrate',
 		description: "run the assignment's cases, and check the results",
 		arguments: '[SCENARIO…]',
-		flags: ['watch', 'record', 'json'],
+		flags: ['watch', 'record', 'json', ...displayFlags],
+		isStandalone: true,
 		needs: {record: 'watch'},
 		examples: [
 			['paxos-chat demo', 'the four cases and recovery, in under two minutes'],
@@ -102,7 +117,7 @@ export const commands = {
 		group: 'Demonstrate',
 		description: "show each replica's view, leader and log hash",
 		arguments: '',
-		flags: ['once', 'json', 'readOnly'],
+		flags: ['once', 'json', 'readOnly', 'nick', 'via', 'plain', ...displayFlags],
 		examples: [
 			['paxos-chat monitor', 'live, in the TUI'],
 			['paxos-chat monitor --once', 'print one report as a table'],
@@ -119,6 +134,7 @@ export const commands = {
 		description: 'open a simulated cluster in the browser',
 		arguments: '',
 		flags: [],
+		isStandalone: true,
 		examples: [['paxos-chat playground', 'the real code on a simulated network, in one HTML file']],
 		run: async () => (await import('../commands/playground.ts')).playground(),
 	},
@@ -126,7 +142,7 @@ export const commands = {
 		group: 'Demonstrate',
 		description: 'record the cluster for playback in the playground',
 		arguments: 'FILE',
-		flags: ['readOnly'],
+		flags: ['via'],
 		examples: [['paxos-chat record failover.jsonl', 'record until Ctrl+C, for a bug report or homework']],
 		notes: ['FILE must not exist yet. The recording includes public messages, but no private ones.'],
 		run: async (args, flags) => (await import('../commands/record.ts')).record(args, flags),
@@ -135,7 +151,7 @@ export const commands = {
 		group: 'Inject faults',
 		description: 'kill replicas with SIGKILL',
 		arguments: 'ID…',
-		flags: [],
+		flags: ['nick', 'timeout'],
 		examples: [
 			['paxos-chat kill 0', 'replica 0 stays down until `restart`'],
 			['paxos-chat kill all', 'all replicas'],
@@ -162,7 +178,7 @@ export const commands = {
 		group: 'Inject faults',
 		description: 'make the leader skip a slot',
 		arguments: '[SLOT]',
-		flags: [],
+		flags: ['nick', 'timeout'],
 		examples: [
 			['paxos-chat skip', 'skip the next free slot, and print its number'],
 			['paxos-chat skip 12', 'skip slot 12, unless it was already proposed'],
@@ -174,7 +190,7 @@ export const commands = {
 		group: 'Inject faults',
 		description: 'drop a fraction of the messages between replicas',
 		arguments: 'P [ID…]',
-		flags: [],
+		flags: ['nick', 'timeout'],
 		examples: [
 			['paxos-chat loss 10%', 'every replica drops a tenth of the messages it receives'],
 			['paxos-chat loss 0.5 2', 'replica 2 drops half of them'],
@@ -186,7 +202,7 @@ export const commands = {
 		group: 'Inject faults',
 		description: 'cut replicas off from their peers',
 		arguments: 'ID…',
-		flags: [],
+		flags: ['nick', 'timeout'],
 		examples: [['paxos-chat isolate 1', 'clients and fault commands still reach the replica']],
 		notes: [faultRequirements],
 		run: async (args, flags) => (await import('../commands/faults.ts')).isolate(args, flags),
@@ -195,7 +211,7 @@ export const commands = {
 		group: 'Inject faults',
 		description: 'clear isolation, message loss and skips',
 		arguments: '[ID…]',
-		flags: [],
+		flags: ['nick', 'timeout'],
 		examples: [
 			['paxos-chat heal', 'on all replicas'],
 			['paxos-chat heal 1', 'on replica 1'],
@@ -223,7 +239,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'bootstrap a cluster of running, empty replicas',
 		arguments: '',
-		flags: [],
+		flags: ['timeout'],
 		examples: [['paxos-chat found', 'run once, after the first start of replicas that use --secret-file']],
 		notes: ['Requires the secret. Every replica must be reachable, and none may have a log yet.'],
 		run: async (_, flags) => (await import('../commands/found.ts')).foundRunningCluster(flags),
@@ -267,7 +283,7 @@ export const commands = {
 		group: 'Operate',
 		description: "restart this machine's replicas one at a time",
 		arguments: '',
-		flags: [],
+		flags: ['timeout'],
 		examples: [['paxos-chat roll', 'after an upgrade; the chat stays up, and the leader restarts last']],
 		run: async (_, flags) => (await import('../commands/roll.ts')).roll(flags),
 	},
@@ -275,7 +291,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'add replicas to a running cluster',
 		arguments: 'HOST:PORT…',
-		flags: ['force'],
+		flags: ['force', ...clientFlags],
 		examples: [
 			['paxos-chat add dog.example.org:7100 eel.example.org:7100', 'grow from three replicas to five'],
 		],
@@ -288,7 +304,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'remove replicas from a running cluster',
 		arguments: 'ID…',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat remove 3 4', 'shrink from five replicas to three']],
 		notes: ['Requires DATA/secret. Reports when the machines can be shut down.'],
 		run: async (args, flags) => (await import('../commands/machines.ts')).remove(args, flags),
@@ -297,7 +313,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'give replicas a new machine or new storage',
 		arguments: 'ID[=HOST:PORT]…',
-		flags: ['force'],
+		flags: ['force', ...clientFlags],
 		examples: [
 			['paxos-chat replace 2=dog.example.org:7100', 'move replica 2 to another machine, where it becomes r3'],
 			[
@@ -320,7 +336,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'cancel an unfinished add or replace',
 		arguments: '',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat cancel', 'for example after a typo in an address']],
 		notes: ['Requires DATA/secret. Drops new replicas that do not vote yet, and keeps those being replaced.'],
 		run: async (_, flags) => (await import('../commands/machines.ts')).cancel(flags),
@@ -329,7 +345,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'check the journals and chat logs in DATA',
 		arguments: '',
-		flags: ['json', 'readOnly'],
+		flags: ['json'],
 		examples: [['paxos-chat verify --data data', 'exits with 1 if a file is damaged, 5 if the logs diverge']],
 		run: async (_, flags) => (await import('../commands/verify.ts')).verify(flags),
 	},
@@ -337,7 +353,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'copy the chat, even while it is running',
 		arguments: 'DIRECTORY',
-		flags: ['readOnly'],
+		flags: [],
 		examples: [
 			['paxos-chat backup monday', '`paxos-chat restore monday --data new` starts a cluster from the copy'],
 		],
@@ -370,7 +386,7 @@ export const commands = {
 		group: 'Members',
 		description: 'print an invitation to the chat',
 		arguments: 'NAME',
-		flags: ['expires', 'gateway', 'readOnly', 'recover'],
+		flags: ['expires', 'gateway', 'readOnly', 'recover', ...clientFlags],
 		examples: [
 			['paxos-chat invite bob', 'send the printed line to bob, who runs `paxos-chat join`'],
 			[
@@ -390,7 +406,7 @@ export const commands = {
 		group: 'Members',
 		description: 'accept an invitation',
 		arguments: '',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [
 			['paxos-chat join', 'paste the invitation; `paxos-chat` then opens this chat from any directory'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
@@ -402,7 +418,7 @@ export const commands = {
 		group: 'Members',
 		description: 'print an invitation for your own next device',
 		arguments: '',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat link', 'then run `paxos-chat join` on the other device, and paste the line']],
 		notes: [
 			'The invitation works once, and for an hour. Your nick, rooms, private messages and read positions',
@@ -414,7 +430,7 @@ export const commands = {
 		group: 'Members',
 		description: 'list your devices',
 		arguments: '',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat devices', 'show the id and the name of each device']],
 		run: async (args, flags) => (await import('../commands/devices.ts')).devices(args, flags),
 	},
@@ -422,7 +438,7 @@ export const commands = {
 		group: 'Members',
 		description: 'remove one of your devices',
 		arguments: 'DEVICE',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat unlink 3fa2c1d0', 'that device can no longer act as you']],
 		notes: [
 			'DEVICE is an id or a name from `paxos-chat devices`. The device keeps what it has already saved. Your',
@@ -434,7 +450,7 @@ export const commands = {
 		group: 'Members',
 		description: 'remove a member, and cancel their invitations',
 		arguments: 'NAME',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is free again']],
 		notes: ['Requires DATA/secret.'],
 		run: async (args, flags) => (await import('../commands/invite.ts')).revoke(args, flags),
@@ -443,7 +459,7 @@ export const commands = {
 		group: 'Members',
 		description: "erase a message's text from all logs",
 		arguments: 'POSITION',
-		flags: [],
+		flags: [...clientFlags],
 		examples: [['paxos-chat redact 123', 'erase the message shown as #123']],
 		notes: [
 			'Requires DATA/secret. Connected clients drop the text too. Backups and personal copies keep it, so',

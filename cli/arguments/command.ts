@@ -1,4 +1,4 @@
-import type {FlagName, Flags} from './flags.ts';
+import {type FlagName, type Flags, locationFlags} from './flags.ts';
 
 /** The headings under which `--help` lists the commands. */
 type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Members';
@@ -11,6 +11,8 @@ export type Command = {
 	readonly arguments: string;
 	/** The command's own flags, not including the global ones. */
 	readonly flags: readonly FlagName[];
+	/** The command uses none of the user's clusters, so it refuses the flags that select one. */
+	readonly isStandalone?: true;
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];
@@ -19,6 +21,19 @@ export type Command = {
 	 */
 	run(args: readonly string[], flags: Flags): Promise<number>;
 };
+
+/** Returns the flags that a command accepts in addition to its own. */
+export const globalFlagsOf = ({isStandalone}: Command): readonly FlagName[] => [
+	...(isStandalone ? [] : locationFlags),
+	'help',
+	'version',
+];
+
+/** Returns all flags that a command accepts. */
+export const flagsOf = (command: Command): readonly FlagName[] => [
+	...command.flags,
+	...globalFlagsOf(command),
+];
 
 export type Argument = {readonly name: string; readonly isOptional: boolean; readonly isRepeated: boolean};
 export const argumentsOf = (command: Command): readonly Argument[] =>

@@ -126,21 +126,12 @@ export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[N
 	readonly data: string;
 };
 
-export const commonFlags: readonly FlagName[] = [
-	'config',
-	'data',
-	'secretFile',
-	'id',
-	'nick',
-	'via',
-	'timeout',
-	'plain',
-	'ascii',
-	'color',
-	'noColor',
-	'help',
-	'version',
-];
+/** The flags that select a cluster and this machine's part of it. They are passed on as a group. */
+export const locationFlags = ['config', 'data', 'secretFile', 'id'] as const;
+/** The flags of commands that connect as a chat client. */
+export const clientFlags = ['nick', 'via', 'timeout'] as const;
+/** The flags of commands that open the TUI. */
+export const displayFlags = ['ascii', 'color', 'noColor'] as const;
 
 /** Environment variables that can replace flags, so that every machine can use the same command line. */
 export const flagVariables: Readonly<Partial<Record<FlagName, string>>> = {

@@ -1,6 +1,6 @@
-import type {Command} from './command.ts';
+import {type Command, globalFlagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
-import {commonFlags, type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
+import {type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
 
 /** Formats the top-level help, one line per command. It must fit in 60 lines; details belong in `helpOf`. */
 export function mainHelp(): string {
@@ -25,7 +25,7 @@ export function helpOf(name: CommandName): string {
 		[`paxos-chat ${usageOf(name)}: ${command.description}`],
 		['Examples', ...twoColumns(command.examples)],
 		command.flags.length === 0 ? [] : ['Flags', ...flagRows(command.flags)],
-		['Global flags', ...flagRows(commonFlags)],
+		['Global flags', ...flagRows(globalFlagsOf(command))],
 		// Join notes that are split mid-sentence.
 		(command.notes ?? [])
 			.join('\n')

@@ -3,10 +3,9 @@ import {UserError} from '../../source/common/errors.ts';
 import {readBundledFile} from '../../source/common/installation.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
-import {argumentsOf, type Command} from './command.ts';
+import {argumentsOf, type Command, flagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {
-	commonFlags,
 	type FlagName,
 	type Flags,
 	type FlagTexts,
@@ -120,13 +119,8 @@ function textsOf(parsed: Readonly<Record<string, unknown>>): FlagTexts {
 
 function checkFlags(name: CommandName, command: Command, given: FlagTexts): void {
 	for (const flag of Object.keys(given) as FlagName[]) {
-		if (!commonFlags.includes(flag) && !command.flags.includes(flag)) {
-			const owners = Object.entries<Command>(commands)
-				.filter(([, {flags}]) => flags.includes(flag))
-				.map(([owner]) => owner);
-			throw new UserError(`${spellingOf(flag)}: not valid for ${name}, only for ${owners.join(', ')}`, 2);
-		}
-
+		if (!flagsOf(command).includes(flag))
+			throw new UserError(`${spellingOf(flag)}: not valid for ${name}; see ${programName} ${name} --help`, 2);
 		const other = command.needs?.[flag];
 		if (other !== undefined && given[other] === undefined)
 			throw new UserError(`${spellingOf(flag)}: requires ${spellingOf(other)}`, 2);

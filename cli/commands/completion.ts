@@ -1,7 +1,7 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {argumentsOf, type Command} from '../arguments/command.ts';
-import {commonFlags, type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
+import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
+import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';
 
 type CommandTable = Readonly<Record<string, Command>>;
@@ -75,7 +75,7 @@ async function candidatesForArgument(
 	const command = commands[name ?? 'chat'];
 	if (command === undefined) return [];
 	if (word.startsWith('-'))
-		return [...command.flags, ...commonFlags]
+		return flagsOf(command)
 			.filter(flag => !given.has(flag) || flagTable[flag].type === 'repeated')
 			.map(flag => [spellingOf(flag), flagTable[flag].description]);
 	if (name === undefined)

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import {argumentsOf, type Command} from '../../../cli/arguments/command.ts';
+import {argumentsOf, type Command, flagsOf} from '../../../cli/arguments/command.ts';
 import {commands} from '../../../cli/arguments/command-table.ts';
-import {commonFlags, flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
+import {flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
 import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
 import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
 import {UserError} from '../../../source/common/errors.ts';
@@ -130,12 +130,24 @@ describe('parseArguments rejects with exit code 2', () => {
 		['replica 0 --loss 1.5', '--loss: must be from 0 to 1, or from 0% to 100%, got "1.5"'],
 		['replica 0 --loss 101%', '--loss: must be from 0 to 1, or from 0% to 100%, got "101%"'],
 		['replica 0 --skip 0', '--skip: must be a whole number from 1 to 9007199254740990, got "0"'],
-		['replica 0 --no-faults', '--no-faults: not valid for replica, only for cluster'],
-		['kill 1 --json', '--json: not valid for kill, only for chat, demo, monitor, verify'],
-		[
-			'remove 2 --read-only',
-			'--read-only: not valid for remove, only for chat, web, export, monitor, record, verify, backup, invite',
-		],
+		...[
+			'replica --no-faults',
+			'kill --json 1',
+			'web --read-only',
+			'export --read-only',
+			'record --read-only file',
+			'verify --read-only',
+			'backup --read-only monday',
+			'monitor --timeout 5',
+			'irc --via 1',
+			'stop --nick bob',
+			'export --plain',
+			'verify --no-color',
+			'demo --config five.json',
+		].map(line => {
+			const [name, flag] = split(line);
+			return [line, `${flag}: not valid for ${name}; see npx paxos-chat ${name} --help`] as const;
+		}),
 		['--clients 4', '--clients: requires --batch'],
 		['kill', 'kill: ID is missing; usage: paxos-chat kill ID…'],
 		['loss', 'loss: P is missing; usage: paxos-chat loss P [ID…]'],
@@ -185,7 +197,7 @@ describe('help', () => {
 	test.each(names)('for %s fits a terminal and has valid examples', name => {
 		const text = helpOf(name);
 		const command: Command = commands[name];
-		for (const flag of [...commonFlags, ...command.flags]) expect(text).toContain(spellingOf(flag));
+		for (const flag of flagsOf(command)) expect(text).toContain(spellingOf(flag));
 		for (const line of text.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
 		expect(command.examples.length).toBeGreaterThan(0);
 		for (const [line] of command.examples) {
@@ -195,10 +207,7 @@ describe('help', () => {
 	});
 
 	test('has no flag that no command uses', () => {
-		const used = new Set([
-			...commonFlags,
-			...names.flatMap(name => commands[name].flags as readonly string[]),
-		]);
+		const used = new Set<string>(names.flatMap(name => flagsOf(commands[name])));
 		expect(Object.keys(flagTable).filter(flag => !used.has(flag))).toEqual([]);
 	});
 

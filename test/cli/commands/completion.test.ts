@@ -2,7 +2,6 @@ import {mkdirSync, symlinkSync} from 'node:fs';
 import {delimiter, dirname, join, resolve} from 'node:path';
 import {beforeAll, expect, test} from '@jest/globals';
 import {commands} from '../../../cli/arguments/command-table.ts';
-import {commonFlags, spellingOf} from '../../../cli/arguments/flags.ts';
 import {candidatesFor} from '../../../cli/commands/completion.ts';
 import {scenarios} from '../../../source/demo/index.ts';
 import {TestTerminal} from '../../support/terminal.ts';
@@ -25,11 +24,14 @@ const wordsFor = async (...words: readonly string[]) => {
 test('completes commands, their flags and their arguments', async () => {
 	expect(await wordsFor('')).toEqual(Object.keys(commands));
 	expect(await wordsFor('re')).toEqual(Object.keys(commands).filter(name => name.startsWith('re')));
-	expect(await wordsFor('monitor', '--')).toEqual([
-		'--once',
+	expect(await wordsFor('verify', '--')).toEqual([
 		'--json',
-		'--read-only',
-		...commonFlags.map(spellingOf),
+		'--config',
+		'--data',
+		'--secret-file',
+		'--id',
+		'--help',
+		'--version',
 	]);
 	expect(await wordsFor('--batch', '5', '--')).toContain('--clients');
 	expect(await wordsFor('demo', 'skip-slot', '')).toEqual(scenarios.map(({name}) => name));
@@ -74,7 +76,7 @@ for (const [shell, {args, setup}] of Object.entries(shells))
 		await terminal.type(line);
 		for (const [typed, completed] of [
 			['kil', 'kill'],
-			['4 --no', '--no-color'],
+			['4 --vers', '--version'],
 			['--conf', '--config'],
 			['clus', 'cluster.json'],
 			['--data=b', '--data=bin/'],
