@@ -41,6 +41,7 @@ export class LocalReplicas {
 	#hasStarted = false;
 	/** The result of the last `checkOwner`. */
 	#isOwner = false;
+	#lastCheck: Promise<void> = Promise.resolve();
 	#onChange: () => void = () => {};
 
 	constructor(cluster: ClusterConfig, flags: Flags) {
@@ -64,9 +65,14 @@ export class LocalReplicas {
 	 * Updates `stopAtEnd` from the process files, which tell who owns the replicas. Once they have all exited,
 	 * `paxos-chat cluster` may restart them and take ownership.
 	 */
-	async checkOwner(): Promise<void> {
-		this.#isOwner = await this.#supervisor.isOwner();
-		this.#onChange();
+	checkOwner(): Promise<void> {
+		const check = async () => {
+			this.#isOwner = await this.#supervisor.isOwner();
+			this.#onChange();
+		};
+		// Checks run in order, so that an old result cannot overwrite a newer one.
+		this.#lastCheck = this.#lastCheck.then(check, check);
+		return this.#lastCheck;
 	}
 
 	/** Calls `listener` whenever `stopAtEnd` may have changed. */

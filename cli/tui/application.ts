@@ -126,7 +126,9 @@ export class Application {
 			...(via !== undefined && {via}),
 			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
-				if (state === 'online') void replicas.checkOwner().catch(this.#reportError);
+				// A replica that has come back may have another owner, even while there is no quorum.
+				if (state !== 'connecting' && state !== 'offline')
+					void replicas.checkOwner().catch(this.#reportError);
 				if (isDenied && !this.#client.wasReached) this.#exit.reject(new UserError(description));
 			},
 			subscribeFrom: options.initialView === 'batch' ? null : {last: initialMessageCount},

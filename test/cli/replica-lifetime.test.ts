@@ -30,6 +30,16 @@ async function untilStarted(screen: TestTerminal): Promise<void> {
 	await screen.waitUntil(text => !isOffered(text));
 }
 
+/** Waits until Ctrl+C no longer threatens to stop the replicas. The TUI learns of a new owner asynchronously. */
+async function untilDisowned(screen: TestTerminal): Promise<void> {
+	await waitUntil(async () => {
+		screen.write('\u0003');
+		const warning = await screen.waitUntil(/Ctrl\+C again quits/);
+		await screen.waitUntil(text => !text.includes('Ctrl+C again quits'));
+		return !warning.includes('stops the replicas');
+	}, 'the TUI to notice the new owner');
+}
+
 async function startCluster(): Promise<TestProcess> {
 	const cluster = directory.start(['cluster']);
 	await cluster.waitForLog(/Ctrl\+C stops them$/m);
@@ -101,6 +111,8 @@ test('replicas can be left running at /quit, and another user can restart and st
 	const [, advice = ''] = /; start one: npx paxos-chat (.*)\n/.exec(stderr) ?? [];
 	const cluster = directory.start([...advice.split(' '), '1']);
 	await cluster.waitForLog(/ r1 running: Ctrl\+C stops them$/m);
+	// The cluster command now owns the replicas, although they have no quorum yet.
+	await untilDisowned(bob);
 	expect(await directory.run(advice.split(' '))).toMatchObject({
 		code: 0,
 		stderr: 'started r0 r2 (the others were already running); to stop them: npx paxos-chat stop\n',
@@ -108,7 +120,6 @@ test('replicas can be left running at /quit, and another user can restart and st
 	await bob.waitUntil(/up 3\/3/);
 	await bob.type('once more\r');
 	await bob.waitUntil(/bob ✓ once more/);
-	// The cluster command now owns the replicas.
 	bob.write('\u0003');
 	expect(await bob.waitUntil(/Ctrl\+C again quits/)).not.toContain('stops the replicas');
 	bob.write('\u0003');
