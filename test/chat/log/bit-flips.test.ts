@@ -8,6 +8,7 @@ import type {Request} from '../../../source/chat/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {defaultOptions, Replica} from '../../../source/consensus/index.ts';
 import {Random} from '../../../source/simulation/random.ts';
+import {testSeed} from '../../support/seed.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {createSampleReplica, openJournalLengths, replaceDirectory, startStorage} from './sample-replica.ts';
 
@@ -153,7 +154,7 @@ test.each([
 		const {data, names, restore, healthy} = await createFiles(isKilled);
 		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log', '.segment'])
 			expect(names.some(name => name.endsWith(file))).toBe(true);
-		const random = new Random(isKilled ? 1 : 2);
+		const random = new Random(testSeed + (isKilled ? 0 : 1));
 		const outcomes: Partial<Record<Outcome, number>> = {};
 		const silent: string[] = [];
 		for (let flip = 0; flip < flipCount / 2; flip++) {

@@ -20,6 +20,7 @@ import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {type DiskFaultPlan, type Image, SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {redactLog} from '../../support/redact-log.ts';
+import {testSeed} from '../../support/seed.ts';
 import {dataDirectory as data, identity, LoneReplica, path, paths} from './lone-replica.ts';
 import {hostWithoutTimers, openStorage} from './sample-replica.ts';
 
@@ -143,7 +144,7 @@ const referenceLog = new ReferenceLog();
 test(
 	`a replica directory keeps everything that peers rely on, across ${stateCount} power cut states`,
 	async () => {
-		for (let seed = 1; counts.states < stateCount; seed++) {
+		for (let seed = testSeed; counts.states < stateCount; seed++) {
 			const history = new CrashHistory(seed);
 			try {
 				await history.play();
