@@ -104,14 +104,15 @@ describe('imports', () => {
 	});
 
 	test('form no cycles', () => {
+		const imports = new Map(program.map(path => [path, importsOf(path)]));
 		const isInCycle = (start: string): boolean => {
 			const seen = new Set<string>();
-			const queue = [...importsOf(start)];
+			const queue = [...imports.get(start)!];
 			for (let path = queue.pop(); path !== undefined; path = queue.pop()) {
 				if (path === start) return true;
-				if (seen.has(path) || !program.includes(path)) continue;
+				if (seen.has(path) || !imports.has(path)) continue;
 				seen.add(path);
-				queue.push(...importsOf(path));
+				queue.push(...imports.get(path)!);
 			}
 
 			return false;
