@@ -62,12 +62,10 @@ export class TestProcess {
 		return this;
 	}
 
-	/** Sends a signal, and resolves with the result and the milliseconds until exit. */
-	async stop(signal: NodeJS.Signals): Promise<ExitResult & {readonly ms: number}> {
-		const start = performance.now();
+	/** Sends a signal, and resolves with the result once the process has exited. */
+	stop(signal: NodeJS.Signals): Promise<ExitResult> {
 		this.process.kill(signal);
-		const result = await this.exited;
-		return {...result, ms: performance.now() - start};
+		return this.exited;
 	}
 }
 

@@ -97,7 +97,7 @@ describe('limits of safeText', () => {
 		expect(safeLine(lines(30))).toBe(lines(30).replaceAll('\n', '⏎'));
 	});
 
-	test('handles a megabyte of control sequences within seconds', () => {
+	test('handles a megabyte of control sequences', () => {
 		for (const sequence of ['\x1b[', '\x1b]', '\x1b[1', '\u0301', '👩\u200d', '\x9d\x1b', '[', ';\x1b[?'])
 			expect(Array.from(safeText(sequence.repeat(300_000))).length).toBeLessThanOrEqual(4096);
 	});

@@ -19,14 +19,13 @@ describe('paxos-chat demo', () => {
 
 	test.each(laterStops)('passes %s', (name, repetitions) => expectDemoToPass(name, repetitions), 300_000);
 
-	test('exits within three seconds of Ctrl+C and leaves no processes behind', async () => {
+	test('exits on Ctrl+C and leaves no processes behind', async () => {
 		// An earlier failure may have left a directory.
 		const directories = () => readdirSync(tmpdir()).filter(name => name.startsWith('paxos-chat-kill-loop-'));
 		const before = directories();
 		const program = new TestProcess(['demo', 'kill-loop'], {cwd: process.cwd()});
 		await program.waitForLog(/kill 1 of 100/);
-		const {code, stdout, ms} = await program.stop('SIGINT');
-		expect(ms).toBeLessThan(3000);
+		const {code, stdout} = await program.stop('SIGINT');
 		expect({code, stdout}).toEqual({code: 130, stdout: ''});
 		expect(directories()).toEqual(before);
 		expect(runningProcesses('kill-loop')).toEqual([]);

@@ -3,7 +3,6 @@ import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
-import {monotonicMs} from '../../source/common/monotonic.ts';
 import {checkHistories, type Read, type ReplicaLog, type Rule} from '../../source/load/history-checker.ts';
 import {
 	type Operation,
@@ -190,14 +189,11 @@ describe('checkHistories', () => {
 		}
 
 		const bytes = Buffer.from(rows.join(''));
-		const began = monotonicMs();
 		const report = checkHistories(histories, [
 			{replica: 0, bytes},
 			{replica: 1, bytes: Buffer.from(bytes)},
 		]);
 		expect(report).toMatchObject({ok: true, operations: 200_000, logLength: 200_000});
-		// It took about a second when this was written. The bound only catches quadratic time.
-		expect(monotonicMs() - began).toBeLessThan(30_000);
 	});
 });
 

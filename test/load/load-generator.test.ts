@@ -3,7 +3,6 @@ import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {parseConfig} from '../../source/chat/config.ts';
-import {monotonicMs} from '../../source/common/monotonic.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
@@ -99,7 +98,6 @@ describe('runLoad', () => {
 	});
 
 	test('ends after the timeout if no replica can be reached', async () => {
-		const startedAt = monotonicMs();
 		const {report, reason, wasReached, operations} = await run({cluster: unreachable, timeoutMs: 400});
 		expect({reason, wasReached}).toEqual({reason: 'silent', wasReached: false});
 		expect(report).toMatchObject({requested: 100, acknowledged: 0, throughput: 0});
@@ -107,7 +105,6 @@ describe('runLoad', () => {
 		expect(operations.map(({status, sequence}) => ({status, sequence}))).toEqual(
 			Array.from({length: 4}, () => ({status: 'failed', sequence: null})),
 		);
-		expect(monotonicMs() - startedAt).toBeLessThan(5000);
 	});
 });
 

@@ -17,6 +17,7 @@ import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
 import {createSocketServer} from '../../../source/common/sockets/socket-server.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {pollUntil} from '../../support/wait.ts';
 import {healthyState, okOf, refusedOf} from '../client/fake-replica.ts';
 import {viewEntered} from '../client/fixtures.ts';
 import {
@@ -40,9 +41,7 @@ import {
 	waitForClose,
 } from './fixtures.ts';
 
-async function until(condition: () => boolean): Promise<void> {
-	while (!condition()) await new Promise(resolve => setImmediate(resolve));
-}
+const until = (condition: () => boolean) => pollUntil(condition, `${condition}`, 1);
 
 const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
 
@@ -841,9 +840,12 @@ describe('ClientEndpoint: close', () => {
 		);
 		await once(socket, 'data');
 		socket.pause();
-		const before = performance.now();
-		await endpoint.close();
-		expect(performance.now() - before).toBeLessThan(1900);
+		jest.useFakeTimers({doNotFake: ['nextTick', 'setImmediate']});
+		const closed = endpoint.close();
+		jest.advanceTimersByTime(1000);
+		// This discards all later timers, such as the one with which `ws` would give up.
+		jest.useRealTimers();
+		await closed;
 		socket.destroy();
 	});
 });

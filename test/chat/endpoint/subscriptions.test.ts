@@ -9,6 +9,7 @@ import type {EncodedMessagePage, MessagePage, MessageRange} from '../../../sourc
 import {isLoad, isPrivate, loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {rangeOf} from '../../support/message-range.ts';
+import {pollUntil} from '../../support/wait.ts';
 import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
@@ -442,7 +443,7 @@ describe('Subscriptions with real connections', () => {
 		slow.send('42["subscribe",{"after":0}]');
 		quick.socket.emit('subscribe', {after: 0});
 		expect(await quick.next('messages')).toEqual({after: 0, end: 0, messages: [], isLive: true});
-		while (!isLive) await nextTurn();
+		await pollUntil(() => isLive, 'a live subscription');
 		tcpOf(slow).pause();
 		const publish = async (count: number) => {
 			fixture.endpoint.publishMessages(fixture.log.write(count, 'x'.repeat(1000)));
@@ -454,12 +455,12 @@ describe('Subscriptions with real connections', () => {
 		// The slow subscriber resumes reading while more messages are published.
 		tcpOf(slow).resume();
 		for (let batch = 0; batch < 20; batch++) await publish(10);
-		while (received.length < fixture.log.messages.length) await nextTurn();
+		await pollUntil(() => received.length >= fixture.log.messages.length, 'all messages');
 		expect(received).toEqual(fixture.log.messages.map(({position}) => position));
 		expect(pages).toBeGreaterThan(5);
 		expect(isLive).toBe(true);
 		await publish(1);
-		while (received.length < fixture.log.messages.length) await nextTurn();
+		await pollUntil(() => received.length >= fixture.log.messages.length, 'all messages');
 	});
 
 	test('sends messages once and in order when they are published at random times', async () => {

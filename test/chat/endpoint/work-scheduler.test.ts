@@ -1,6 +1,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {afterEach, expect, jest, test} from '@jest/globals';
 import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
+import {pollUntil} from '../../support/wait.ts';
 
 const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );
@@ -28,7 +29,7 @@ test('gives short tasks as much time as a broadcast took', async () => {
 	};
 	for (let count = 0; count < 4; count++) scheduler.addBroadcast(work('M', 2));
 	for (let count = 0; count < 6; count++) scheduler.add(['10.0.0.1'], work('s', 0.5));
-	while (order.length < 10) await nextTurn();
+	await pollUntil(() => order.length >= 10, 'all tasks');
 	expect(order).toBe('MssssMssMM');
 });
 
@@ -71,7 +72,7 @@ test('accounts for deferred work', async () => {
 	for (let count = 0; count < 20; count++) scheduler.add(['10.0.0.1'], () => done++, 1);
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(5);
-	while (done < 20) await nextTurn();
+	await pollUntil(() => done >= 20, 'all tasks');
 });
 
 test('accounts for work that a packet triggers on the next tick', async () => {
@@ -85,7 +86,7 @@ test('accounts for work that a packet triggers on the next tick', async () => {
 	await nextTurn();
 	expect(done).toBeLessThanOrEqual(3);
 	// Drain the queue, or the remaining work would spin forever in a later test that freezes the clock.
-	while (done < 20) await nextTurn();
+	await pollUntil(() => done >= 20, 'all tasks');
 });
 
 test("starts no other work until the previous task's promise resolves", async () => {

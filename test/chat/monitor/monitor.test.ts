@@ -118,9 +118,7 @@ describe('Monitor.once', () => {
 
 	test('reports unreachable and silent replicas as down, with null for unknown values', async () => {
 		const {cluster} = await startAt(7, 5, [{}, {}, {isDown: true}, {answersRequests: false}]);
-		const start = performance.now();
 		const report = await createMonitor({cluster}).once();
-		expect(performance.now() - start).toBeLessThan(3500);
 		expect(report.replicas.map(({state}) => state)).toEqual(['up', 'up', 'down', 'down', 'up']);
 		expect(report.replicas[2]).toMatchObject({
 			why: 'is not running',

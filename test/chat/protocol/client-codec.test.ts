@@ -469,13 +469,13 @@ test('rejects messages that are out of order or outside the range of the page', 
 	expect(decode([], 3, 2)).toBeUndefined();
 });
 
-test('stops at the first of a million invalid items', () => {
-	const invalidItems = Array.from({length: 1_000_000}, () => 0);
-	const before = performance.now();
+test('stops at the first invalid item of a list', () => {
+	let secondItemReads = 0;
+	const invalidItems = Object.defineProperty([0, 0], 1, {get: () => secondItemReads++});
 	expect(wire.decodeAttachSessions({secrets: invalidItems})).toBeUndefined();
 	expect(wire.decodeEvents(invalidItems)).toBeUndefined();
 	expect(wire.decodeRequests(invalidItems, attached)).toBeUndefined();
-	expect(performance.now() - before).toBeLessThan(10_000);
+	expect(secondItemReads).toBe(0);
 });
 
 test('the presence of a user in too many rooms is truncated to the first rooms', () => {

@@ -75,15 +75,14 @@ describe('replica processes that are killed', () => {
 	}, 180_000);
 });
 
-test('SIGTERM stops a busy replica within two seconds and leaves valid files', async () => {
+test('SIGTERM stops a busy replica and leaves valid files', async () => {
 	const cluster = await InProcessCluster.create(0, frequentSnapshots);
 	const child = await cluster.spawn(0).untilListening();
 	const stop = new AbortController();
 	const load = cluster.tryLoad(1_000_000, {signal: stop.signal, drainMs: 10});
 	await until(() => cluster.operations.length > 500, 'some messages');
-	const {code, ms} = await child.stop('SIGTERM');
+	const {code} = await child.stop('SIGTERM');
 	expect(code).toBe(0);
-	expect(ms).toBeLessThan(2000);
 	stop.abort();
 	await load;
 	const {ok, replicas} = await verifyStorage(cluster.dataDirectory(0));

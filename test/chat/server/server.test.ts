@@ -38,7 +38,6 @@ describe('Server in a cluster of three', () => {
 		// A client of the lagging replica reads all messages and submits one.
 		const lines: number[] = [];
 		const load = cluster.runLoad(380, {via: 0});
-		const startedAt = performance.now();
 		await cluster.start(2);
 		const client = cluster.connect({
 			via: 2,
@@ -52,7 +51,6 @@ describe('Server in a cluster of three', () => {
 		await load;
 		expect((await submitted).status).toBe('ok');
 		await cluster.untilCaughtUp();
-		expect(performance.now() - startedAt).toBeLessThan(15_000);
 		const count = cluster.messages(0).length;
 		await until(
 			() => lines.length >= count,

@@ -1,9 +1,9 @@
 import {once} from 'node:events';
-import {connect} from 'node:net';
+import {connect, Socket} from 'node:net';
 import {setTimeout as pause} from 'node:timers/promises';
 import {setFlagsFromString} from 'node:v8';
 import {runInNewContext} from 'node:vm';
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import type {WebSocket} from 'ws';
 import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
@@ -162,7 +162,8 @@ describe('PeerTransport: connections', () => {
 		);
 		await two.close();
 		const areReported = () => zero.disconnected.length > 0 && one.disconnected.length > 0;
-		await until(areReported, 'the disconnection');
+		// Count turns of the event loop, far too few for a ping to time out.
+		for (let turn = 0; turn < 1000 && !areReported(); turn++) await new Promise(setImmediate);
 		expect([zero.connectedPeers, one.connectedPeers, zero.disconnected, one.disconnected]).toEqual([
 			[1],
 			[0],
@@ -750,20 +751,17 @@ describe('PeerTransport: performance', () => {
 		expect(written() - before).toBeGreaterThan(2000);
 	});
 
-	test('has a round trip of a fraction of a millisecond', async () => {
-		const [zero, one] = await connectPeers(2);
-		const times: number[] = [];
-		for (let round = 1; round <= 500; round++) {
-			const start = performance.now();
-			zero.transport.broadcast([vote(round)]);
-			while (one.received.length < round) await new Promise(setImmediate);
-			one.transport.broadcast([vote(round)]);
-			while (zero.received.length < round) await new Promise(setImmediate);
-			times.push(performance.now() - start);
-		}
-		times.sort((first, second) => first - second);
-		// Measured: 0.1 ms, or 40 ms without TCP_NODELAY.
-		expect(times[250]).toBeLessThan(5);
+	test('sets TCP_NODELAY at both ends, without which a round trip takes 40 ms', async () => {
+		const setNoDelay = jest.spyOn(Socket.prototype, 'setNoDelay');
+		onCleanup(() => setNoDelay.mockRestore());
+		const accepted = (await connectPeers(2)).flatMap(({connections}) => [...connections]);
+		const {contexts, calls} = setNoDelay.mock;
+		const settings = new Map(
+			calls.map(([isOn = true], index) => [(contexts[index] as Socket).localPort, isOn]),
+		);
+		expect(accepted).not.toHaveLength(0);
+		for (const {localPort, remotePort} of accepted)
+			expect([settings.get(localPort), settings.get(remotePort)]).toEqual([true, true]);
 	});
 
 	test('delivers a whole window in order without closing the connection', async () => {
