@@ -1,5 +1,6 @@
 import {performance} from 'node:perf_hooks';
 import {setTimeout as sleep} from 'node:timers/promises';
+import {onCleanup} from './cleanup.ts';
 
 /**
  * How long a test waits for a condition. This only ends a wait that will never succeed, so it is generous, but
@@ -10,18 +11,27 @@ export const waitTimeoutMs = 60_000;
 // Bound now, because some tests move the clock.
 const now = performance.now.bind(performance);
 
-/** Polls until a condition holds. Rejects after `waitTimeoutMs` with an error that includes the description. */
+/** Polls until a condition holds. Rejects with the description after `waitTimeoutMs`, or when the test ends. */
 export async function pollUntil(
 	isTrue: () => boolean | Promise<boolean>,
 	description: string | (() => string),
 	intervalMs = 5,
 ): Promise<void> {
-	const end = now() + waitTimeoutMs;
-	while (!(await isTrue())) {
-		if (now() > end)
-			throw new Error(
-				`timed out waiting for: ${typeof description === 'string' ? description : description()}`,
-			);
-		await sleep(intervalMs);
+	const message = () =>
+		`timed out waiting for: ${typeof description === 'string' ? description : description()}`;
+	let end = now() + waitTimeoutMs;
+	let isWaiting = true;
+	onCleanup(() => {
+		end = 0;
+		// Jest ignores the errors of a test that has timed out.
+		if (isWaiting) process.stderr.write(`${message()}\n`);
+	});
+	try {
+		while (!(await isTrue())) {
+			if (now() > end) throw new Error(message());
+			await sleep(intervalMs);
+		}
+	} finally {
+		isWaiting = false;
 	}
 }
