@@ -21,6 +21,7 @@ export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/
 export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
 export {createPrivateFile, readMountedFile, systemDisk} from './disk/system-disk.ts';
+export {writeAt} from './disk/write-at.ts';
 export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';
 export {createStorage} from './journal/create-storage.ts';
 export {decodeEntry} from './journal/entry-codec.ts';

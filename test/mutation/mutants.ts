@@ -936,7 +936,7 @@ const storageMutants: readonly Mutant[] = [
 			'await file.truncate(end.bytes);',
 		],
 	),
-	...mutantsOf('source/chat/log/write-at.ts', [
+	...mutantsOf('source/replication/disk/write-at.ts', [
 		'the chat log ignores a short write',
 		'test chat/log/power-cuts',
 		'from += count;',

@@ -3,14 +3,13 @@ import {UserError} from '../../common/errors.ts';
 import {adviceFor} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
 import type {LogFile, LogFileSystem, LogPoint} from '../../replication/index.ts';
-import {nextHash} from '../../replication/index.ts';
+import {nextHash, writeAt} from '../../replication/index.ts';
 import {type MessageRange, type SlotReport, slotsAround} from '../protocol/events.ts';
 import {kindOf} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {findText, type RedactedSlot, type RedactedSlots, withoutTexts} from '../state/redaction.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots} from './log-file.ts';
-import {writeAt} from './write-at.ts';
 
 /**
  * The distance between marks, the log's sparse index. Reads and checks always cover whole mark-to-mark

@@ -4,7 +4,13 @@ import {storageLostCode, UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
-import {type LogFile, type LogPoint, type ReadableFile, systemDisk} from '../../replication/index.ts';
+import {
+	type LogFile,
+	type LogPoint,
+	type ReadableFile,
+	systemDisk,
+	writeAt,
+} from '../../replication/index.ts';
 import {replicaPaths} from '../directory/paths.ts';
 import {decodeLogLines, findLogVersion} from '../state/log-lines.ts';
 import {latestLogVersion} from '../state/log-version.ts';
@@ -12,7 +18,6 @@ import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../state/redaction.ts';
 import {readRedactions} from './redactions.ts';
-import {writeAt} from './write-at.ts';
 
 /** The size of one read, small enough to verify in a few milliseconds. */
 const chunkBytes = 65_536;

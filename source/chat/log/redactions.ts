@@ -7,9 +7,8 @@ import {dirname} from 'node:path';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
-import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../replication/index.ts';
+import {decodeChecksummed, encodeChecksummed, writeAt, writeAtomically} from '../../replication/index.ts';
 import {decodeRedactedSlot, type RedactedSlot, type RedactedSlots} from '../state/redaction.ts';
-import {writeAt} from './write-at.ts';
 
 const newline = 10;
 

@@ -1,4 +1,4 @@
-import type {LogFile} from '../../replication/index.ts';
+import type {LogFile} from './disk.ts';
 
 /**
  * Writes synchronously to the page cache, resuming after short writes (as on a nearly full disk). Throws on
