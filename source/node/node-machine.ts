@@ -181,7 +181,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		else this.#sendPart(from, message);
 	}
 
-	/** Does nothing, because snapshot files are open only while they are read or written. */
+	/** Does nothing, because the replica closes the snapshot files. */
 	async close(): Promise<void> {}
 
 	/**

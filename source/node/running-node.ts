@@ -33,6 +33,7 @@ import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
+import {isSnapshotFile} from './snapshot-files.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {NodeError} from './types.ts';
 import {versionsOf} from './versions.ts';
@@ -112,6 +113,7 @@ export class RunningNode implements Node<unknown, unknown> {
 				describeRaise: version =>
 					`all members implement version ${version}: the log now requires it, and older code can no longer start`,
 			},
+			isCheckpointFile: isSnapshotFile,
 			sleptMs: environment.sleptMs,
 			log,
 			replayDiffers,
@@ -127,7 +129,7 @@ export class RunningNode implements Node<unknown, unknown> {
 					application,
 					identity,
 					path: directory.path,
-					host: environment,
+					host: {clock: environment.clock, disk: context.disk},
 					log,
 					onOutcome: (sequence, outcome) => {
 						if (node) node.#pending.answer(sequence, outcome);

@@ -1,5 +1,5 @@
 import {createHash, type Hash} from 'node:crypto';
-import {join} from 'node:path';
+import {basename, join} from 'node:path';
 import {storageLostError} from '../common/errors.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
@@ -136,6 +136,9 @@ export class SnapshotFiles {
 		return join(this.#directory, nameOf(slot));
 	}
 }
+
+/** Returns whether the path is that of a complete snapshot. */
+export const isSnapshotFile = (path: string): boolean => /^snapshot-\d+$/.test(basename(path));
 
 const namePrefix = 'snapshot-';
 const nameOf = (slot: Slot): string => `${namePrefix}${slot}`;

@@ -1,4 +1,5 @@
 import type {Configuration, Decision, ReplicaId, Slot} from '../consensus/index.ts';
+import type {Disk} from './disk/disk.ts';
 import type {LogPoint} from './journal/log-point.ts';
 import type {PeerAddress} from './wire/network.ts';
 import type {LogVersion} from './wire/versions.ts';
@@ -97,6 +98,8 @@ export type MachineContext<Transfer> = {
 	readonly start: LogPoint;
 	/** A number that grows with every start of this replica. */
 	readonly run: number;
+	/** The disk through which checkpoint files must be changed; see `ReplicaSetup.isCheckpointFile`. */
+	readonly disk: Disk;
 	/** The channel for state transfers. Usable from the first call of `fetchState` or `onTransfer`. */
 	readonly transfers: TransferChannel<Transfer>;
 	/**

@@ -44,6 +44,11 @@ function applyChange(entries: Map<string, Inode>, change: DirectoryChange): void
 	}
 }
 
+function flushDirectory(directory: SimulatedDirectory): void {
+	directory.durableEntries = new Map(directory.entries);
+	directory.changes = [];
+}
+
 /** Disk faults to inject. Bytes and syncs are counted from the call of `planFaults`. */
 export type DiskFaultPlan = {
 	/** Bytes until the disk is full. The write that reaches the limit is cut short; the next one fails. */
@@ -114,6 +119,15 @@ export class SimulatedDisk implements Disk {
 		const next = new SimulatedDisk(this.#random, new Map());
 		next.#root = this.#root;
 		return next;
+	}
+
+	/**
+	 * Deletes a file, or replaces it with an equal copy, as another program might. The change is durable at once,
+	 * and open descriptors keep the original.
+	 */
+	displace(path: string, how: 'deleted' | 'replaced'): void {
+		this.#changeDirectory(path, how === 'replaced' ? newFile(this.contentOf(path)) : undefined);
+		flushDirectory(this.#parentDirectory(path));
 	}
 
 	/** Returns a disk image chosen at random from those that a power cut could leave behind now. */
@@ -293,8 +307,7 @@ export class SimulatedDisk implements Disk {
 		this.#promise(() => {
 			const directory = this.#findInode(path);
 			if (!directory || !isDirectory(directory)) throw errorWithCode('ENOENT', `no such directory, ${path}`);
-			directory.durableEntries = new Map(directory.entries);
-			directory.changes = [];
+			flushDirectory(directory);
 		}, path);
 
 	openLog: LogFileSystem['openLog'] = async path => {
@@ -311,6 +324,7 @@ export class SimulatedDisk implements Disk {
 	#logFile(fd: number): LogFile {
 		const {file} = this.#handleOf(fd);
 		return {
+			isAt: path => this.#findInode(path) === file,
 			size: async () => file.cachedContent.length,
 			read: async (buffer, offset, length, position) => ({
 				bytesRead: file.cachedContent.subarray(position, position + length).copy(buffer, offset),

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ApplyContext} from '../../source/node/index.ts';
-import {writeAtomically} from '../../source/replication/index.ts';
+import {writeAt} from '../../source/replication/index.ts';
 import {addressOf, SimulatedNodes} from './simulated-nodes.ts';
 
 const hourMs = 3_600_000;
@@ -117,16 +117,20 @@ describe('a snapshot that is damaged while its node runs', () => {
 		await world.runFor(1000);
 		world.machines[1]!.crash();
 		const {disk} = world.machines[0]!;
-		for (const [path, content] of disk.contents()) {
-			if (!path.includes('snapshot-')) continue;
-			const damaged = damage(content);
-			await (damaged ? writeAtomically(path, damaged, disk) : disk.removeAll(path));
-		}
+		const [path, content] = [...disk.contents()].findLast(([name]) => /snapshot-\d+$/.test(name))!;
+		const damaged = damage(content);
+		if (damaged) {
+			const file = await disk.openLog(path);
+			await file.truncate(0);
+			writeAt(file, damaged, 0);
+		} else disk.displace(path, 'deleted');
 
 		// The two running nodes are a majority, and the one that is behind has no other source.
 		const behind = await world.start(2);
 		expect(await world.result(behind.submit('command'))).toBe(4);
-		expect(world.lines[0]!.filter(line => /snapshot-\d+ is (damaged|missing)/.test(line))).toHaveLength(1);
+		expect(world.lines[0]!.filter(line => /snapshot-\d+ (is damaged|was deleted)/.test(line))).toHaveLength(
+			1,
+		);
 		await world.start(0);
 	});
 });

@@ -55,7 +55,12 @@ const suddenFaults = {
 } as const;
 export type SuddenFault = keyof typeof suddenFaults;
 
-export const faultKinds = {...continuousFaults, ...suddenFaults};
+export const faultKinds = {
+	...continuousFaults,
+	...suddenFaults,
+	'displaced file':
+		'files of running replicas are deleted or replaced, and power fails once they are written back',
+};
 
 /** The fault rates and timing parameters of one simulation. */
 export type FaultProfile = {

@@ -3,6 +3,7 @@ import {majorityOf, viewsBetween} from '../../source/consensus/views.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {diskFaultChances} from './disk-faults.ts';
+import {displaceFiles} from './displaced-files.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
@@ -343,6 +344,7 @@ class SimulationRun {
 			await this.#checkService();
 			await this.#waitForDisks();
 			this.#compareLogs();
+			if (this.#config.profile === 'crashes') await this.#checkDisplacedFiles();
 		});
 		const {highestView} = simulation;
 		return {
@@ -475,6 +477,22 @@ class SimulationRun {
 		const changes = viewsBetween(this.#viewAfterRecovery, simulation.highestView);
 		if (changes > 2 * simulation.replicas)
 			throw new InvariantViolation('stable view', `${changes} view changes although a majority is healthy`);
+	}
+
+	/**
+	 * Displaces files under load, and checks that the replicas recover everything after a power cut. This is a
+	 * phase of its own, because a crash before a file is written back is simply a loss of storage.
+	 */
+	async #checkDisplacedFiles() {
+		const simulation = this.#simulation;
+		const machines = this.#healthyReplicas.map(id => simulation.machines[id]!);
+		for (const client of this.#clients) client.chat(Number.POSITIVE_INFINITY, 100);
+		await displaceFiles(simulation, machines);
+		for (const client of this.#clients) client.stopChatting();
+		for (const machine of machines) machine.crash({isPowerCut: true});
+		for (const machine of machines) machine.start();
+		await simulation.settle();
+		await this.#waitForResults('after files were displaced');
 	}
 
 	/** Waits until all clients have results and all healthy replicas have caught up. */

@@ -17,6 +17,7 @@ import {
 	type ReplicaId,
 	type Slot,
 } from '../../source/consensus/index.ts';
+import {copySuffix} from '../../source/replication/disk/kept-file.ts';
 import {decodeEntry} from '../../source/replication/journal/entry-codec.ts';
 import {payloadOf, recordAt} from '../../source/replication/journal/record.ts';
 import type {CoreTracer} from '../../source/replication/replica/replica-setup.ts';
@@ -299,7 +300,8 @@ export class RunningChatReplica {
 	/**
 	 * Reports durable entries to the checker. They are read from the disk rather than taken from the replica.
 	 */
-	#onSynced(path: string, content: Buffer): void {
+	#onSynced(openedAs: string, content: Buffer): void {
+		const path = openedAs.replace(copySuffix, '').replace('.new', '');
 		const {checker, coverageTracker, trace} = this.#simulation;
 		const {id, paths} = this.#machine;
 		if (path === paths.chatLog) {
@@ -308,6 +310,8 @@ export class RunningChatReplica {
 		}
 
 		if (!path.includes('.segment')) return;
+		// The segments of earlier runs hold nothing new.
+		if (openedAs.endsWith(copySuffix) && !this.#segmentOffsets.has(path)) return;
 		let offset = this.#segmentOffsets.get(path) ?? 0;
 		for (let record = recordAt(content, offset); record; record = recordAt(content, offset)) {
 			offset += record.bytes.length;

@@ -57,6 +57,7 @@ export async function startChatReplica(
 		settings: cluster,
 		directory,
 		identity: {cluster: directory.clusterId, id, storageId: directory.storageId},
+		isCheckpointFile: path => path === directory.chatLog || path === directory.redactions,
 		peers: cluster.replicas,
 		secret: directory.secret,
 		protocol: {...chatCodecs, version: protocolVersion, oldestVersion, rules: rulesHash(cluster)},
@@ -70,8 +71,8 @@ export async function startChatReplica(
 		diverged: divergence => stateDiverged(directory, id, divergence),
 	};
 	let initialFreeBytes = Number.POSITIVE_INFINITY;
-	const replica: RunningChat = await startReplica(setup, async ({start, transfers, guard, fail}) => {
-		const {clock, disk} = environment;
+	const replica: RunningChat = await startReplica(setup, async ({start, disk, transfers, guard, fail}) => {
+		const {clock} = environment;
 		// Measure before listening, so that a replica with a full disk never accepts a message.
 		if (cluster.reserveBytes > 0) initialFreeBytes = await freeBytesIn(disk, directory);
 		const {state, founding, chatLog} = await recoverChat({
@@ -88,7 +89,7 @@ export async function startChatReplica(
 			storage: new ChatFiles({
 				chatLog,
 				paths: directory,
-				host: environment,
+				host: {clock, disk},
 				scrubMs: cluster.scrubMs,
 				guard,
 				fail,

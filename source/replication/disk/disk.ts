@@ -78,6 +78,8 @@ export type ReadableFile = {
 /** An open file that a state machine appends to. */
 export type LogFile = ReadableFile & {
 	size(): Promise<number>;
+	/** Returns whether `path` names this very file, which it does not after a deletion or replacement. */
+	isAt(path: string): boolean;
 	/**
 	 * Writes synchronously into the page cache. Returns the number of bytes written, or throws a system error.
 	 */

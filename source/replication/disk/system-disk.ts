@@ -1,12 +1,22 @@
 import {randomBytes} from 'node:crypto';
-import {close, constants, existsSync, fdatasync, fsync, write, writeSync} from 'node:fs';
+import {
+	close,
+	constants,
+	existsSync,
+	fdatasync,
+	fstatSync,
+	fsync,
+	lstatSync,
+	write,
+	writeSync,
+} from 'node:fs';
 import {link, mkdir, open, readdir, readFile, rename, rm, statfs, unlink} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {promisify} from 'node:util';
 import {UserError} from '../../common/errors.ts';
 import {canSyncDirectories} from '../../common/platform.ts';
 import {openRegular, openRegularDescriptor, withRegularFile} from '../../common/regular-file.ts';
-import {codeOf, retryWhenOutOfFiles, unlessMissing} from '../../common/system-errors.ts';
+import {codeOf, retryWhenOutOfFiles, toUserError, unlessMissing} from '../../common/system-errors.ts';
 import {lockDirectory, withLock} from './directory-lock.ts';
 import type {Disk, FileOperations, FileReader, LogFileSystem} from './disk.ts';
 import {writeDurably} from './disk.ts';
@@ -58,11 +68,20 @@ const reader: FileReader = {
 
 const logs: LogFileSystem = {
 	async openLog(path) {
-		const file = await openRegular(path, 'updateOrCreate');
+		const file = await retryWhenOutOfFiles(() => openRegular(path, 'updateOrCreate'));
 		return {
 			read: (buffer, offset, length, position) => file.read(buffer, offset, length, position),
 			size: async () => (await file.stat()).size,
 			write: (bytes, from, length, position) => writeSync(file.fd, bytes, from, length, position),
+			isAt(name) {
+				try {
+					const own = fstatSync(file.fd, {bigint: true});
+					const named = lstatSync(name, {bigint: true, throwIfNoEntry: false});
+					return named?.ino === own.ino && named.dev === own.dev;
+				} catch (error) {
+					throw toUserError(name, error);
+				}
+			},
 			async truncate(bytes) {
 				await file.truncate(bytes);
 				await file.chmod(0o600);

@@ -18,6 +18,8 @@ const zeros = Buffer.alloc(1 << 16);
 const segmentPath = (directory: string, number: number) =>
 	join(directory, `${String(number).padStart(8, '0')}.segment`);
 
+export const isSegmentName = (name: string): boolean => /^\d{8,}\.segment$/.test(name);
+
 /** Lists the segments in a directory, oldest first. */
 export async function listSegments(
 	reader: FileReader,
@@ -25,7 +27,7 @@ export async function listSegments(
 ): Promise<{number: number; path: string}[]> {
 	const names = await reader.list(directory);
 	return names
-		.filter(name => /^\d{8,}\.segment$/.test(name))
+		.filter(isSegmentName)
 		.map(name => ({number: Number.parseInt(name, 10), path: join(directory, name)}))
 		.sort((a, b) => a.number - b.number);
 }

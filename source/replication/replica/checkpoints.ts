@@ -1,6 +1,7 @@
 import type {Configuration, JournalEntry, Slot} from '../../consensus/index.ts';
 import type {Journal} from '../journal/journal.ts';
 import type {Checkpoint, StateMachine} from '../state-machine.ts';
+import type {FileKeeper} from './file-keeper.ts';
 import type {Lifecycle} from './lifecycle.ts';
 
 type CheckpointsOptions<Command> = {
@@ -15,6 +16,7 @@ type CheckpointsOptions<Command> = {
 		configuration: Configuration,
 		extraRetainBytes?: number,
 	): readonly JournalEntry<Command>[];
+	readonly files: Pick<FileKeeper, 'check'>;
 	readonly lifecycle: Pick<Lifecycle, 'isStopped' | 'fail'>;
 };
 
@@ -66,10 +68,12 @@ export class Checkpoints<Command> {
 	}
 
 	async #take(checkpoint: Checkpoint, appliedSlot: Slot, configuration: Configuration): Promise<void> {
-		const {compact, journal, lifecycle} = this.#options;
+		const {compact, files, journal, lifecycle} = this.#options;
 		const start = await checkpoint.persist();
 		// Wait for the next segment first, or votes would queue up behind the rotation.
 		await journal.readyToRotate();
+		// The journal may hold the only other copy of what a deleted file contains.
+		await files.check();
 		if (lifecycle.isStopped) return;
 		// The entries are collected last, so that they include the votes cast in the meantime.
 		await journal.rotate({start, entries: compact(appliedSlot, configuration, checkpoint.extraRetainBytes)});

@@ -28,6 +28,11 @@ export type ReplicaSetup<Command, Transfer> = {
 	 */
 	readonly directory: LockedDirectory;
 	readonly identity: ReplicaIdentity;
+	/**
+	 * Selects the files in the directory that the state machine needs for recovery. Like the journal, they are
+	 * held open, and written back if another program deletes or replaces them. Default: none.
+	 */
+	readonly isCheckpointFile?: (path: string) => boolean;
 	/** This replica's address, and the peers to try first. The state machine's replica set supersedes them. */
 	readonly peers: readonly PeerAddress[];
 	/** The key with which the replicas of the cluster authenticate each other. */

@@ -34,6 +34,7 @@ import {ClusterClock} from './cluster-clock.ts';
 import {type Divergence, DivergenceDetector} from './divergence-detector.ts';
 import type {DriverCallbacks} from './driver.ts';
 import {ReplicaDriver} from './driver.ts';
+import type {FileKeeper} from './file-keeper.ts';
 import {HandOver} from './hand-over.ts';
 import type {Lifecycle} from './lifecycle.ts';
 import {LinearizableReads} from './linearizable-reads.ts';
@@ -96,6 +97,7 @@ type Recovered<Command, Machine> = OpenMachine<Machine> & {
 	readonly lifecycle: Lifecycle;
 	readonly journal: Journal<Command>;
 	readonly lengths: JournalLengths;
+	readonly files: FileKeeper;
 	readonly entries: readonly JournalEntry<Command>[];
 };
 
@@ -122,6 +124,7 @@ export class RunningReplica<
 	readonly #setup: ReplicaSetup<Command, Transfer>;
 	readonly #lifecycle: Lifecycle;
 	readonly #journal: Journal<Command>;
+	readonly #files: FileKeeper;
 	readonly #batching: MessageBatching<PeerMessage<Command, Transfer>>;
 	readonly #handOver: HandOver<PeerMessage<Command, Transfer>>;
 	readonly #flowControl: FlowControl<Command, LibraryMessage | Transfer>;
@@ -158,6 +161,7 @@ export class RunningReplica<
 		this.#setup = setup;
 		this.#lifecycle = lifecycle;
 		this.#journal = journal;
+		this.#files = recovered.files;
 		this.machine = machine;
 		this.clusterClock = new ClusterClock({
 			wallClock: clock.time,
@@ -225,6 +229,7 @@ export class RunningReplica<
 			machine,
 			journal,
 			lifecycle,
+			files: this.#files,
 			compact: (...point) => this.#input(() => this.#driver.compact(...point)),
 		});
 		this.#results =
@@ -613,16 +618,20 @@ export class RunningReplica<
 		for (const observer of this.#observers) observer.onReport?.();
 		this.versions.raiseIfSupported();
 		this.#results?.record();
+		this.#files.check().catch(this.#lifecycle.fail);
 		this.peers.sendReport();
 	}
 
 	async #close(): Promise<void> {
+		// Retry failed copies now, because a sync may be waiting for one. Closing the files reports any error.
+		this.#files.check().catch(() => {});
 		// Close the peer transport first: that stops the listener, so clients fail over quickly.
 		await Promise.all([this.peers.close(), ...this.#observers.map(observer => observer.close?.())]);
 		await Promise.all([this.#checkpoints.close(), this.#releasing, this.#writingVerdict]);
 		const results = await Promise.allSettled([this.machine.close()]);
 		results.push(...(await Promise.allSettled([this.#journal.close()])));
 		results.push(...(await Promise.allSettled([this.#results?.close()])));
+		results.push(...(await Promise.allSettled([this.#files.close()])));
 		await this.#setup.directory.unlock();
 		for (const result of results) if (result.status === 'rejected') throw result.reason;
 	}

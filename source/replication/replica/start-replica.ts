@@ -6,6 +6,7 @@ import {openJournal} from '../journal/open-journal.ts';
 import {toCoreOptions} from '../settings.ts';
 import type {MachineContext, StateMachine, TransferChannel} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
+import {FileKeeper} from './file-keeper.ts';
 import {Lifecycle} from './lifecycle.ts';
 import {replayAndCompare} from './replay-check.ts';
 import type {ReplicaSetup} from './replica-setup.ts';
@@ -32,16 +33,26 @@ export async function startReplica<
 	const lifecycle = new Lifecycle();
 	const {fail, guard} = lifecycle;
 	directory.lost.catch(fail);
-	let cleanups: Array<() => Promise<void>> = [directory.unlock];
+	const files = new FileKeeper({
+		disk: environment.disk,
+		directory: directory.path,
+		storageId: identity.storageId,
+		isCheckpointFile: setup.isCheckpointFile,
+		lifecycle,
+		log,
+	});
+	const {disk} = files;
+	let cleanups: Array<() => Promise<void>> = [() => files.close(), directory.unlock];
 	try {
 		if (await environment.disk.exists(releaseMarkerPath(directory.path))) throw releasedError(identity.id);
 		const divergence = await readVerdict(environment.disk, directory.path, 'diverged');
 		if (divergence) throw setup.diverged(divergence);
 		const outdated = await readVerdict(environment.disk, directory.path, 'outdated');
 		if (outdated) throw olderCopyError(directory.path, identity.id, outdated.peer);
+		await files.open();
 		const transfers = deferredChannel(() => replica.transfers);
 		const open = async ({start, run}: JournalContent<Command>): Promise<OpenMachine<Machine>> => {
-			const machine = await openMachine({start, run, transfers, guard, fail});
+			const machine = await openMachine({start, run, disk, transfers, guard, fail});
 			cleanups.unshift(() => machine.close());
 			return {machine, checkpoint: {slot: machine.appliedSlot, configuration: machine.configuration}};
 		};
@@ -69,7 +80,7 @@ export async function startReplica<
 			});
 		};
 		const {journal, lengths, start, entries} = await openJournal({
-			host: environment,
+			host: {clock: environment.clock, disk},
 			directory: directory.path,
 			values: protocol.values,
 			segmentBytes: settings.segmentBytes,
@@ -82,6 +93,7 @@ export async function startReplica<
 		const replica: RunningReplica<Command, Transfer, Machine> = new RunningReplica(setup, {
 			lifecycle,
 			journal,
+			files,
 			lengths,
 			entries,
 			...opened,
