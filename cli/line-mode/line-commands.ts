@@ -1,14 +1,17 @@
-import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
-import {commandOf, isIndentedCommand, parseInput, slashNames} from '../../source/screen/slash-commands.ts';
+import type {LineContext, LineResult} from '../../source/screen/slash-commands/command.ts';
+import {
+	commandOf,
+	isIndentedCommand,
+	parseInput,
+	refusalOfRole,
+	slashNames,
+} from '../../source/screen/slash-commands.ts';
 
 /** Interprets a line typed in line mode as either a message or a slash command that works without the TUI. */
 export function runLine(
 	line: string,
-	state: LineState,
-	client: ClientSnapshot,
 	replicaCount: number,
-	statusText: string,
+	context: Omit<LineContext, 'numbers' | 'texts'>,
 ): LineResult {
 	if (isIndentedCommand(line))
 		return {lines: ['not sent: a command starts without a blank, and // begins a message with a slash']};
@@ -17,8 +20,10 @@ export function runLine(
 	if (parsed.type === 'text') return {message: {text: parsed.text}};
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;
+	const refusal = refusalOfRole(name, context);
+	if (refusal !== null) return {lines: [refusal]};
 	return (
-		commandOf(name).runInLineMode?.({state, client, ...values, statusText}) ?? {
+		commandOf(name).runInLineMode?.({...context, ...values}) ?? {
 			lines: [`/${name} is only available in the TUI; /help lists the line mode commands`],
 		}
 	);

@@ -290,13 +290,14 @@ class LineMode {
 		const {runLine} = await import('./line-commands.ts');
 		const client = this.#client.store.getSnapshot();
 		const connection = connectionTextFor(client.connection, this.#isMember);
-		const result = runLine(
-			text,
-			this.#state,
+		const result = runLine(text, 1 + Math.max(...this.#cluster.replicas.map(({id}) => id)), {
+			state: this.#state,
 			client,
-			1 + Math.max(...this.#cluster.replicas.map(({id}) => id)),
-			this.#isMember ? connection : `${connection}; for all replicas ${monitorAdvice(this.#flags)}`,
-		);
+			isMember: this.#isMember,
+			statusText: this.#isMember
+				? connection
+				: `${connection}; for all replicas ${monitorAdvice(this.#flags)}`,
+		});
 		for (const line of result.lines ?? []) log(line);
 		return result;
 	}

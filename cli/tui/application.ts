@@ -172,7 +172,7 @@ export class Application {
 		// Advise /restart where possible: a shell command typed into the chat would be sent as a message.
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && isOnOneMachine(cluster);
 		const saved = this.#settingsFile.read();
-		const chatView = saved.chatView ?? (isMember ? 'chat' : 'split');
+		const chatView = isMember ? 'chat' : (saved.chatView ?? 'split');
 		const inputHistory = await this.#inputHistory.read();
 		const screen = new ScreenController({
 			client: this.#client.store,

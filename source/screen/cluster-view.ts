@@ -30,6 +30,13 @@ export type SessionInfo = {
 	readonly startAdvice: string;
 };
 
+/** Who the user is and what they have opened, by default the chat. */
+export type SessionRole = Pick<SessionInfo, 'isMember' | 'isMonitor'> & Partial<Pick<SessionInfo, 'hasChat'>>;
+
+/** Whether the views of the cluster are unavailable, as they are to a member who has opened the chat. */
+export const hidesCluster = ({isMember, isMonitor, hasChat = true}: SessionRole): boolean =>
+	isMember && hasChat && !isMonitor;
+
 /** Everything that rendering and the reducer need in addition to `UiState`. */
 export type ScreenInput = {
 	readonly client: ClientSnapshot;

@@ -1,4 +1,4 @@
-import type {ScreenInput} from './cluster-view.ts';
+import {hidesCluster, type ScreenInput} from './cluster-view.ts';
 import {formatKeys} from './key-names.ts';
 import {keyScopesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
@@ -9,13 +9,13 @@ import {
 	distanceToName,
 	nameOf,
 	refusalOfCommand,
+	refusalOfRole,
 	type SlashName,
 	slashArgumentsOf,
 	slashNames,
 	usageOf,
 } from './slash-commands.ts';
 import type {UiState} from './state.ts';
-import {hidesCluster} from './update/display.ts';
 import type {Binding} from './update/key-table.ts';
 import {plainBindings} from './update/keys.ts';
 
@@ -50,11 +50,8 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		const refusal = refusalOfCommand(name, {state, input, numbers: {}, texts: {}});
 		return {group, usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
 	};
-	const isQuiet = hidesCluster(state, input);
-	const isListed = (name: SlashName) => {
-		const {needsSecret, isAboutCluster} = commandOf(name);
-		return !(input.info.isMember && needsSecret) && !(isQuiet && isAboutCluster);
-	};
+	const isQuiet = hidesCluster(input.info);
+	const isListed = (name: SlashName) => refusalOfRole(name, input.info) === null;
 	const commands = commandGroups.flatMap(([group, names]) =>
 		names.filter(isListed).map(name => entryOf(group, name)),
 	);

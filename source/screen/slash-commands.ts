@@ -1,5 +1,6 @@
+import {programName} from '../common/program-name.ts';
 import {suggestion} from '../common/suggestion.ts';
-import type {ScreenInput, SessionInfo} from './cluster-view.ts';
+import {hidesCluster, type ScreenInput, type SessionInfo, type SessionRole} from './cluster-view.ts';
 import {choice, replicaNumber} from './slash-commands/arguments.ts';
 import {chatCommands} from './slash-commands/chat.ts';
 import type {
@@ -20,8 +21,6 @@ import type {Completion, UiState, UpdateResult} from './state.ts';
 import {openMenu} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
-const onlyForOperators = 'only operators of the chat can do that';
-
 const helpCommands = {
 	help: {
 		description: 'all commands and keys; or one command',
@@ -33,12 +32,11 @@ const helpCommands = {
 		run: ({state, input, texts}: CommandContext): UpdateResult => {
 			const name = nameOf(texts.command);
 			if (name === undefined) return withEffects(openMenu(state));
-			const isForOthers = input.info.isMember && commandOf(name).needsSecret;
-			return showNotice(state, isForOthers ? `/${name}: ${onlyForOperators}` : describeCommand(name), input);
+			return showNotice(state, describeCommand(name, input.info), input);
 		},
-		runInLineMode: ({texts}: LineContext): LineResult => {
+		runInLineMode: ({texts, isMember}: LineContext): LineResult => {
 			const name = nameOf(texts.command);
-			if (name !== undefined) return {lines: [describeCommand(name)]};
+			if (name !== undefined) return {lines: [describeCommand(name, {isMember})]};
 			const lines = slashNames
 				.filter(each => commandOf(each).runInLineMode)
 				.map(each => `${usageOf(each)}: ${commandOf(each).description}`);
@@ -89,11 +87,18 @@ export const commandGroups = Object.entries(groups).map(
 	([group, commands]) => [group, Object.keys(commands) as readonly SlashName[]] as const,
 );
 
-/** Whether a command is offered to this user at all, given their role and --read-only. */
-export function isOffered(name: SlashName, {isMember, isReadOnly}: SessionInfo): boolean {
-	const {needsSecret, isAboutCluster, isWrite} = commandOf(name);
-	return !((needsSecret || isAboutCluster) && isMember) && !(isWrite && isReadOnly);
+/** Returns why a command is not for this user, or null if it is. Such a command is both hidden and refused. */
+export function refusalOfRole(name: SlashName, role: SessionRole): string | null {
+	const {isForOperators, isAboutCluster} = commandOf(name);
+	if (isForOperators && role.isMember) return 'only operators of the chat can do that';
+	return isAboutCluster && hidesCluster(role)
+		? `not part of the chat: run ${programName} monitor in a shell`
+		: null;
 }
+
+/** Whether a command is offered to this user at all, given their role and --read-only. */
+export const isOffered = (name: SlashName, info: SessionInfo): boolean =>
+	refusalOfRole(name, info) === null && !(commandOf(name).isWrite && info.isReadOnly);
 
 export const offeredCommands = (info: SessionInfo): readonly SlashName[] =>
 	slashNames.filter(name => isOffered(name, info));
@@ -139,14 +144,18 @@ export const usageOf = (name: SlashName): string =>
 		...slashArgumentsOf(name).map(each => (each.isOptional ? `[${each.name}]` : `<${each.name}>`)),
 	].join(' ');
 
-/** Returns a command's one-line help: syntax, description and example. */
-const describeCommand = (name: SlashName): string =>
-	`${usageOf(name)}: ${commandOf(name).description}; for example ${exampleOf(name)}`;
+/** Returns a command's one-line help: syntax, description and example, or why it is not for this user. */
+function describeCommand(name: SlashName, role: SessionRole): string {
+	const refusal = refusalOfRole(name, role);
+	if (refusal !== null) return `/${name}: ${refusal}`;
+	return `${usageOf(name)}: ${commandOf(name).description}; for example ${exampleOf(name)}`;
+}
 
 /** Returns why a command is currently unavailable, or null if it can run. */
 export function refusalOfCommand(name: SlashName, context: CommandContext): string | null {
-	const {isWrite, needsSecret, refusal} = commandOf(name);
-	if (needsSecret && context.input.info.isMember) return onlyForOperators;
+	const {isWrite, refusal} = commandOf(name);
+	const forbidden = refusalOfRole(name, context.input.info);
+	if (forbidden !== null) return forbidden;
 	return isWrite && context.input.info.isReadOnly
 		? 'read-only: restart without --read-only'
 		: (refusal?.(context) ?? null);

@@ -66,7 +66,8 @@ describe('a command prefix', () => {
 
 	test('in line mode matches only the commands that work there', () => {
 		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-		const run = (line: string) => runLine(line, state, input.client, 3, '');
+		const run = (line: string) =>
+			runLine(line, 3, {state, client: input.client, statusText: '', isMember: false});
 		expect(run('/j dev').state).toMatchObject({room: '#dev'});
 		expect(run('/kil').lines).toEqual([expect.stringMatching(/^unknown command .*\/help lists/)]);
 	});

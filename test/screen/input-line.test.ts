@@ -104,7 +104,9 @@ describe('a slash that may not mean a command', () => {
 
 	test('is not sent in line mode after a blank', () => {
 		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-		expect(runLine(' /msg bob the password', state, input.client, 3, '')).toEqual({
+		expect(
+			runLine(' /msg bob the password', 3, {state, client: input.client, statusText: '', isMember: false}),
+		).toEqual({
 			lines: [expect.stringMatching(/^not sent/)],
 		});
 	});

@@ -1,14 +1,16 @@
 import {describe, expect, test} from '@jest/globals';
+import {runLine} from '../../cli/line-mode/line-commands.ts';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {ScreenInput} from '../../source/screen/cluster-view.ts';
 import {entriesOf} from '../../source/screen/menu.ts';
-import {exampleOf, offeredCommands} from '../../source/screen/slash-commands.ts';
+import {exampleOf, offeredCommands, slashNames} from '../../source/screen/slash-commands.ts';
 import type {UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
 import {
 	applyEvents,
 	chatMessageOf,
 	downReplica,
+	enterLine,
 	monitoredReplicaOf,
 	news,
 	noon,
@@ -121,11 +123,46 @@ describe('the screen of a member', () => {
 		const input = inputOf();
 		expect(shownText(press(chat, 'shift+up up', input).state, input).match(numbers)).toEqual(['#500']);
 	});
+});
 
-	test('still shows the monitor to a member who asks for it by name', () => {
+describe('a command that is hidden from a member', () => {
+	const hiddenIn = ({info}: ScreenInput) => slashNames.filter(name => !offeredCommands(info).includes(name));
+	const refusal = expect.stringMatching(/only operators|paxos-chat monitor/);
+	const member = screenInputOf({info: {isMember: true}});
+	const monitor = screenInputOf({info: {isMember: true, isMonitor: true}});
+
+	test.each([
+		['chat', member],
+		['monitor', monitor],
+	] as const)('is refused, and missing from the menu, in paxos-chat %s', (view, input) => {
+		expect(hiddenIn(input)).toEqual(expect.arrayContaining(['batch', 'kill', 'redact']));
+		for (const name of hiddenIn(input)) {
+			const {state, effects} = enterLine(`${exampleOf(name)} `, input);
+			expect([name, state.toast?.text, state.overlay, effects]).toEqual([name, refusal, null, []]);
+		}
+
+		const listed = entriesOf('', uiStateOf({view}), input).flatMap(({run}) =>
+			'name' in run ? run.name : [],
+		);
+		expect(listed.toSorted()).toEqual(offeredCommands(input.info).toSorted());
+	});
+
+	test.each([...'KSRILH'])('is refused for the key %s', key => {
+		const {state, effects} = press(uiStateOf({view: 'monitor'}), key, monitor);
+		expect([state.toast?.text, state.overlay, effects]).toEqual([refusal, null, []]);
+	});
+
+	test('is refused in line mode', () => {
 		const input = inputOf();
-		const {state} = press(chat, "'/monitor' enter", input);
-		expect(pictureOf(state, input)).toContain('Replicas');
-		expect(press(state, 'shift+tab', input).state.view).toBe('log');
+		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
+		const context = {state, client: input.client, statusText: '', isMember: true};
+		for (const line of hiddenIn(input).flatMap(name => [exampleOf(name), `/help ${name}`]))
+			expect(runLine(line, 3, context)).toEqual({lines: [refusal]});
+	});
+
+	test('works in paxos-chat monitor if it only shows the replicas', () => {
+		const {state} = press(chat, "'/monitor' enter", monitor);
+		expect(pictureOf(state, monitor)).toContain('Replicas');
+		expect(press(state, 'shift+tab', monitor).state.view).toBe('log');
 	});
 });

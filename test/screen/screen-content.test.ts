@@ -415,7 +415,8 @@ describe('an invited member', () => {
 	test('is offered no command that needs the secret, and is told why', () => {
 		expect(textAfter("'/re' tab")).not.toMatch(/\/restart|\/redact/);
 		expect(textAfter("ctrl+g 'kill'")).not.toContain('/kill');
-		expect(textAfter("'/monitor ' enter")).not.toContain('K kill');
+		const monitor = screenInputOf({info: {isMember: true, isMonitor: true}});
+		expect(pictureOf(uiStateOf({view: 'monitor'}), monitor)).not.toContain('K kill');
 		expect(textAfter("'/kill' enter")).toContain('only operators of the chat can do that');
 	});
 });

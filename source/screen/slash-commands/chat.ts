@@ -1,5 +1,6 @@
 import {nick as nickType} from '../../chat/argument-types.ts';
 import {maxAwayLength} from '../../chat/protocol/events.ts';
+import {programName} from '../../common/program-name.ts';
 import {connectionText, isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {foldKey} from '../message-text/render-text.ts';
@@ -105,7 +106,7 @@ export const chatCommands = {
 		description: 'the connection, and whether the servers agree',
 		run: ({state, input}) => {
 			const servers = input.info.isMember
-				? '/monitor shows the servers'
+				? `${programName} monitor shows the servers`
 				: input.monitor.agreement.description;
 			return showNotice(state, `${connectionText(input)}; ${servers}`, input);
 		},

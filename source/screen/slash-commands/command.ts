@@ -78,9 +78,9 @@ export type SlashCommand = {
 	readonly asksUnless?: string;
 	/** The command sends a message or injects a fault, so --read-only disables it. */
 	readonly isWrite?: true;
-	/** The command requires the cluster secret, so it is hidden from members. */
-	readonly needsSecret?: true;
-	/** The command shows or exercises the replicas. It is not offered to members, but they can enter it. */
+	/** Members can neither see nor run the command. */
+	readonly isForOperators?: true;
+	/** The command is about the replicas, so it is hidden and refused if `hidesCluster` holds. */
 	readonly isAboutCluster?: true;
 	/** Returns why the command is currently unavailable, or null if it can run. */
 	readonly refusal?: (context: CommandContext) => string | null;
@@ -104,6 +104,7 @@ export type LineContext = {
 	readonly client: ClientSnapshot;
 	readonly numbers: ParsedValues['numbers'];
 	readonly texts: ParsedValues['texts'];
+	readonly isMember: boolean;
 	/** The answer to /status. */
 	readonly statusText: string;
 };

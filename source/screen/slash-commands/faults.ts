@@ -31,7 +31,7 @@ const faultCommand = (
 	...command,
 	keys: {panes: [key]},
 	isWrite: true,
-	needsSecret: true,
+	isForOperators: true,
 	refusal: context => refusalOf(faultOf(context), context.input),
 	run: context => {
 		const {state, input, skipConfirmation, isTyped} = context;

@@ -105,7 +105,7 @@ export const messageCommands = {
 		},
 	},
 	redact: {
-		needsSecret: true,
+		isForOperators: true,
 		description: "remove the text of anyone's message from all logs, such as a password",
 		arguments: [number],
 		example: '/redact 123',

@@ -19,7 +19,7 @@ export const loadCommands = {
 			{name: 'clients', number: wholeNumber, isOptional: true},
 		],
 		example: '/batch 20000 16',
-		isAboutCluster: true,
+		isForOperators: true,
 		isWrite: true,
 		refusal: ({state}) =>
 			isRunning(state.load) ? 'a load is already running: /load shows it, Ctrl+C there stops it' : null,

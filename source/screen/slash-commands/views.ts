@@ -52,7 +52,7 @@ export const viewCommands = {
 				? refusalOfView('split', state, input)
 				: `the window is too small: it needs ${splitSize.join('x')}`,
 	},
-	load: viewCommand('batch', 'progress and result of /batch'),
+	load: {...viewCommand('batch', 'progress and result of /batch'), isForOperators: true},
 	demo: {
 		description: 'present the cases of the assignment, or one scenario, on a cluster of its own',
 		isAboutCluster: true,

@@ -1,4 +1,4 @@
-import type {ScreenInput} from '../cluster-view.ts';
+import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
 import {type ScreenView, showsChat} from '../screen-size.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {showError, withEffects, withToast} from './results.ts';
@@ -32,13 +32,9 @@ export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenI
 	return showsChat(view) && !info.hasChat ? 'no chat is shown with --batch; Ctrl+C stops the load' : null;
 }
 
-/** Whether the screen says nothing of the cluster, as a member's does until they ask for one of its views. */
-export const hidesCluster = ({view}: UiState, {info}: ScreenInput): boolean =>
-	info.isMember && view === 'chat';
-
 /** Cycles through the views: chat, monitor, log, events and, if one was started, the load. */
 export function showNextView(state: UiState, input: ScreenInput): UiState {
-	if (hidesCluster(state, input)) return state;
+	if (hidesCluster(input.info)) return state;
 	const views = [state.chatView, 'monitor', 'log', 'events', 'batch'] as const;
 	const shown = views.filter(view => refusalOfView(view, state, input) === null);
 	return showView(state, shown[(shown.indexOf(state.view) + 1) % shown.length]!);

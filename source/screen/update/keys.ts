@@ -1,11 +1,11 @@
-import type {ScreenInput} from '../cluster-view.ts';
+import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
 import type {Edit} from '../line-editor.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
 import {showConversation, showNextConversation} from './conversations.ts';
-import {hidesCluster, leaveView, refusalOfView, showNextView} from './display.ts';
+import {leaveView, refusalOfView, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
@@ -38,7 +38,7 @@ const quitHint: Hint = (_, {info}) => (info.isMonitor ? 'quit' : undefined);
 const stopHint: Hint = ({load}) => (isRunning(load) && !load?.isStopping ? 'stop' : 'close');
 const chatHint: Hint = (state, input) =>
 	refusalOfView(state.chatView, state, input) === null ? 'chat' : undefined;
-const nextViewHint: Hint = (state, input) => (hidesCluster(state, input) ? undefined : 'next screen');
+const nextViewHint: Hint = (_, {info}) => (hidesCluster(info) ? undefined : 'next screen');
 /** Returns a hint that depends on whether the input line accepts messages or only commands. */
 const lineHint =
 	(forMessages: string, forCommands?: string): Hint =>
