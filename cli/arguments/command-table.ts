@@ -446,6 +446,18 @@ export const commands = {
 		],
 		run: async (args, flags) => (await import('../commands/devices.ts')).unlink(args, flags),
 	},
+	members: {
+		group: 'Members',
+		description: 'list members, their devices and open invitations',
+		arguments: '',
+		flags: ['json', 'timeout'],
+		examples: [
+			['paxos-chat members', 'see who has joined, and who still can'],
+			['paxos-chat members --json', 'the same as JSON, for scripts'],
+		],
+		notes: ['Requires DATA/secret. Exits with 4 if no majority confirms that the list is up to date.'],
+		run: async (_, flags) => (await import('../commands/members.ts')).showMembers(flags),
+	},
 	revoke: {
 		group: 'Members',
 		description: 'remove a member, and cancel their invitations',

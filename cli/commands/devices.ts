@@ -11,7 +11,7 @@ import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {log, printLine, printLines} from '../output.ts';
-import {formatTable} from './helpers/table.ts';
+import {formatTable, formatUtc} from './helpers/table.ts';
 import {explainJoining} from './invite.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */
@@ -35,9 +35,7 @@ export function devices(_: readonly string[], flags: Flags): Promise<number> {
 		const rows = profile.devices.map(each => [
 			shortIdOf(each),
 			each.name || '-',
-			each.addedAt === 0
-				? 'first device'
-				: `${new Date(each.addedAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+			each.addedAt === 0 ? 'first device' : formatUtc(each.addedAt),
 			each.id === profile.device ? '(this device)' : '',
 		]);
 		printLines(formatTable([['ID', 'NAME', 'ADDED', ''], ...rows]));

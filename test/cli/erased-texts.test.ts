@@ -55,6 +55,7 @@ const coverage: Record<
 	link: 'reads no messages',
 	devices: 'reads no messages',
 	unlink: 'reads no messages',
+	members: 'reads no messages',
 	revoke: 'reads no messages',
 };
 

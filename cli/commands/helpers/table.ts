@@ -7,3 +7,7 @@ export function formatTable(rows: ReadonlyArray<readonly string[]>): readonly st
 			.trimEnd(),
 	);
 }
+
+/** Formats Unix milliseconds for a table cell, as in `2026-03-01 09:30 UTC`. */
+export const formatUtc = (time: number): string =>
+	`${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

@@ -44,6 +44,7 @@ import {
 	sessionIdPattern,
 	type Welcome,
 } from './events.ts';
+import {invitationKinds} from './member-list.ts';
 import {validateNick} from './nick-validation.ts';
 import {isWord} from './nonce.ts';
 import {maxTopicBytes, validateTarget} from './target-validation.ts';
@@ -482,7 +483,7 @@ export const decodeFaultCommand: (value: unknown) => AdminRequest | undefined = 
 		v.object({by: nick, kind: v.literal('loss'), probability}),
 		v.object({by: nick, kind: v.literal('replace'), ids: replicaIdsSchema}),
 		v.object({by: nick, kind: v.literal('reserveRestart'), id}),
-		v.object({by: nick, kind: v.literal('found')}),
+		v.object({by: nick, kind: v.picklist(['found', 'listMembers'])}),
 	]),
 );
 
@@ -584,9 +585,20 @@ export const decodeConfirmResponse: (value: unknown) => ConfirmResponse | undefi
 	v.object({round: count, slot: count}),
 );
 
+const memberList = v.object({
+	members: v.array(v.object({person: nonce, nick: v.nullable(checkedName), isGateway: v.boolean(), devices})),
+	invitations: v.array(
+		v.object({name: v.nullable(checkedName), kind: v.picklist(invitationKinds), expiresAt: count}),
+	),
+});
+
 export const decodeCommandResult: (value: unknown) => CommandResult | undefined = createDecoder(
 	v.variant('ok', [
-		v.object({ok: v.literal(true), slot: v.exactOptional(positiveInteger)}),
+		v.object({
+			ok: v.literal(true),
+			slot: v.exactOptional(positiveInteger),
+			list: v.exactOptional(memberList),
+		}),
 		v.object({
 			ok: v.literal(false),
 			reason,

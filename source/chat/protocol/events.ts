@@ -10,6 +10,7 @@ import type {ReplicaListState} from '../state/replica-list.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import type {Room} from '../state/rooms.ts';
 import type {ChatMessage, Denial, RequestResult} from '../state/types.ts';
+import type {MemberList} from './member-list.ts';
 
 /**
  * The version of the wire protocol, whose events this file defines. Every connection starts with a handshake,
@@ -343,7 +344,7 @@ export type FaultCommand =
 	/** Skips `slot`, or the leader's next free slot if it is null. */
 	| {readonly kind: 'skip'; readonly slot: Slot | null}
 	| {readonly kind: 'loss'; readonly probability: number};
-/** Administrator commands that do not need --faults. The sender retries each until its result is `ok`. */
+/** Administrator commands that do not need --faults. Each is safe to retry. */
 export type OperatorCommand =
 	/** Asks the leader to make these replicas voters again after their storage has been replaced. */
 	| {readonly kind: 'replace'; readonly ids: readonly ReplicaId[]}
@@ -352,14 +353,16 @@ export type OperatorCommand =
 	/**
 	 * Asks the first replica to bootstrap the cluster, provided that all replicas respond and none has a log.
 	 */
-	| {readonly kind: 'found'};
+	| {readonly kind: 'found'}
+	/** Asks any replica for the `list` of members, as a linearizable read. */
+	| {readonly kind: 'listMembers'};
 export const isOperatorCommand = (command: FaultCommand | OperatorCommand): command is OperatorCommand =>
-	command.kind === 'replace' || command.kind === 'reserveRestart' || command.kind === 'found';
+	['replace', 'reserveRestart', 'found', 'listMembers'].includes(command.kind);
 /** A fault command with the administrator's nick, which monitors display. */
 export type FaultRequest = FaultCommand & {readonly by: string};
 export type AdminRequest = FaultRequest | (OperatorCommand & {readonly by: string});
 export type CommandResult =
-	| {readonly ok: true; readonly slot?: Slot}
+	| {readonly ok: true; readonly slot?: Slot; readonly list?: MemberList}
 	/**
 	 * A failure. `slot` is the next free slot after a refused skip; `absent` lists replicas that did not
 	 * respond.

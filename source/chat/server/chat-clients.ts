@@ -200,6 +200,7 @@ export class ChatClients {
 
 	#execute(command: AdminRequest): Promise<CommandResult> {
 		const {commands, replica, voters} = this.#parts.chat;
+		if (command.kind === 'listMembers') return commands.listMembers();
 		if (isOperatorCommand(command)) return Promise.resolve(commands.execute(command));
 		const {refusalReason} = voters;
 		if (command.kind === 'skip' && refusalReason !== undefined)

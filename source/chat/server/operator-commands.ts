@@ -5,16 +5,19 @@ import type {CommandResult, OperatorCommand} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {createVersionRequest} from '../state/log-version.ts';
 import type {Request} from '../state/types.ts';
+import {listMembers} from './list-members.ts';
 
 type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;
 
 /** How long a restart reservation lasts. If it goes unused, the next caller can take it. */
 const reservationMs = 30_000;
+/** How long a read waits for a majority. */
+const readTimeoutMs = 5000;
 
-/** Executes the administrative commands that bootstrap, repair and upgrade a cluster. */
+/** Executes the administrative commands that bootstrap, inspect, repair and upgrade a cluster. */
 export class OperatorCommands {
 	readonly #replica: Replica;
-	readonly #clock: Pick<Clock, 'now'>;
+	readonly #clock: Pick<Clock, 'now' | 'schedule'>;
 	/**
 	 * The replica that may restart. `run` identifies its process at the time, so a restart ends the
 	 * reservation.
@@ -23,12 +26,12 @@ export class OperatorCommands {
 		| {readonly id: ReplicaId; readonly run: string | undefined; readonly untilMs: number}
 		| undefined;
 
-	constructor(replica: Replica, clock: Pick<Clock, 'now'>) {
+	constructor(replica: Replica, clock: Pick<Clock, 'now' | 'schedule'>) {
 		this.#replica = replica;
 		this.#clock = clock;
 	}
 
-	execute(command: OperatorCommand): CommandResult {
+	execute(command: Exclude<OperatorCommand, {kind: 'listMembers'}>): CommandResult {
 		switch (command.kind) {
 			case 'replace':
 				return this.#replica.voters.replace(command.ids);
@@ -37,6 +40,19 @@ export class OperatorCommands {
 			case 'found':
 				return this.#found();
 		}
+	}
+
+	/** Lists the members once a majority has confirmed that this replica is up to date. Never rejects. */
+	async listMembers(): Promise<CommandResult> {
+		const replica = this.#replica;
+		const {promise, resolve} = Promise.withResolvers<boolean>();
+		const cancelRead = replica.read(() => resolve(true));
+		const cancelTimer = this.#clock.schedule(() => resolve(false), readTimeoutMs);
+		const isConfirmed = await promise;
+		cancelRead();
+		cancelTimer();
+		if (!isConfirmed) return {ok: false, reason: 'no majority confirms that the list is up to date'};
+		return {ok: true, list: listMembers(replica.machine.state.members, replica.clusterClock.now())};
 	}
 
 	/**

@@ -209,7 +209,8 @@ describe('ClientEndpoint: administrators', () => {
 		const connectOnly = (port: number) => Promise.resolve(new TestClient(port));
 		for (const connect of [connectClient, connectMonitor, connectOnly]) {
 			const client = await connect(port);
-			for (let strike = 0; strike < 3; strike++) client.socket.emit('faultCommand', {by: 'ta', kind: 'kill'});
+			for (const kind of ['kill', 'listMembers', 'kill'] as const)
+				client.socket.emit('faultCommand', {by: 'ta', kind});
 			expect(await client.next('commandResult')).toMatchObject({
 				ok: false,
 				reason: expect.stringContaining('only'),
@@ -220,6 +221,7 @@ describe('ClientEndpoint: administrators', () => {
 		expect(commands).toEqual([]);
 		expect(logged).toEqual([
 			expect.stringMatching(/^127\.0\.0\.1: ta sent the command kill; refused: only administrators/),
+			expect.stringMatching(/^127\.0\.0\.1: ta sent the command listMembers; refused: only administrators/),
 			expect.stringMatching(/^127\.0\.0\.1: refused: too many protocol errors/),
 		]);
 	});

@@ -1,0 +1,62 @@
+import {describeDevice} from '../../source/chat/client/describe-devices.ts';
+import type {MemberList, OpenInvitation} from '../../source/chat/protocol/member-list.ts';
+import {UserError} from '../../source/common/errors.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {withMonitor} from '../cluster/cluster-access.ts';
+import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
+import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
+import {printLines} from '../output.ts';
+import {openAdminClient} from './faults.ts';
+import {formatTable, formatUtc} from './helpers/table.ts';
+import {requireLeader} from './skip.ts';
+
+/** `paxos-chat members`: lists the members with their devices, and the open invitations. */
+export async function showMembers(flags: Flags): Promise<number> {
+	const cluster = loadCluster(flags);
+	if (cluster.invitation && !(await optionalSecret(cluster, flags)))
+		throw new UserError(
+			'members: only operators of the chat can do that; in the chat, /who lists the people',
+			2,
+		);
+	await requireSecret(flags, 'members');
+	const result = await withMonitor(cluster, flags, async monitor => {
+		const leader = await requireLeader(monitor, flags);
+		const admin = await openAdminClient(monitor.cluster, flags, 'members');
+		return admin.execute(leader, {kind: 'listMembers'});
+	});
+	if (!result.ok) throw clusterError(result.reason, result.isReached, cluster, flags);
+	if (!result.list) throw new UserError('the leader sent no list; check that it runs this version');
+	printLines(flags.json ? [JSON.stringify(result.list)] : formatList(result.list));
+	return 0;
+}
+
+const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
+	write: 'person',
+	read: 'read-only',
+	gateway: 'gateway',
+	link: 'next device',
+	recovery: 'recovery',
+};
+
+function formatList({members, invitations}: MemberList): readonly string[] {
+	const memberRows = members.map(({nick, isGateway, devices}) => [
+		nick ?? '-',
+		isGateway ? 'gateway' : 'person',
+		devices.map(describeDevice).join(', ') || 'none',
+	]);
+	const invitationRows = invitations.map(({name, kind, expiresAt}) => [
+		name ?? '-',
+		kindLabels[kind],
+		formatUtc(expiresAt),
+	]);
+	return [
+		...formatSection(['MEMBER', 'KIND', 'DEVICES'], memberRows, 'no members'),
+		'',
+		...formatSection(['INVITATION', 'KIND', 'EXPIRES'], invitationRows, 'no open invitations'),
+	];
+}
+
+function formatSection(header: string[], rows: readonly string[][], emptyText: string): readonly string[] {
+	if (rows.length === 0) return [emptyText];
+	return formatTable([header, ...rows.toSorted(([one], [other]) => one!.localeCompare(other!))]);
+}
