@@ -6,7 +6,13 @@ import {storageLostCode, UserError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
 import {openRegular, SpecialFileError} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
-import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
+import {
+	type Configuration,
+	majorityOf,
+	type ReplicaId,
+	type Slot,
+	type Value,
+} from '../../consensus/index.ts';
 import type {LogPoint, ReplicaIdentity} from '../../replication/index.ts';
 import {
 	JournalLengths,
@@ -16,20 +22,19 @@ import {
 	readRunningJournal,
 	systemDisk,
 	systemHost,
+	verdictPath,
 	withReusedBuffer,
 } from '../../replication/index.ts';
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
-import {chatValues} from '../protocol/value-codec.ts';
-import {decodeLogLines} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import {findText, withoutTexts} from '../state/redaction.ts';
-import {ReplicatedState} from '../state/replicated-state.ts';
-import type {ChatValue} from '../state/types.ts';
+import type {StateSnapshot} from '../state/replicated-state.ts';
 import {JournalValues} from './journal-values.ts';
+import type {SourceFormat, SourceState} from './source-format.ts';
 
 export type CopyOptions = {
 	/**
@@ -38,6 +43,7 @@ export type CopyOptions = {
 	readonly source: string;
 	/** Path of the chat.log to write. */
 	readonly to: string;
+	readonly format: SourceFormat;
 	readonly sessions: number;
 	readonly log: (line: string) => void;
 };
@@ -64,7 +70,7 @@ type StoredReplica = {
 	readonly isOlderCopy?: boolean;
 };
 
-type CopyEnd = {readonly chat: ReplicatedState; readonly marks: LogPoint[]};
+type CopyEnd = {readonly chat: SourceState<unknown, unknown>; readonly marks: LogPoint[]};
 type Copy = CopyEnd & {readonly damage: string | undefined};
 
 /**
@@ -73,10 +79,10 @@ type Copy = CopyEnd & {readonly damage: string | undefined};
  * unusable.
  */
 export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
-	const {source, to, log} = options;
-	const chatLogs = await findChatLogs(source);
-	const values = new JournalValues();
-	const replicas = await readReplicas(chatLogs, values, log);
+	const {source, to, format, log} = options;
+	const {chatLogs, gaps} = withoutDiverged(await findChatLogs(source), log);
+	const values = new JournalValues(format.values);
+	const replicas = await readReplicas(chatLogs, values, options);
 	const identities = replicas.flatMap(({identity}) => identity ?? []);
 	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
 		throw new UserError(
@@ -87,9 +93,10 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	try {
 		const known = Math.max(0, ...replicas.map(({start}) => start?.position ?? 0));
 		const {chat, marks, damage} = await copyBest(replicas, values, known, new Output(file), options);
-		const {position, configuration} = chat;
-		const {voters} = configuration;
-		const gaps = damage === undefined ? [] : [damage];
+		const state = chat.state();
+		const {position} = state.end;
+		const {voters} = state.configuration;
+		if (damage !== undefined) gaps.push(damage);
 		if (known > position)
 			gaps.push(`at least ${countOf(known - position, 'message')} after message ${position} are lost`);
 		const {absent, unreadable} = findVoters(replicas, voters);
@@ -99,11 +106,11 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		const isDamaged = gaps.length > 0;
 		// A running replica may have overwritten a text whose deletion follows the end of the copy.
 		const hasBlanks =
-			chat.references.erased.size > 0 ||
+			state.references.erased.length > 0 ||
 			chatLogs.some(each => existsSync(replicaPaths(dirname(each)).redactions));
-		const log = hasBlanks ? await redactCopy(to, chat) : {end: chat.end, marks};
+		const log = hasBlanks ? await redactCopy(to, state) : {end: chat.end, marks};
 		return {
-			state: {...chat.state(), end: log.end},
+			state: {...state, end: log.end},
 			marks: log.marks,
 			gaps,
 			isDamaged,
@@ -119,7 +126,8 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
  * Erases redacted texts from the copied log, since journals may still have contained them, and recomputes the
  * hash chain.
  */
-async function redactCopy(path: string, {end: {bytes}, references}: ReplicatedState) {
+async function redactCopy(path: string, {end: {bytes}, references}: StateSnapshot) {
+	const erased = new Set(references.erased);
 	const file = await openRegular(path, 'update');
 	try {
 		let end = logStart;
@@ -128,7 +136,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: ReplicatedSt
 			for (const slot of slots) {
 				let {lines} = slot;
 				for (let position = end.position + 1; position <= slot.end.position; position++) {
-					const text = references.erased.has(position) && findText(lines, end.bytes, position);
+					const text = erased.has(position) && findText(lines, end.bytes, position);
 					if (text) lines = withoutTexts(lines, end.bytes, {texts: [text]});
 				}
 
@@ -162,10 +170,23 @@ export async function findChatLogs(source: string): Promise<readonly string[]> {
 	return paths;
 }
 
+/**
+ * Leaves out the replicas that have diverged, whose logs, snapshots and journals may all be wrong. If there are
+ * no others, one of them is better than nothing, but the copy counts as damaged.
+ */
+function withoutDiverged(all: readonly string[], log: CopyOptions['log']) {
+	const sound = all.filter(each => !existsSync(verdictPath(dirname(each), 'diverged')));
+	const chatLogs = sound.length > 0 ? sound : all.slice(0, 1);
+	const describe = (chatLog: string) => `${dirname(chatLog)} has diverged from the other replicas`;
+	for (const each of all) if (!chatLogs.includes(each)) log(`${describe(each)}, and is ignored`);
+	const gaps = sound.length > 0 ? [] : [`${describe(all[0]!)}, so its messages may be wrong`];
+	return {chatLogs, gaps};
+}
+
 async function readReplicas(
 	chatLogs: readonly string[],
 	values: JournalValues,
-	log: CopyOptions['log'],
+	{format, log}: CopyOptions,
 ): Promise<readonly StoredReplica[]> {
 	const onProblem = {onError: () => {}, log: () => {}};
 	const pathsOf = (chatLog: string) => replicaPaths(dirname(chatLog));
@@ -184,9 +205,9 @@ async function readReplicas(
 		try {
 			if (!existsSync(path)) replicas.push({chatLog});
 			else {
-				identity = await readReplicaIdentity(directory, systemDisk);
+				identity = await readReplicaIdentity(directory, systemDisk, format.storageFormat);
 				const known = lengths[index]!.own;
-				const {start, lastRecord} = await readRunningJournal(reader, chatValues, path, values.add, known);
+				const {start, lastRecord} = await readRunningJournal(reader, format.values, path, values.add, known);
 				const claim = {...identity, durableRecords: lastRecord.number};
 				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
 				replicas.push({chatLog, identity, start, isOlderCopy});
@@ -235,9 +256,9 @@ async function copyBest(
 	let longest = -1;
 	for (const index of replicas.keys()) {
 		const copy = await copyFrom(index);
-		if (copy.damage === undefined && copy.chat.position >= known) return copy;
-		if (copy.chat.position <= longest) continue;
-		longest = copy.chat.position;
+		if (copy.damage === undefined && copy.chat.end.position >= known) return copy;
+		if (copy.chat.end.position <= longest) continue;
+		longest = copy.chat.end.position;
 		best = index;
 	}
 
@@ -255,13 +276,13 @@ async function copyLogs(
 	output: Output,
 	options: CopyOptions,
 ): Promise<Copy> {
-	const {sessions, log} = options;
+	const {format, sessions, log} = options;
 	const hashes = new Map(replicas.flatMap(({start}) => (start ? [[start.slot, start.hash]] : [])));
 	await output.clear();
 	let begun = await copyToSnapshot(replicas[0]!.chatLog, hashes, output, options);
 	if (!begun) {
 		await output.clear();
-		begun = {chat: new ReplicatedState({sessions}), marks: [logStart]};
+		begun = {chat: format.createState(sessions), marks: [logStart]};
 	}
 
 	const {chat, marks} = begun;
@@ -271,8 +292,11 @@ async function copyLogs(
 	 */
 	let wrongHash: string | undefined;
 	let end: {readonly damage: string; readonly slot: Slot} | undefined;
-	const applyValues = (find: (slot: Slot) => ChatValue | undefined, before = Number.POSITIVE_INFINITY) => {
-		for (let slot = chat.appliedSlot + 1; slot < before; slot++) {
+	const applyValues = (
+		find: (slot: Slot) => Value<unknown> | undefined,
+		before = Number.POSITIVE_INFINITY,
+	) => {
+		for (let slot = chat.end.slot + 1; slot < before; slot++) {
 			const value = find(slot);
 			if (!value) return;
 			output.add(Buffer.from(chat.apply(slot, value).logText));
@@ -286,10 +310,10 @@ async function copyLogs(
 	 */
 	const add = ({end: {slot, hash, ...rest}, lines}: LogSlot): boolean => {
 		applyValues(each => values.decided(each), slot + 1);
-		if (chat.appliedSlot >= slot) return chat.hash === hash;
-		const decoded = decodeLogLines(lines.toString());
+		if (chat.end.slot >= slot) return chat.end.hash === hash;
+		const decoded = format.decodeLines(lines.toString());
 		if (!decoded)
-			end = {damage: `slot ${slot} has a line that this version cannot read`, slot: chat.appliedSlot};
+			end = {damage: `slot ${slot} has a line that this version cannot read`, slot: chat.end.slot};
 		if (!decoded || rest.bytes !== chat.end.bytes + lines.length) return false;
 		chat.replay(decoded, {slot, hash, ...rest});
 		addMark(marks, chat.end);
@@ -307,7 +331,7 @@ async function copyLogs(
 			for (const slot of slots) {
 				if (last && isFollowing) isFollowing = add(last);
 				last = slot;
-				if ((hashes.get(chat.appliedSlot) ?? chat.hash) === chat.hash || wrongHash) continue;
+				if ((hashes.get(chat.end.slot) ?? chat.end.hash) === chat.end.hash || wrongHash) continue;
 				wrongHash = `${chatLog} is damaged before byte ${chat.end.bytes}: hash mismatch`;
 				log(wrongHash);
 			}
@@ -318,21 +342,20 @@ async function copyLogs(
 		}
 
 		// Hold back the log's last slot, which may be incomplete.
-		if (last && last.end.slot > chat.appliedSlot) unfinished = last;
+		if (last && last.end.slot > chat.end.slot) unfinished = last;
 		if (walk.damagedAt === undefined) continue;
 		const damage = `${chatLog} is damaged at byte ${walk.damagedAt}`;
 		if (end?.damage !== damage) log(damage);
 		// Damage past the slot at which the journal starts loses no data, because the journals hold every
 		// acknowledged slot from that point.
-		if (!start || walk.damagedAt < start.bytes)
-			end = {damage, slot: unfinished?.end.slot ?? chat.appliedSlot};
+		if (!start || walk.damagedAt < start.bytes) end = {damage, slot: unfinished?.end.slot ?? chat.end.slot};
 	}
 
 	applyValues(latest);
 	if (unfinished) add(unfinished);
 	applyValues(latest);
 	await output.write();
-	return {chat, marks, damage: wrongHash ?? (end?.slot === chat.appliedSlot ? end.damage : undefined)};
+	return {chat, marks, damage: wrongHash ?? (end?.slot === chat.end.slot ? end.damage : undefined)};
 }
 
 /**
@@ -343,7 +366,7 @@ async function copyToSnapshot(
 	chatLog: string,
 	hashes: ReadonlyMap<Slot, string>,
 	output: Output,
-	{sessions, log}: CopyOptions,
+	{format, sessions, log}: CopyOptions,
 ): Promise<CopyEnd | undefined> {
 	const {snapshot} = replicaPaths(dirname(chatLog));
 	const cache = await readStateCache(snapshot, systemDisk);
@@ -357,7 +380,7 @@ async function copyToSnapshot(
 	}
 
 	return walk.end.hash === state.end.hash
-		? {chat: new ReplicatedState({sessions}, state), marks: [...marks]}
+		? {chat: format.createState(sessions, state), marks: [...marks]}
 		: undefined;
 }
 

@@ -23,9 +23,10 @@ import {cancelChange, isChangePending, noChange, type ReplicaListState} from '..
 import {endedSession, ReplicatedState} from '../state/replicated-state.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
-import {importChat, isOlderChat} from './import-chat.ts';
 import {keepLast} from './keep-last.ts';
 import {fillNewDirectory} from './new-directory.ts';
+import {currentFormat} from './source-format.ts';
+import {importChat, isVersion18} from './version-18/import-chat.ts';
 
 /** Log size above which progress is reported. Copying this much takes about a second. */
 const longCopyBytes = 100_000_000;
@@ -90,8 +91,11 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {sessions} = cluster;
 	const to = join(data, 'chat.log');
 	if (options.isBackup) await refuseOtherVersion(source);
-	const isOlder = await isOlderChat(source);
-	const {state, marks, ...rest} = await (isOlder ? importChat : copyChat)({source, to, sessions, log});
+	const isOlder = await isVersion18(source);
+	const copying = {source, to, sessions, log};
+	const {state, marks, ...rest} = await (isOlder
+		? importChat(copying)
+		: copyChat({...copying, format: currentFormat}));
 	const {end} = state;
 	const found = {...rest, messages: end.position};
 	options.check?.(found);

@@ -15,8 +15,7 @@ import type {ReportedEvent} from '../protocol/events.ts';
 import {protocolVersion} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {chatCodecs} from '../protocol/peer-codec.ts';
-import {oldestVersion} from '../protocol/versions.ts';
-import {chatVersioning} from '../state/log-version.ts';
+import {chatVersioning, oldestLogVersion} from '../state/log-version.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request, RequestResult} from '../state/types.ts';
 import {ChatVoters} from './chat-voters.ts';
@@ -60,7 +59,12 @@ export async function startChatReplica(
 		isCheckpointFile: path => path === directory.chatLog || path === directory.redactions,
 		peers: cluster.replicas,
 		secret: directory.secret,
-		protocol: {...chatCodecs, version: protocolVersion, oldestVersion, rules: rulesHash(cluster)},
+		protocol: {
+			...chatCodecs,
+			version: protocolVersion,
+			oldestVersion: oldestLogVersion,
+			rules: rulesHash(cluster),
+		},
 		versioning: chatVersioning,
 		skipSlots: options.skipSlots,
 		sleptMs: options.sleptMs,

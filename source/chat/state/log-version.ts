@@ -8,10 +8,10 @@ export const firstLogVersion: LogVersion = {version: 0, slot: 0};
  * The log and protocol version of this release. A release that adds to values or log lines, or applies them
  * differently, increments it and uses the new behavior only once `ReplicatedState.logVersion` has reached it.
  */
-export const latestLogVersion = 18;
+export const latestLogVersion = 19;
 
-/** The version of release 1.0. Earlier logs have another line format, which only `restore` reads. */
-export const oldestLogVersion = 18;
+/** The version of release 1.0. Programs that speak an earlier one are refused. */
+export const oldestLogVersion = 19;
 
 /** Creates the request with which a leader raises the log version. */
 export const createVersionRequest = (version = latestLogVersion): Request => ({

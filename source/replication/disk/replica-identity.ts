@@ -14,7 +14,7 @@ export type ReplicaIdentity = {
 	readonly storageId: string;
 };
 
-const format = 6;
+const format = 7;
 
 export async function writeReplicaIdentity(
 	directory: string,
@@ -25,15 +25,16 @@ export async function writeReplicaIdentity(
 	await writeAtomically(join(directory, 'meta'), text, files);
 }
 
-/** Reads `meta`. Rejects with a StorageError if it is missing, damaged or in another format. */
+/** Reads `meta`. Rejects with a StorageError if it is missing, damaged or not in the expected format. */
 export async function readReplicaIdentity(
 	directory: string,
 	disk: Pick<Disk, 'readPrivateFile'>,
+	expectedFormat = format,
 ): Promise<ReplicaIdentity> {
 	const path = join(directory, 'meta');
 	const file = await disk.readPrivateFile(path);
 	if (!file) throw storageLostError(`${path} is missing, so the owner of ${directory} is unknown`);
-	if (hasOtherFormat(file.text))
+	if (hasOtherFormat(file.text, expectedFormat))
 		throw new StorageError(
 			'otherVersion',
 			`${dirname(directory)} was written by another version of this program`,
@@ -67,11 +68,11 @@ function decode(text: string): ReplicaIdentity | undefined {
 }
 
 /** Returns whether the file is intact but has another format. Early formats had no checksum. */
-function hasOtherFormat(text: string): boolean {
+function hasOtherFormat(text: string, expected: number): boolean {
 	try {
 		const found = JSON.parse(text);
 		const isIntact = found.checksum === undefined || decodeChecksummed(text) !== undefined;
-		return isIntact && isCount(found.format) && found.format !== format;
+		return isIntact && isCount(found.format) && found.format !== expected;
 	} catch {
 		return false;
 	}

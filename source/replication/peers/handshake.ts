@@ -10,7 +10,7 @@ import type {
 	PeerWelcome,
 	ReportedTimings,
 } from '../wire/peer-events.ts';
-import type {LogVersion, OldestVersion} from '../wire/versions.ts';
+import type {LogVersion} from '../wire/versions.ts';
 import {negotiateVersions} from '../wire/versions.ts';
 
 /** The maximum length of a domain name. */
@@ -82,7 +82,7 @@ const timingGuards = {
 	slowSync: (value: unknown) => value === null || decodeObject<SlowSync>(value, slowSyncGuards) !== undefined,
 };
 
-type OwnVersions = {readonly version: number; readonly oldestVersion?: OldestVersion | undefined};
+type OwnVersions = {readonly version: number; readonly oldestVersion?: number | undefined};
 
 /** Returns the reason why two replicas cannot work together; undefined if they can. */
 export function identityMismatch(

@@ -9,7 +9,7 @@ import {isValidProof, proofOf} from '../wire/authentication.ts';
 import type {DialError, OutgoingConnection, PeerAddress} from '../wire/network.ts';
 import type {PacketCodec} from '../wire/packet-codec.ts';
 import type {ClusterIdentity, Founding, PeerHello, PeerReport, StorageClaim} from '../wire/peer-events.ts';
-import type {LogVersion, OldestVersion} from '../wire/versions.ts';
+import type {LogVersion} from '../wire/versions.ts';
 import type {HandshakeError} from './handshake.ts';
 import {
 	decodePeerChallenge,
@@ -48,7 +48,7 @@ export type ConnectionOptions<Message> = {
 	readonly version: number;
 	logVersion(): LogVersion;
 	/** See `Protocol.oldestVersion`. */
-	readonly oldestVersion?: OldestVersion | undefined;
+	readonly oldestVersion?: number | undefined;
 	founding(): Founding;
 	readonly packets: PacketCodec<Message>;
 	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'snapshot' | 'update'>;

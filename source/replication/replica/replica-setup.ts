@@ -13,7 +13,6 @@ import type {Settings} from '../settings.ts';
 import type {PeerAddress} from '../wire/network.ts';
 import type {TransferCodec} from '../wire/packet-codec.ts';
 import type {ValueCodec} from '../wire/value-codec.ts';
-import type {OldestVersion} from '../wire/versions.ts';
 import type {Divergence} from './divergence-detector.ts';
 import type {StepObserver} from './driver.ts';
 import type {Versioning} from './version-policy.ts';
@@ -71,7 +70,7 @@ export type Protocol<Command, Transfer> = {
 	/** The protocol version that this program speaks. It also interoperates with the previous version. */
 	readonly version: number;
 	/** If set, peers that speak an earlier version are refused, even if it is the previous one. */
-	readonly oldestVersion?: OldestVersion;
+	readonly oldestVersion?: number;
 	/** A fingerprint of the settings that affect the state. Peers with a different fingerprint are refused. */
 	readonly rules: string;
 	readonly commands: CommandFunctions<Command>;

@@ -3,15 +3,12 @@ import type {Slot} from '../../consensus/index.ts';
 /** Readers of the log after `slot` must implement at least this version of the state machine. */
 export type LogVersion = {readonly version: number; readonly slot: Slot};
 
-/** The first protocol version after a break in compatibility, and what to do about a program from before it. */
-export type OldestVersion = {readonly version: number; readonly advice: string};
-
 /**
  * Version negotiation for a program whose protocol is `current`. Each release also speaks the version before
  * its own, unless that is below `oldest`, so that a cluster can be upgraded one replica at a time. The dialer
  * announces its version when it connects, and the server's challenge says which one both ends use.
  */
-export function negotiateVersions(current: number, oldest?: OldestVersion) {
+export function negotiateVersions(current: number, oldest = 0) {
 	const previous = current - 1;
 	return {
 		/**
@@ -19,15 +16,13 @@ export function negotiateVersions(current: number, oldest?: OldestVersion) {
 		 * version even if that is unsupported, so that it sends its hello and is told why it is refused.
 		 */
 		chooseVersion: (announced: unknown): number => (Number(announced) >= current ? current : previous),
-		isSupported: (version: number): boolean =>
-			version <= current && version >= Math.max(previous, oldest?.version ?? 0),
+		isSupported: (version: number): boolean => version <= current && version >= Math.max(previous, oldest),
 		/**
 		 * Explains why two programs are incompatible and which to update. The text is meant to be appended to the
 		 * other side's name.
 		 */
 		describeMismatch(version: number): string {
-			if (oldest && version < oldest.version)
-				return `speaks protocol ${version}, but at least ${oldest.version} is needed: ${oldest.advice}`;
+			if (version < oldest) return `speaks protocol ${version}, but at least ${oldest} is needed: update it`;
 			const versions = `speaks protocol ${version}, but this program speaks ${current}`;
 			return version < previous
 				? `${versions}: update it to the intermediate release first, and then to this one`

@@ -32,7 +32,7 @@ import type {
 	Request,
 	Target,
 } from '../../../source/chat/state/types.ts';
-import {systemDisk, systemHost} from '../../../source/replication/index.ts';
+import {systemDisk, systemHost, verdictPath} from '../../../source/replication/index.ts';
 import {Journal} from '../../../source/replication/journal/journal.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
@@ -271,6 +271,24 @@ test('copies a log that is ahead of its journal, and completes a partially writt
 	appendFileSync(chatLog, `${logText}${firstLine}\n`);
 	expect(await restoreFrom(source)).toMatchObject({...whole, messages: 17, absentReplicas: [1, 2]});
 	expect(laterTexts(target)).toEqual(['eleven', 'twelve', 'and more']);
+});
+
+test('ignores a replica that has diverged, and reports damage if there is no other', async () => {
+	for (const id of [0, 1, 2]) {
+		const value = messages(15, id === 0 ? 'wrong' : 'right');
+		const {chat, chatLog} = await createVoter(id, {type: 'decided', slot: 11, value});
+		appendFileSync(chatLog, chat.apply(11, value).logText);
+	}
+
+	const diverged = join(source, 'replica-0');
+	writeFileSync(verdictPath(diverged, 'diverged'), '');
+	expect(await restoreFrom(source)).toMatchObject(whole);
+	expect(laterTexts(target)).toEqual(['right']);
+	expect(logged).toEqual([`${diverged} has diverged from the other replicas, and is ignored`]);
+	rmSync(join(source, 'replica-2'), {recursive: true});
+	expect(await restoreFrom(source, `${target}-minority`)).toMatchObject({absentReplicas: [0, 2]});
+	const gaps = [expect.stringContaining('its messages may be wrong')];
+	expect(await restoreFrom(diverged, `${target}-alone`)).toMatchObject({isDamaged: true, gaps});
 });
 
 test('treats stale storage as absent, and rejects a source with several clusters', async () => {

@@ -1,6 +1,16 @@
 /** Restores the backups in this folder, which have the formats of releases. Their READMEs list the contents. */
-import {chmodSync, cpSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {
+	chmodSync,
+	cpSync,
+	readdirSync,
+	readFileSync,
+	rmSync,
+	statSync,
+	truncateSync,
+	writeFileSync,
+} from 'node:fs';
 import {join} from 'node:path';
+import {gunzipSync} from 'node:zlib';
 import {describe, expect, jest, test} from '@jest/globals';
 import {type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
@@ -17,18 +27,29 @@ import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {replicas, startStorage} from '../log/sample-replica.ts';
 import {InProcessCluster, until} from '../server/test-cluster.ts';
 
-/** Copies a backup, and restores the permissions, which git does not keep. */
+const filesIn = (directory: string) =>
+	readdirSync(directory, {recursive: true, encoding: 'utf8'})
+		.map(name => join(directory, name))
+		.filter(path => statSync(path).isFile())
+		.map(path => [path, readFileSync(path)] as const);
+
+/** Copies a backup, unpacks its journals, and restores the permissions, which git does not keep. */
 function copyBackup(name: string): string {
 	const path = join(temporaryDirectory(), name);
 	cpSync(join('test/chat/backup', name), path, {recursive: true});
+	for (const [file, bytes] of filesIn(path)) {
+		if (!file.endsWith('.gz')) continue;
+		writeFileSync(file.replace(/\.gz$/, ''), gunzipSync(bytes));
+		rmSync(file);
+	}
+
 	for (const each of ['', ...readdirSync(path, {recursive: true, encoding: 'utf8'})])
 		chmodSync(join(path, each), 0o700);
 	return path;
 }
 
 /** Starts a closed chat from a backup. Returns a function that connects one of the backup's identities. */
-async function startFrom(name: string) {
-	const source = copyBackup(name);
+async function startFrom(source: string) {
 	const cluster = await InProcessCluster.create(0, {open: false});
 	const dataDirectory = join(cluster.path, 'restored');
 	const log = jest.fn();
@@ -45,16 +66,13 @@ async function startFrom(name: string) {
 		const read = async (room: string) => linesOf(await client.read({room, limit: 50}));
 		return {client, session, read};
 	};
-	return {restored, connect};
+	return {restored, connect, dataDirectory};
 }
 
 const linesOf = (messages: readonly ChatMessage[]) =>
 	messages.map(each => `${each.nick}: ${annotatedText(each)}`);
 
-describe.each([
-	{version: 17, members: ['alice', 'carol', 'robert'], bobsDevice: 'bob'},
-	{version: 18, members: ['alice', 'carol', 'robert (2 devices)'], bobsDevice: 'phone'},
-])('a backup of log version $version', ({version, members, bobsDevice}) => {
+describe('a backup of log version 18', () => {
 	const conversation = [
 		'alice: for your eyes only',
 		'bob: nobody else will see it',
@@ -62,11 +80,11 @@ describe.each([
 	];
 
 	test('keeps its people, their private conversation and their rights to their messages', async () => {
-		const {restored, connect} = await startFrom(`backup-${version}`);
-		expect(restored).toMatchObject({messages: 14, members});
+		const {restored, connect} = await startFrom(copyBackup('backup-18'));
+		expect(restored).toMatchObject({messages: 14, members: ['alice', 'carol', 'robert (2 devices)']});
 		const [alice, bob, carol] = [
 			await connect('alice'),
-			await connect(bobsDevice, 'bob'),
+			await connect('phone', 'bob'),
 			await connect('carol'),
 		];
 		await until(() => Boolean(bob.client.store.profile), 'the profile');
@@ -92,55 +110,68 @@ describe.each([
 	});
 });
 
-describe('a chat of log version 17', () => {
-	const chatLog = readFileSync('test/chat/backup/backup-17/replica-0/chat.log', 'utf8');
-	const bobsId = '7d2ba5366e02eb53fe995ca97a8f7689';
-	const withoutLastLine = chatLog.replace(/.*\n$/, '');
+describe('a data directory of log version 18', () => {
+	const parseLines = (path: string) =>
+		readFileSync(path, 'utf8')
+			.trim()
+			.split('\n')
+			.map(line => JSON.parse(line));
+	const acknowledged: Array<[number, string, string]> = parseLines(
+		'test/chat/backup/data-18/acknowledged.jsonl',
+	);
+	const members = ['alice', 'caroline', 'robert (2 devices)'];
+	const syncedBytes = 6595;
 
 	async function restoreFrom(source: string, options: Partial<RestoreOptions> = {}) {
 		const dataDirectory = join(temporaryDirectory(), 'new');
-		const logged: string[] = [];
-		const log = (line: string) => logged.push(line);
 		const cluster = {...defaults, replicas};
-		const restored = await restoreBackup({source, dataDirectory, cluster, log, ...options});
-		return {...restored, logged, chat: (await startStorage(dataDirectory, 0)).chat};
+		return {dataDirectory, ...(await restoreBackup({source, dataDirectory, cluster, log() {}, ...options}))};
 	}
 
-	function restoreLog(text: string) {
-		const path = join(temporaryDirectory(), 'chat.log');
-		writeFileSync(path, text);
-		return restoreFrom(path);
-	}
-
-	test('gives the same people without its last line, as in a data directory, and warns of the journals', async () => {
-		const [whole, running] = [await restoreLog(chatLog), await restoreLog(withoutLastLine)];
-		expect(running.chat.members.state()).toEqual(whole.chat.members.state());
-		expect(running).toMatchObject({
-			messages: 14,
-			gaps: [],
-			logged: [expect.stringContaining('were not read')],
-		});
+	test.each([
+		{when: 'as it was killed', bytes: undefined, lost: []},
+		{when: 'if the last ones are only in the journals', bytes: syncedBytes, lost: []},
+		{when: 'if the logs are torn and the leader is lost', bytes: syncedBytes + 700, lost: [0]},
+	])('keeps all acknowledged messages and no erased text $when', async ({bytes, lost}) => {
+		const source = copyBackup('data-18');
+		if (bytes) for (const {id} of replicas) truncateSync(join(source, `replica-${id}/chat.log`), bytes);
+		for (const id of lost) rmSync(join(source, `replica-${id}`), {recursive: true});
+		const {restored, connect, dataDirectory} = await startFrom(source);
+		expect(restored).toMatchObject({members});
+		const lines = parseLines(join(dataDirectory, 'replica-0/chat.log'));
+		const messages = lines.map(({position, nick, text}) => [position, nick, text?.trim()]);
+		for (const [position, nick, text] of acknowledged)
+			expect(messages).toContainEqual([position, nick, text.startsWith('secret') ? '' : text]);
+		expect(filesIn(dataDirectory).flatMap(([path, data]) => (data.includes('secret ') ? path : []))).toEqual(
+			[],
+		);
+		const [alice, carol] = [await connect('alice'), await connect('carol', 'caroline')];
+		expect(await alice.read(privately)).toEqual([
+			'alice: for your eyes only',
+			'bob: nobody else will see it',
+			'robert: still between us',
+		]);
+		expect(await carol.read(privately)).toEqual(['robert: will it rain?']);
 	});
 
-	test.each([chatLog, withoutLastLine])('takes a name of another session for an alias (%#)', async text => {
-		const {chat} = await restoreLog(text.replace(/"e80d7b9f\w+"/, `"${'0'.repeat(32)}"`));
-		expect(chat.members.namesOf(bobsId)).toMatchObject({nick: 'bob', formerNicks: [], aliases: ['robert']});
+	test.each([undefined, 3])('gives a log from which the state can be rebuilt, with --last %s', async last => {
+		const {dataDirectory} = await restoreFrom(copyBackup('data-18'), {last});
+		rmSync(join(dataDirectory, 'replica-1/snapshot'));
+		const [cached, replayed] = [await startStorage(dataDirectory, 0), await startStorage(dataDirectory, 1)];
+		expect(replayed.chat.state()).toEqual(cached.chat.state());
+		expect(await restoreFrom(dataDirectory)).toMatchObject({members, gaps: []});
 	});
 
-	test('is reported as damaged if a letter has changed, or a line is unreadable', async () => {
-		const source = copyBackup('backup-17');
-		writeFileSync(join(source, 'replica-0/chat.log'), chatLog.replace('goodbye', 'goodbya'));
-		const gaps = [expect.stringContaining('hash mismatch')];
-		expect(await restoreFrom(source)).toMatchObject({messages: 14, isDamaged: true, gaps});
-		expect(await restoreLog(chatLog.replace('"hello from bob"', 'hello'))).toMatchObject({
-			messages: 3,
-			isDamaged: true,
-			gaps: ['slot 13 has a line that this version cannot read'],
-		});
+	test('is repaired from another replica if a letter has changed, or else reported as damaged', async () => {
+		const source = copyBackup('data-18');
+		const path = join(source, 'replica-0/chat.log');
+		writeFileSync(path, readFileSync(path, 'utf8').replace('hello', 'jello'));
+		expect(await restoreFrom(source)).toMatchObject({gaps: []});
+		expect(await restoreFrom(path)).toMatchObject({gaps: [expect.stringContaining('hash mismatch')]});
 	});
 
 	test('is refused by a replica, by `backup` and by `verify`', async () => {
-		const data = copyBackup('backup-17');
+		const data = copyBackup('data-18');
 		await writeSecretFile({data}, {secret: newSecret(systemHost)}, systemDisk);
 		const refusal = {kind: 'otherVersion'};
 		await expect(openReplicaDirectory({dataDirectory: data, id: 0})).rejects.toMatchObject(refusal);

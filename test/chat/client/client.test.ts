@@ -554,8 +554,8 @@ describe('Client, validation', () => {
 describe('Client', () => {
 	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
 
-	test('avoids replicas of protocol 17, and points to `restore` if there are no others', async () => {
-		const older = {version: 17};
+	test('avoids replicas of an unsupported protocol, and says so if there are no others', async () => {
+		const older = {version: 18};
 		const updated = await startFakeCluster(3, [older, {}, {}]);
 		const session = createClient({cluster: updated.cluster}).session('alice');
 		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
@@ -570,7 +570,7 @@ describe('Client', () => {
 		expect(connectionOf(client)).toMatchObject({
 			isDenied: true,
 			description: expect.stringMatching(
-				/^replica 2 speaks protocol 17, but at least 18 is needed: .*`restore`/,
+				/^replica 2 speaks protocol 18, but at least 19 is needed: update it/,
 			),
 		});
 	});

@@ -224,7 +224,7 @@ describe('openReplicaDirectory', () => {
 			'{',
 			'null',
 			'[]',
-			encodeChecksummed({format: 6}),
+			encodeChecksummed({format: 7}),
 			meta.replace('"id":0', '"id":"0"'),
 		]) {
 			writeFileSync(join(path, 'meta'), text);

@@ -87,13 +87,13 @@ describe('ClientEndpoint: handshake', () => {
 		expect(new Set(nonces).size).toBe(10);
 	});
 
-	test('tells a client of protocol 17 why it is refused', async () => {
+	test('tells a client of an unsupported protocol why it is refused', async () => {
 		const {port} = await startEndpoint();
-		const client = new TestClient(port, {query: {version: 17}});
+		const client = new TestClient(port, {query: {version: 18}});
 		const challenge = await client.next('challenge');
-		expect(challenge.version).toBe(17);
+		expect(challenge.version).toBe(18);
 		client.socket.emit('hello', helloOf('client', {...newCredentials(), secret}, challenge));
-		expect(await client.next('refused')).toMatch(/^this client speaks protocol 17, .*update it.*`restore`/);
+		expect(await client.next('refused')).toMatch(/^this client speaks protocol 18, .*update it/);
 	});
 
 	test('refuses another protocol version', async () => {

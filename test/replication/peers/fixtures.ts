@@ -13,7 +13,6 @@ import type {Network, PeerAddress} from '../../../source/replication/wire/networ
 import {createPacketCodec} from '../../../source/replication/wire/packet-codec.ts';
 import type {ClusterIdentity, Founding, StorageClaim} from '../../../source/replication/wire/peer-events.ts';
 import {SocketNetwork} from '../../../source/replication/wire/socket-network.ts';
-import type {OldestVersion} from '../../../source/replication/wire/versions.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {pollUntil} from '../../support/wait.ts';
 
@@ -48,7 +47,7 @@ export class TestPeer {
 	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
 	logVersion = firstLogVersion;
-	oldestVersion: OldestVersion | undefined;
+	oldestVersion: number | undefined;
 	supportedVersion = 1;
 	founding: Founding = null;
 	readonly logLines: string[] = [];

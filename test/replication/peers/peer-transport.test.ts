@@ -443,10 +443,10 @@ describe('PeerTransport: refused handshakes', () => {
 
 	test('refuses the previous version if it is below the oldest one, even while the log is empty', async () => {
 		const zero = await listen(0);
-		zero.oldestVersion = {version: protocolVersion, advice: 'start afresh'};
+		zero.oldestVersion = protocolVersion;
 		const {port} = await rawServer(socket => welcome(socket, () => {}, protocolVersion - 1));
 		zero.open(addressesOf([zero, {id: 1, port}, {id: 2, port: 1}]));
-		const reason = `speaks protocol ${protocolVersion - 1}, but at least ${protocolVersion} is needed: start afresh`;
+		const reason = `speaks protocol ${protocolVersion - 1}, but at least ${protocolVersion} is needed: update it`;
 		await until(() => zero.logLines.length > 0);
 		expect(zero.logLines).toEqual([`replica 1 at 127.0.0.1:${port} ${reason}`]);
 		const {peer, challenge} = await RawPeer.connect(zero.port, '');
