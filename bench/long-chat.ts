@@ -70,7 +70,7 @@ function writeLog(path: string): void {
 			claimsName: true,
 			device: client,
 			nameKey: nameKeyOf(nick),
-			isTrusted: true,
+			standing: 'open' as const,
 			invitation: null,
 		};
 		apply({type: 'openSession', client, nick, nonce: client, opener});

@@ -397,7 +397,7 @@ export const commands = {
 			['paxos-chat invite bob --recover', 'bob has lost his only laptop, and returns on a new one'],
 		],
 		notes: [
-			'Requires DATA/secret. NAME is the suggested nick, and the name to pass to `revoke`. An invitation',
+			'Requires DATA/secret. NAME is reserved as the nick of the person who joins. An invitation',
 			'can be used only once, unless it is read-only.',
 		],
 		run: async (args, flags) => (await import('../commands/invite.ts')).invite(args, flags),
@@ -406,7 +406,7 @@ export const commands = {
 		group: 'Members',
 		description: 'accept an invitation',
 		arguments: '',
-		flags: [...clientFlags],
+		flags: ['via', 'timeout'],
 		examples: [
 			['paxos-chat join', 'paste the invitation; `paxos-chat` then opens this chat from any directory'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
@@ -462,8 +462,8 @@ export const commands = {
 		group: 'Members',
 		description: 'remove a member, and cancel their invitations',
 		arguments: 'NAME',
-		flags: [...clientFlags],
-		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is free again']],
+		flags: ['via', 'timeout'],
+		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is retired']],
 		notes: ['Requires DATA/secret.'],
 		run: async (args, flags) => (await import('../commands/invite.ts')).revoke(args, flags),
 	},

@@ -60,7 +60,6 @@ export async function withClient<Result>(
 	const client = new Client({
 		cluster,
 		credentials,
-		nick: flags.nick,
 		...(flags.via !== undefined && {via: flags.via}),
 		onConnectionStatus(status) {
 			if (status.isDenied) denial.resolve(status.description);

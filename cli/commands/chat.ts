@@ -4,8 +4,8 @@ import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
-import {credentialsOf} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
+import {selectPerson} from '../cluster/select-person.ts';
 import {isTerminal, log} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
@@ -19,7 +19,7 @@ export async function chat(flags: Flags): Promise<number> {
 	const replicas = new LocalReplicas(cluster, flags);
 	try {
 		await replicas.start(log);
-		const credentials = await credentialsOf(cluster, replicas.flags);
+		const credentials = await selectPerson(cluster, replicas.flags);
 		if (shutdownSignal.aborted) return shutdownSignal.reason as number;
 		const {runLineMode} = await import('../line-mode/line-mode.ts');
 		const isAllSent = await runLineMode(cluster, credentials, replicas.flags);

@@ -9,7 +9,7 @@ import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
 import {loadCluster} from '../cluster/cluster-flags.ts';
-import {credentialsOf} from '../cluster/credentials.ts';
+import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';
 import {explainJoining} from './invite.ts';
@@ -75,7 +75,7 @@ async function withProfile(
 	) => Promise<void>,
 ): Promise<number> {
 	const cluster = loadCluster(flags);
-	await withClient(cluster, await credentialsOf(cluster, flags), flags, async (client, withTimeout) => {
+	await withClient(cluster, await selectPerson(cluster, flags), flags, async (client, withTimeout) => {
 		const profile = await withTimeout(client.untilProfile(), 'no replica answered');
 		const {nick, person} = profile;
 		if (nick === null) throw new UserError(describeDenial(person === '' ? 'deviceRemoved' : 'noName'));

@@ -11,7 +11,7 @@ import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
-import {credentialsOf} from '../cluster/credentials.ts';
+import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLines} from '../output.ts';
 
 const pageMessages = 1000;
@@ -25,7 +25,7 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
 	if (!roomPattern.test(room)) throw new UserError('ROOM: must be 1 to 31 letters, digits, _ or -', 2);
 	const cluster = loadCluster(flags);
-	return withClient(cluster, await credentialsOf(cluster, flags), flags, async ({store}, withTimeout) => {
+	return withClient(cluster, await selectPerson(cluster, flags), flags, async ({store}, withTimeout) => {
 		const read: ReadPart = request => withTimeout(store.read(request), 'no more messages arrived');
 		// Wait for a connection first, so that replicas that are still starting do not count as down.
 		await read({after: 0, by: -1, limit: 1});

@@ -9,9 +9,9 @@ import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {administer} from '../cluster/cluster-access.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
-import {requireSecret} from '../cluster/credentials.ts';
+import {administer, withClient} from '../cluster/cluster-access.ts';
+import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
+import {credentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 const defaultDays = 7;
@@ -73,16 +73,34 @@ export async function newInvitation(
 	const word = newWord();
 	const validForMs = (flags.expires ?? defaultDays) * dayMs;
 	const invitation = invitationHashOf(word);
-	await administer(cluster, flags, nick, {type: 'invite', invitation, access, validForMs});
+	const change: Invite = {
+		type: 'invite',
+		invitation,
+		access,
+		validForMs,
+		...(access !== 'read' && {inviter: nickOf(flags, cluster)}),
+	};
+	await withClient(cluster, await credentialsOf(cluster, flags), flags, async (client, withTimeout) => {
+		const first = await withTimeout(client.administer(change, nick));
+		const isRetired = first?.denial === 'nameRetired';
+		const failure = isRetired
+			? await withTimeout(client.administer({...change, reissues: true}, nick))
+			: first;
+		if (failure) throw new UserError(failure.reason);
+		if (isRetired)
+			log(
+				`warning: ${nick} was the name of a revoked person; new messages to it will reach whoever uses this invitation`,
+			);
+	});
 	return word;
 }
 
-/** `paxos-chat revoke NAME`: removes the member with this name, and frees the name. */
+/** `paxos-chat revoke NAME`: removes the member with this name, and retires their names. */
 export async function revoke([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
 	const cluster = loadCluster(flags);
 	await requireSecret(flags, 'revoke');
 	await administer(cluster, flags, nick, {type: 'revoke'});
-	printLine(`${nick} is no longer a member, and the name is free`);
+	printLine(`${nick} is no longer a member, and any invitation for that name is void`);
 	return 0;
 }

@@ -16,6 +16,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
+import {selectPerson} from '../cluster/select-person.ts';
 import {statePathOf} from '../cluster/state-file.ts';
 import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
@@ -31,7 +32,8 @@ export async function irc(flags: Flags): Promise<number> {
 	const denial = Promise.withResolvers<string>();
 	const gateway = new IrcGateway({
 		cluster,
-		credentials: await credentialsOf(cluster, flags),
+		// In an open chat, the gateway derives the key for each nick itself.
+		credentials: await (cluster.open ? credentialsOf : selectPerson)(cluster, flags),
 		nick: nickOf(flags, cluster),
 		certificate,
 		devicesFile: await devicesFileOf(cluster, port),

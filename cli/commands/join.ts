@@ -3,7 +3,6 @@ import {dirname} from 'node:path';
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
 import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
 import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
-import type {SessionOptions} from '../../source/chat/client/session.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
@@ -58,20 +57,14 @@ async function addPerson(
 	credentials: Credentials,
 	flags: Flags,
 ): Promise<Entry> {
-	const enter = (credentials: Credentials, options?: SessionOptions) =>
-		enterChat(cluster, invitation, credentials, flags, options);
-	// If the name is taken, the session picks a similar one.
-	const entry = await enter(credentials, {onRenamed: () => {}}).catch((error: UserError) => error);
-	const isRefused = entry instanceof UserError;
-	if (isRefused && entry.exitCode === unreachableCode) throw entry;
+	const enter = (credentials: Credentials) => enterChat(cluster, invitation, credentials, flags);
+	const entry = await enter(credentials).catch((error: UserError) => error);
+	if (!(entry instanceof Error)) return entry;
+	if (entry.exitCode === unreachableCode) throw entry;
 	// The user may already have redeemed the invitation over IRC, under an identity derived from it.
-	const earlier =
-		isRefused || entry.nick !== nickOf(flags, cluster)
-			? await enter({identity: identityOfInvitation(invitation.word)}).catch(() => undefined)
-			: undefined;
-	if (earlier) return {...earlier, isUsedInIrc: true};
-	if (isRefused) throw entry;
-	return entry;
+	const earlier = await enter({identity: identityOfInvitation(invitation.word)}).catch(() => undefined);
+	if (!earlier) throw entry;
+	return {...earlier, isUsedInIrc: true};
 }
 
 /** Redeems a link with this device's own key. Rejects with a UserError if it is refused. */
@@ -82,12 +75,11 @@ async function addDevice(
 	flags: Flags,
 ): Promise<Entry> {
 	await checkInvitation(cluster, invitation, credentials, flags);
-	const others = {...flags, nick: undefined};
-	const nick = nickOf(others, cluster);
+	const nick = nickOf(flags, cluster);
 	const name = hostname()
 		.replaceAll(/[^\w.-]/g, '')
 		.slice(0, maxDeviceNameLength);
-	const failure = await withClient(cluster, credentials, others, (client, withTimeout) =>
+	const failure = await withClient(cluster, credentials, flags, (client, withTimeout) =>
 		withTimeout(client.administer({type: 'addDevice', name}, nick)),
 	);
 	if (failure) throw new UserError(failure.reason);
@@ -103,13 +95,10 @@ async function enterChat(
 	invitation: Invitation,
 	credentials: Credentials,
 	flags: Flags,
-	options?: SessionOptions,
 ): Promise<Entry> {
 	await checkInvitation(cluster, invitation, credentials, flags);
-	// The invitation is for the stored key, so --nick must not select another.
-	const others = {...flags, nick: undefined};
-	return withClient(cluster, credentials, others, async (client, withTimeout) => {
-		const session = client.session(nickOf(flags, cluster), options);
+	return withClient(cluster, credentials, flags, async (client, withTimeout) => {
+		const session = client.session(nickOf(flags, cluster));
 		const failure = await withTimeout(session.open());
 		const isReader = failure?.denial === 'readOnly';
 		if (failure !== undefined && !isReader) throw new UserError(failure.reason);

@@ -131,7 +131,6 @@ class LineMode {
 		this.#client = new Client({
 			cluster,
 			credentials,
-			nick: flags.nick,
 			onProfile: profile => this.#onProfile(profile),
 			...(via === undefined ? {} : {via}),
 			subscribeFrom: 'now',
@@ -190,7 +189,7 @@ class LineMode {
 					error => fail(number, messageOf(error)),
 				);
 			} else if (state?.nick !== undefined) {
-				const failure = await this.#client.rename(session, state.nick);
+				const failure = await session.rename(state.nick);
 				if (failure) log(`you are still ${session.nick}: ${failure.reason}`);
 			} else if (state) this.#change(state);
 			else if (message === undefined && this.#isJson)
@@ -246,7 +245,7 @@ class LineMode {
 	}
 
 	#onProfile(profile: Profile): void {
-		if (this.#client.isAlias || profile.person === '') return;
+		if (profile.person === '') return;
 		this.#ownNicks = [...new Set([...nicksOf(profile), this.#state.nick])];
 		for (const line of describeDeviceChanges(this.#devices ?? profile.devices, profile.devices)) log(line);
 		this.#devices = profile.devices;

@@ -122,7 +122,6 @@ export class Application {
 		this.#client = new Client({
 			cluster,
 			credentials,
-			nick: replicas.flags.nick,
 			...(via !== undefined && {via}),
 			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
@@ -156,7 +155,7 @@ export class Application {
 				startLoad({
 					...load,
 					cluster,
-					credentials: this.#client.credentials,
+					credentials,
 					messageBytes: 100,
 					timeoutMs: loadTimeoutMs,
 					waitsForSkips: true,
@@ -329,16 +328,15 @@ export class Application {
 		await this.#inputHistory.close();
 	}
 
-	/** Passes the user's names and devices to the screen, unless they post under an alias. */
+	/** Passes the user's names and devices to the screen. */
 	#showProfile(): void {
-		const {isAlias, store} = this.#client;
-		if (isAlias) this.#screen?.updateInfo({isAlias});
-		else if (store.profile) this.#screen?.dispatch({type: 'profile', profile: store.profile});
+		const {store} = this.#client;
+		if (store.profile) this.#screen?.dispatch({type: 'profile', profile: store.profile});
 	}
 
 	/** Publishes read marks and joined rooms for the user's other devices. */
 	#publishReadMarks({state, input}: ScreenController): void {
-		if (this.#client.isAlias || this.#options.initialView === 'batch') return;
+		if (this.#options.initialView === 'batch') return;
 		this.#client.setReadMarks(readMarksOf(state, input));
 	}
 

@@ -1,8 +1,9 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {credentialsOf} from '../cluster/credentials.ts';
+import {credentialsOf, optionalSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {createRecording} from '../cluster/recording-file.ts';
+import {selectPerson} from '../cluster/select-person.ts';
 import {log} from '../output.ts';
 import type {TuiOptions} from './application.ts';
 import type {DemoScreen, DemoScreenOptions} from './demo-screen.ts';
@@ -32,7 +33,10 @@ export async function openTui(
 	const input = new TerminalInput(process.stdin);
 	const {Application} = await withLeanInk(() => import('./application.ts'));
 	const replicas = new LocalReplicas(cluster, flags);
-	const stored = await credentialsOf(cluster, flags);
+	// Only the replicas of an existing chat know whose nick this is. If they fail, the TUI retries and reports it.
+	if (flags.nick !== undefined && options.initialView === 'chat' && (await optionalSecret(cluster, flags)))
+		await replicas.start(log).catch(() => {});
+	const stored = await (options.load ? credentialsOf : selectPerson)(cluster, flags);
 	const credentials = {
 		...stored,
 		// On the first start, the secret is created after the TUI has opened.

@@ -2,6 +2,7 @@ import {mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {Client} from '../../source/chat/client/client.ts';
+import {newCredentials} from '../../source/chat/client/credentials.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
@@ -21,7 +22,7 @@ const animation = new SvgAnimation();
 try {
 	await screen.waitUntil(/up 3\/3[\s\S]*identical up to/);
 	const client = new Client({cluster: readConfig(join(home, 'cluster.json')), via: 2});
-	const [bob, carol] = [client.session('bob'), client.session('carol')];
+	const [bob, carol] = [client.session('bob'), client.session('carol', {credentials: newCredentials()})];
 	await say(bob, 'the release is tagged, shall we deploy?', 0);
 	await say(carol, 'one moment, the tests are still running', 0);
 	await say(carol, 'all green', 1);

@@ -28,6 +28,8 @@ export function safeLine(text: string, options: SafeTextOptions = {}): SafeText 
  * because the UI uses `--` for system lines.
  */
 export function safeNick(nick: string): SafeText {
+	// The label of a load session keeps its brackets.
+	if (/^\[[^[\]]+\]$/.test(nick)) return `[${safeNick(nick.slice(1, -1))}]` as SafeText;
 	const characters = Array.from(
 		sanitize(nick.replace(/\p{Default_Ignorable_Code_Point}/gu, '?'), {}).replace(/[^\p{L}\p{N}_-]/gu, '?'),
 	).slice(0, 16);

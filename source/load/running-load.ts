@@ -165,10 +165,9 @@ export class RunningLoad {
 	}
 
 	#openConnection(): void {
-		const {cluster, credentials, nick, sessionsPerConnection = 1, via} = this.#options;
+		const {cluster, credentials, sessionsPerConnection = 1, via} = this.#options;
 		const client = this.#connect({
 			cluster,
-			nick,
 			...(credentials && {credentials}),
 			via: via ?? 0,
 			subscribeFrom: null,

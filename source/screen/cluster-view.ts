@@ -12,8 +12,6 @@ export type SessionInfo = {
 	readonly client: string;
 	/** The user is an invited member rather than an operator, so the TUI hides operational detail. */
 	readonly isMember: boolean;
-	/** The user posts under an alias, so the rooms and read marks of their person do not apply. */
-	readonly isAlias?: boolean;
 	/** Whether the client subscribes to the chat; false with --batch. */
 	readonly hasChat: boolean;
 	/** The TUI was started by `paxos-chat monitor`. */

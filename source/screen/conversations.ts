@@ -17,8 +17,8 @@ import type {Conversation, NotifyLevel, Reader, UiState} from './state.ts';
 
 /**
  * Returns the conversation that a message belongs to: `#ops`, or `@bob` for private messages to and from the
- * person who is now called bob. Returns null for a private message between other names, which can arrive
- * because a person also receives the messages of their aliases.
+ * person who is now called bob. Returns null for a private message between other names, such as one that
+ * the user received under a name that they have since lost.
  */
 export function conversationOf(message: Addressed, {ownNicks, renames}: Reader): string | null {
 	const room = message.target?.room ?? mainRoom;
@@ -34,12 +34,12 @@ export function isByUser(
 	{ownNicks, renames}: Reader,
 	{client, info}: ScreenInput,
 ): boolean {
-	// The name tells the user from their aliases, and the id from an earlier owner of the name.
+	// The name tells the user from their load sessions, and the id from an earlier owner of the name.
 	const isSamePerson = client.profile === null || client.profile.person === message.author;
 	return message.client === info.client || (isSamePerson && ownNicks.includes(renames.authorOf(message)));
 }
 
-/** Whether the log lets the user edit and delete a message, which includes those of their aliases. */
+/** Whether the log lets the user edit and delete a message. */
 export function isAuthor(message: ChatMessage, reader: Reader, input: ScreenInput): boolean {
 	const {profile} = input.client;
 	return profile === null ? isByUser(message, reader, input) : profile.person === message.author;

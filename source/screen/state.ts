@@ -329,7 +329,7 @@ export type UiEvent =
 	| {readonly type: 'toast'; readonly text: string}
 	/** The user's nick changed. `takenNick` is the requested nick if another user already owns it. */
 	| {readonly type: 'renamed'; readonly nick: string; readonly takenNick: string | null}
-	/** The user's names or devices may have changed. Not sent if the user posts under an alias. */
+	/** The user's names or devices may have changed. */
 	| {readonly type: 'profile'; readonly profile: Profile}
 	/** A page of messages missed while the TUI was closed, up to `position`. `isLast` marks the final page. */
 	| {

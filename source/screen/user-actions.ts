@@ -15,7 +15,7 @@ export const isUserAction = (effect: Effect): effect is UserAction =>
 	actionTypes.some(type => type === effect.type);
 
 type UserActionsOptions = {
-	readonly client: Pick<Client, 'moveTo' | 'rename' | 'session' | 'store'>;
+	readonly client: Pick<Client, 'moveTo' | 'session' | 'store'>;
 	readonly session: Session;
 	readonly dispatch: (event: UiEvent) => void;
 	readonly faults: FaultAccess;
@@ -65,7 +65,7 @@ export class UserActions {
 				if (session.withdraw(action.key)) client.store.forget(action.key);
 				return;
 			case 'rename': {
-				const failure = await client.rename(session, action.nick);
+				const failure = await session.rename(action.nick);
 				if (failure) dispatch(outcome(false, `you are still ${session.nick}: ${failure.reason}`));
 				return;
 			}

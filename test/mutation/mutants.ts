@@ -566,13 +566,13 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	[
 		'a revoked person can still write',
 		'test chat/state/members ends the sessions of the revoked user',
-		'if (this.members.mayWrite(known!)) {',
+		'if (this.members.mayWrite(known!.writer)) {',
 		'if (known!.session > 0) {',
 	],
 	[
 		'a message of a revoked person is applied when the person is invited again',
 		'test chat/state/members ends the sessions of the revoked user',
-		'if (hasRights(known!)) add({position: this.#position, slot, endSession: client});',
+		"if (known!.writer.kind !== 'nobody') add({position: this.#position, slot, endSession: client});",
 	],
 	[
 		'a declined request does not use up its sequence number',
@@ -1157,14 +1157,14 @@ const networkMutants: readonly Mutant[] = [
 			'',
 		],
 	),
+	...mutantsOf('source/chat/state/authorize.ts', [
+		'a name can be taken twice',
+		'test chat/state/members belong to the first person',
+		"if (name === 'taken') return 'nameTaken';",
+		'',
+	]),
 	...mutantsOf(
-		'source/chat/state/members.ts',
-		[
-			'a name can be taken twice',
-			'test chat/state/members belong to the first person',
-			"if (this.isTaken(nameKey, person)) return 'nameTaken';",
-			'',
-		],
+		'source/chat/state/invitation-table.ts',
 		[
 			'an invitation can be used any number of times',
 			'test chat/state/members admits members by invitation',
@@ -1176,6 +1176,20 @@ const networkMutants: readonly Mutant[] = [
 			'test chat/state/members admits members by invitation',
 			'Math.abs(time - invitation.madeAt)',
 			'time - invitation.madeAt',
+		],
+	),
+	...mutantsOf(
+		'source/chat/state/members.ts',
+		[
+			'an invitation does not reserve its name',
+			'test chat/state/devices are reserved',
+			'this.#invitations.reserves(nameKey, time)',
+			'false',
+		],
+		[
+			'the names of a revoked person are free',
+			'test chat/state/devices are retired',
+			'this.#names.retire(owner);',
 		],
 		[
 			'the open sessions of a removed device keep writing',

@@ -243,7 +243,7 @@ describe('members who are offline', () => {
 describe('a message with @ before a name', () => {
 	const renames = new Renames({
 		slot: 1,
-		people: [{person: 'd', nick: 'david', formerNicks: ['dave'], aliases: []}],
+		people: [{person: 'd', nick: 'david', formerNicks: ['dave']}],
 	});
 	const input = inputOf([], {people: [{nick: 'erin', rooms: [], away: null}], members: ['Cy'], renames});
 

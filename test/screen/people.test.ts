@@ -132,7 +132,7 @@ describe('a change of nick', () => {
 	const [own, bob] = [personOf('alice'), personOf('bob')];
 	const renames = new Renames({
 		slot: 9,
-		people: [{person: bob, nick: 'robert', formerNicks: ['bob'], aliases: ['bot']}],
+		people: [{person: bob, nick: 'robert', formerNicks: ['bob']}],
 	});
 	const fromBob = (position: number, nick: string) =>
 		chatMessageOf(position, {nick, author: bob, target: {room: '@alice', readers: [bob, own]}});
@@ -147,11 +147,11 @@ describe('a change of nick', () => {
 		expect(state.notices.map(({text}) => text)).toEqual(['bob is now robert']);
 	});
 
-	test('keeps one conversation with its draft, but leaves that with an alias apart', () => {
-		const messages = [chatMessageOf(1), fromBob(2, 'bob'), fromBob(3, 'robert'), fromBob(4, 'bot')];
+	test('keeps one conversation with its draft', () => {
+		const messages = [chatMessageOf(1), fromBob(2, 'bob'), fromBob(3, 'robert')];
 		const typed = press(receive(alice, {messages: messages.slice(0, 1)}), "'/msg bob' enter 'a draft'").state;
 		const state = receive(receive(typed, {messages}), {messages, renames});
-		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '@robert', '@bot']);
+		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '@robert']);
 		expect([state.conversation, state.line.text]).toEqual(['@robert', 'a draft']);
 		const input = screenInputOf({client: {messages, renames}});
 		expect(messagesIn(state, input).map(({position}) => position)).toEqual([2, 3]);
@@ -162,7 +162,7 @@ describe('a change of nick', () => {
 
 	test('leaves the former nick a mention of the user', () => {
 		const device = {id: bob, name: '', addedAt: 0};
-		const names = {person: bob, nick: 'robert', formerNicks: ['bob'], aliases: []};
+		const names = {person: bob, nick: 'robert', formerNicks: ['bob']};
 		const profile = {...names, slot: 9, device: bob, devices: [device], isChatOpen: false};
 		const robert = uiStateOf({nick: 'robert', ownNicks: ['robert'], lastPosition: 1});
 		const {state} = applyEvents(robert, [{type: 'profile', profile}], screenInputOf());

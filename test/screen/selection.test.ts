@@ -23,7 +23,7 @@ const inputWith = (list: readonly ChatMessage[] = messages, info = {}) =>
 const input = inputWith();
 /** Returns the screen of a member whose device acts as `person`. */
 function inputOf(person: string, message: ChatMessage) {
-	const names = {person, nick: 'alice', formerNicks: [], aliases: ['bot']};
+	const names = {person, nick: 'alice', formerNicks: []};
 	const profile = {...names, device: personOf('alice'), devices: [], isChatOpen: true, slot: 1};
 	return screenInputOf({
 		client: {messages: [message], profile},
@@ -132,7 +132,7 @@ describe('a selected message', () => {
 		},
 	);
 
-	test("under one of the user's aliases can be edited and deleted", () => {
+	test('under a name that the user no longer has can be edited and deleted', () => {
 		const screen = inputOf(personOf('alice'), chatMessageOf(1, {nick: 'bot', author: personOf('alice')}));
 		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}e edit {2}d delete /);
 		expect(sent(press(start, 'shift+up d right enter', screen))).toEqual(

@@ -36,7 +36,13 @@ const laptop = 'a'.repeat(32);
 
 /** Returns a checker that has seen ada's laptop open a session in slot 1, and submit a message. */
 function withSession(): InvariantChecker {
-	const opener = {device: laptop, nameKey: 'ada', claimsName: true, isTrusted: true, invitation: null};
+	const opener = {
+		device: laptop,
+		nameKey: 'ada',
+		claimsName: true,
+		standing: 'open' as const,
+		invitation: null,
+	};
 	const opening: ChatValue = {
 		at: 1,
 		requests: [{type: 'openSession', client: 'ada', nonce: 'n', nick: 'ada', opener}],

@@ -209,7 +209,7 @@ export class SimulatedClient implements SessionClient {
 
 	#createSession(secret: string): Session {
 		// With this callback, the session picks a similar nick if it has lost its own to another client.
-		return new Session(this, this.name, {secret, onRenamed() {}});
+		return new Session(this, this.#session?.nick ?? this.name, {secret, onRenamed() {}});
 	}
 
 	/** Gives deletions and reactions a text too, because the checker identifies messages by their text. */
@@ -234,7 +234,7 @@ export class SimulatedClient implements SessionClient {
 
 	#competeForName(): void {
 		const {random} = this.#simulation;
-		if (random.chance(0.2)) void this.#session.open(random.pick([this.name, contestedName, contestedName]));
+		if (random.chance(0.2)) void this.#session.rename(random.pick([this.name, contestedName, contestedName]));
 		if (this.#adminSession?.hasPendingRequest || !random.chance(0.1)) return;
 		this.#adminSession = new Session(this, contestedName);
 		void this.#adminSession.change({type: 'revoke'});

@@ -1,12 +1,7 @@
 import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
-import {
-	type OpenFailure,
-	Session,
-	type SessionClient,
-	type SessionOptions,
-} from '../../source/chat/client/session.ts';
+import {Session, type SessionClient, type SessionOptions} from '../../source/chat/client/session.ts';
 import type {MessageRange, ReadRequest, Rejection} from '../../source/chat/protocol/events.ts';
 import {newNonce, sessionIdOf} from '../../source/chat/protocol/nonce.ts';
 import {decodeLogLines, kindOf} from '../../source/chat/state/log-lines.ts';
@@ -46,10 +41,6 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		const session = new Session(this, nick, options);
 		this.#sessions.add(session);
 		return session;
-	}
-
-	rename(session: Session, nick: string): Promise<OpenFailure | undefined> {
-		return session.rename(nick);
 	}
 
 	remove(session: Session): void {

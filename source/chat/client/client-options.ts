@@ -13,12 +13,6 @@ export type ClientOptions = LogReadsOptions & {
 	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.
 	 */
 	readonly credentials?: Credentials;
-	/**
-	 * The name that the user has asked for, as with `--nick`. In an open chat, if the person of `credentials`
-	 * already has a different name, the client acts as a second person, with a key derived from both. In a
-	 * closed chat, such a name is an alias of the same person.
-	 */
-	readonly nick?: string | undefined;
 	/** Called when the user's names and devices are first known, and when they may have changed. */
 	readonly onProfile?: (profile: Profile) => void;
 	/** The replica to try first. Default: 0, the initial leader. */

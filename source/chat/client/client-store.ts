@@ -13,6 +13,7 @@ import type {
 import {type Room, Rooms} from '../state/rooms.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import type {ServerEvent} from './connection.ts';
+import {Correspondents} from './correspondents.ts';
 import {emptyRange, type ReadPart, readAll} from './log-reads.ts';
 import {
 	type ChatPart,
@@ -162,6 +163,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#rooms = new Rooms();
 	#redacted: ReadonlyMap<number, string> = new Map();
 	#readMarks: ReadMarks = [];
+	readonly correspondents = new Correspondents();
 	readonly #history = new MessageHistory();
 	#entries: readonly HistoryEntry[] | null = [];
 	#messages: readonly ChatMessage[] = [];
@@ -370,7 +372,11 @@ export class ClientStore extends Store<ClientSnapshot> {
 	append(range: MessageRange): void {
 		const isFirst = this.receivedPosition === 0;
 		this.#history.append(range);
-		for (const message of range.messages) if (message.target) this.#rooms.apply(message);
+		for (const message of range.messages) {
+			if (message.target) this.#rooms.apply(message);
+			this.correspondents.add(message, true);
+		}
+
 		this.#entries = null;
 		this.#lastPosition = Math.max(this.#lastPosition, range.end);
 		this.#trim(trimSlackMessages);
@@ -388,6 +394,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	#insert(range: MessageRange, part?: ChatPart): void {
 		this.#history.insert(range, part);
+		for (const message of range.messages.toReversed()) this.correspondents.add(message, false);
 		this.#trim(0);
 		this.#entries = null;
 	}

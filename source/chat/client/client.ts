@@ -13,7 +13,7 @@ import {deviceIdOf} from '../protocol/identity.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
-import type {AdminChange, ClientRequest, DeviceChange} from '../state/types.ts';
+import type {AdminChange, DeviceChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {AttachedSessions} from './attached-sessions.ts';
 import type {ClientOptions} from './client-options.ts';
@@ -21,9 +21,7 @@ import {ClientStore, type ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {describeConnection, isStalled} from './connection-state.ts';
 import {type Credentials, newCredentials} from './credentials.ts';
-import {identityOfNick} from './invitation.ts';
 import {LogReads} from './log-reads.ts';
-import {isAliasOf, isNickOf} from './names.ts';
 import {OwnMessages} from './own-messages.ts';
 import {ReplicaSelector} from './replica-selector.ts';
 import {RoundTrip} from './round-trip.ts';
@@ -63,16 +61,12 @@ export class Client implements SessionClient {
 	readonly #options: ClientOptions;
 	/** The cluster configuration, updated with the current replica list. */
 	#cluster: ClusterConfig;
-	#credentials: Credentials;
-	/** Whether the client may still switch to a key derived from `ClientOptions.nick`. */
-	#mayDeriveKey: boolean;
+	readonly #credentials: Credentials;
 	/** The latest profile of each user on the connection, by device id. */
 	readonly #profiles = new Map<string, Profile>();
 	readonly #firstProfile = Promise.withResolvers<Profile>();
 	/** The session that follows the person's nick; see `userSession`. */
 	#userSession: Session | undefined;
-	/** Undefined until the person has a nick, and constant from then on. */
-	#isAlias: boolean | undefined;
 	/** The slot of the last known change to the replica list. */
 	#replicasSlot = 0;
 	readonly #requestTimeoutMs: number;
@@ -122,7 +116,6 @@ export class Client implements SessionClient {
 		this.read = this.#reads.readMessages;
 		this.#cluster = options.cluster;
 		this.#credentials = options.credentials ?? newCredentials();
-		this.#mayDeriveKey = options.nick !== undefined;
 		this.#requestTimeoutMs = options.requestTimeoutMs ?? 1500;
 		this.#ownMessages = options.subscribeFrom
 			? new OwnMessages(reason => options.onMismatch?.(reason))
@@ -157,8 +150,7 @@ export class Client implements SessionClient {
 
 	/**
 	 * Creates the session in which the user writes. It uses the person's current nick, and follows it when any of
-	 * their devices changes it. `nick` applies if the person has no name yet, or if it is an alias that the user
-	 * has asked for; see `ClientOptions.nick`.
+	 * their devices changes it. `nick` applies if the person has no name yet.
 	 */
 	userSession(nick: string, options?: SessionOptions): Session {
 		this.#userSession = this.session(nick, options);
@@ -166,21 +158,8 @@ export class Client implements SessionClient {
 		return this.#userSession;
 	}
 
-	/** Changes the nick of the user's person or, if their session posts under an alias, only that alias. */
-	rename(session: Session, nick: string): Promise<OpenFailure | undefined> {
-		return this.isAlias ? session.open(nick) : session.rename(nick);
-	}
-
-	/** Whether the user's session posts under an alias, rather than as the person. */
-	get isAlias(): boolean {
-		return this.#isAlias === true;
-	}
-
-	/**
-	 * The credentials that the client uses. See `ClientOptions.nick` for when they differ from the given ones.
-	 */
-	get credentials(): Credentials {
-		return this.#credentials;
+	personOf({credentials = this.#credentials}: Session): string | undefined {
+		return this.profileOf(deviceIdOf(credentials.identity.publicKey))?.person;
 	}
 
 	/**
@@ -287,11 +266,6 @@ export class Client implements SessionClient {
 
 	#onConnected(connection: ReplicaConnection, {hasFaultInjection, profile, serviceState}: Welcome): void {
 		this.#wasReached = true;
-		if (profile && this.#hasOtherName(profile)) {
-			this.#deriveKey();
-			return;
-		}
-
 		if (profile) this.#onProfile(profile);
 		this.#seenEventCount = 0;
 		this.#isSilent = false;
@@ -312,44 +286,12 @@ export class Client implements SessionClient {
 		this.#updateConnectionStatus();
 	}
 
-	/** Whether the requested nick calls for a second person, because this one already has a different name. */
-	#hasOtherName(profile: Profile): boolean {
-		const {nick = ''} = this.#options;
-		const isOwned = isNickOf(profile, nick) || isAliasOf(profile, nick);
-		return this.#mayDeriveKey && profile.isChatOpen && profile.nick !== null && !isOwned;
-	}
-
-	#deriveKey(): void {
-		const own = this.#credentials;
-		this.#mayDeriveKey = false;
-		this.#credentials = {
-			identity: identityOfNick(own.identity.word, this.#options.nick!),
-			get secret() {
-				return own.secret;
-			},
-			...(own.isGuest && {isGuest: true}),
-		};
-		this.#selector.reconnect();
-	}
-
-	/**
-	 * Marks the user's first claim of the requested nick, so that the log refuses it if another terminal has just
-	 * given the person a different name.
-	 */
-	#withIntent(session: Session, request: ClientRequest): ClientRequest {
-		const isFirstClaim =
-			this.#mayDeriveKey && session === this.#userSession && request.type === 'openSession';
-		return isFirstClaim ? {intent: 'ownName', ...request} : request;
-	}
-
 	#onProfile(profile: Profile): void {
 		const previous = this.#profiles.get(profile.device);
 		// Ignore an outdated profile from a replica that is lagging.
 		if (previous && profile.slot < previous.slot) return;
 		this.#profiles.set(profile.device, profile);
 		if (profile.device === deviceIdOf(this.#credentials.identity.publicKey)) {
-			// The person has another name than the requested one, so the session's claim is about to be refused.
-			if (this.#hasOtherName(profile)) return;
 			this.store.setProfile(profile);
 			this.#followNick();
 			this.#firstProfile.resolve(profile);
@@ -374,12 +316,7 @@ export class Client implements SessionClient {
 
 	#followNick(): void {
 		const {profile} = this.store;
-		const session = this.#userSession;
-		if (!profile?.nick || !session) return;
-		// In an open chat, an unknown name is the one that this derived key found taken in an earlier run.
-		const isOther = profile.isChatOpen ? isAliasOf(profile, session.nick) : !isNickOf(profile, session.nick);
-		this.#isAlias ??= this.#options.nick !== undefined && isOther;
-		if (!this.#isAlias) session.adopt(profile.nick, profile.slot);
+		if (profile?.nick) this.#userSession?.adopt(profile.nick, profile.slot);
 	}
 
 	#onDisconnected(): void {
@@ -439,11 +376,6 @@ export class Client implements SessionClient {
 			const session = this.#attachedSessions.get(result.sessionIndex);
 			if (!session) continue;
 			const {request} = session;
-			if (session === this.#userSession && this.#mayDeriveKey) {
-				if (result.status === 'opened') this.#mayDeriveKey = false;
-				else if (result.status === 'denied' && result.denial === 'otherName') this.#deriveKey();
-			}
-
 			session.onResult(result);
 			if (result.status === 'busy' && request !== null) this.#onBusy(session);
 			if (session.request === request) continue;
@@ -519,8 +451,7 @@ export class Client implements SessionClient {
 		// Skip sessions whose result arrived after they were queued.
 		for (const session of sessions) {
 			const {sessionIndex, request} = session;
-			if (request !== null && sessionIndex !== null)
-				rows.push(encodeRequest(sessionIndex, this.#withIntent(session, request)));
+			if (request !== null && sessionIndex !== null) rows.push(encodeRequest(sessionIndex, request));
 		}
 
 		connection.submit(rows);

@@ -8,15 +8,12 @@ import type {Target} from '../state/types.ts';
 export const includesName = (names: readonly string[], name: string): boolean =>
 	names.some(each => toRoomName(each) === toRoomName(name));
 
-/** Returns a person's nick and former nicks, the current one last. Aliases are not among them. */
+/** Returns a person's nick and former nicks, the current one last. */
 export const nicksOf = ({formerNicks, nick}: PersonNames): readonly string[] =>
 	nick === null ? [] : [...formerNicks, nick];
 
 /** Whether `name` is a person's nick or one of their former nicks. */
 export const isNickOf = (names: PersonNames, name: string): boolean => includesName(nicksOf(names), name);
-
-/** Whether `name` is one of a person's aliases. */
-export const isAliasOf = ({aliases}: PersonNames, name: string): boolean => includesName(aliases, name);
 
 /** A message, or a pending one, which has neither an author nor readers yet. */
 export type Addressed = {
@@ -26,8 +23,7 @@ export type Addressed = {
 };
 
 /**
- * Translates the names in messages and presence lists into the nicks that their owners have now. An alias is
- * never translated, so that a person's bot stays apart from the person. Immutable.
+ * Translates the names in messages and presence lists into the nicks that their owners have now. Immutable.
  */
 export class Renames {
 	/** The slot after which the nicks are current. */
@@ -48,7 +44,7 @@ export class Renames {
 	nickOf(name: string, person?: string): string {
 		if (this.#byPerson.size === 0) return name;
 		const names = person === undefined ? this.#byName.get(toRoomName(name)) : this.#byPerson.get(person);
-		return names?.nick && !isAliasOf(names, name) ? names.nick : name;
+		return names?.nick && isNickOf(names, name) ? names.nick : name;
 	}
 
 	/** Returns all current and former nicks of the person who has or had the nick `name`. */

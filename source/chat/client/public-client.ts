@@ -27,7 +27,10 @@ export type ConnectOptions = Pick<
 /** A connection to a chat, which fails over between replicas until it is closed. */
 export type PublicClient = Readonly<Pick<Client, (typeof clientMembers)[number]>> & {
 	readonly store: PublicStore;
-	/** Creates a session that posts under `nick`. A client can have up to 4,096 sessions that are not closed. */
+	/**
+	 * Creates a session that posts under `nick`. Its messages fail if the user already has another name. A client
+	 * can have up to 4,096 sessions that are not closed.
+	 */
 	session(nick: string): PublicSession;
 	/** Creates a session that posts under the user's current nick, or under `nick` if the user has none yet. */
 	userSession(nick: string): PublicSession;

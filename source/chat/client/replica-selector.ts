@@ -115,16 +115,6 @@ export class ReplicaSelector {
 		}
 	}
 
-	/** Closes the connection and dials the same replica again, because the credentials have changed. */
-	reconnect(): void {
-		const {connection} = this;
-		if (connection === null) return;
-		connection.close();
-		this.connection = null;
-		this.#options.onDisconnected();
-		this.switchTo(connection.id);
-	}
-
 	/** Stops searching, because the current replica works. */
 	keepCurrent(): void {
 		if (this.connection === null || this.#requestedReplica !== null) return;

@@ -33,7 +33,7 @@ export type SubmitResult = {
 export type OpenFailure = {readonly reason: string; readonly denial?: Denial};
 
 export type SessionOptions = {
-	/** If false, the session uses its name without claiming it, as load tests do. Default: true. */
+	/** If false, the name is only a label, and the session can write only to #load. Default: true. */
 	readonly claimsName?: boolean;
 	/** The secret of an earlier session to resume, 16 to 128 characters. Default: a random one. */
 	readonly secret?: string;
@@ -56,6 +56,8 @@ export type SessionClient = {
 	/** Sends the session's request, batched with the others of this event loop turn. */
 	sendRequest(session: Session): void;
 	onSessionIdChanged(session: Session, oldSessionId: string): void;
+	/** Returns the id of the session's person, if it is known. */
+	personOf?(session: Session): string | undefined;
 	readonly store: ClientStore;
 };
 
@@ -64,7 +66,7 @@ type QueuedMessage = {
 	readonly text: string | null;
 	readonly change?: AdminChange | DeviceChange;
 	readonly nick?: string;
-	/** Set if `nick` becomes the person's nick, rather than an alias. */
+	/** Set if `nick` becomes the person's nick. */
 	readonly isRename?: true;
 	readonly target?: Destination | undefined;
 	readonly onResult: (result: SubmitResult) => void;
@@ -147,7 +149,8 @@ export class Session {
 	}
 
 	/**
-	 * Opens the session now, optionally under another name, so that the first message needs no extra round trip.
+	 * Opens the session now, optionally under another of the person's names, so that the first message needs no
+	 * extra round trip.
 	 * Resolves with undefined on success, or with the failure, in which case the nick is unchanged. Call it
 	 * only if the client will write, because the cluster keeps a limited number of sessions.
 	 */
@@ -196,7 +199,7 @@ export class Session {
 	submit(text: string, target?: Destination): Promise<SubmitResult> {
 		return new Promise(onResult => {
 			const key = this.#sessionClient.store.addPending(this.id, this.nick, text, target);
-			this.#enqueue({text, onResult, key, target});
+			this.#enqueue({text, onResult, key, target: this.#withRecipient(target)});
 		});
 	}
 
@@ -222,7 +225,21 @@ export class Session {
 
 	/** Submits a message without tracking it in the store. `onResult` is called once, asynchronously. */
 	submitUntracked(text: string, onResult: (result: SubmitResult) => void, target?: Destination): void {
-		this.#enqueue({text, onResult, key: 0, target});
+		this.#enqueue({text, onResult, key: 0, target: this.#withRecipient(target)});
+	}
+
+	/** Adds to a private message the id of the person whom its conversation is with, if that is known. */
+	#withRecipient(target: Destination | undefined): Destination | undefined {
+		if (!target?.room?.startsWith('@') || target.reference) return target;
+		const user = this.#sessionClient.personOf?.(this);
+		const recipient = user && this.#sessionClient.store.correspondents.get(user, target.room);
+		return recipient ? {recipient, ...target} : target;
+	}
+
+	#forgetRecipient(): void {
+		const user = this.#sessionClient.personOf?.(this);
+		const room = this.#current?.target?.room;
+		if (user && room) this.#sessionClient.store.correspondents.forget(user, room);
 	}
 
 	/** Withdraws a message that has not been sent yet. Returns whether it was withdrawn. */
@@ -288,12 +305,6 @@ export class Session {
 		if (result.status === 'denied') {
 			const {denial, nonce} = result;
 			if (request.type === 'message' || nonce !== request.nonce) return;
-			// The client has switched to another identity, under which the name may be free.
-			if (denial === 'otherName') {
-				this.#startRequest();
-				return;
-			}
-
 			if (denial === 'nameTaken' && this.#onRenamed && this.#current!.nick === undefined) {
 				this.#takenNick ??= this.#nick;
 				this.#nick = similarNick(this.#nick);
@@ -317,6 +328,7 @@ export class Session {
 				break;
 			}
 			case 'declined': {
+				if (result.denial === 'recipientChanged') this.#forgetRecipient();
 				const {denial} = result;
 				this.#sequence = sequence;
 				this.#complete({...this.#attemptInfo(), status: 'failed', reason: describeDenial(denial), denial});

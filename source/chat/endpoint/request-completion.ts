@@ -10,33 +10,37 @@ import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} fr
  */
 export function completeRequest(
 	request: ClientRequest,
-	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation' | 'isTrusted'>,
+	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation'> & {readonly isTrusted: boolean},
 	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf'>},
 	isOpen: boolean,
 	newSalt = newNonce,
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
+		const named = target?.room?.startsWith('@') ? {nameKey: nameKeyOf(target.room.slice(1))} : undefined;
 		// Always add a salt, since the original may be private. The state machine drops it if not.
-		if (target?.reference) return {...request, target: createTarget({...target, salt: newSalt()})};
+		if (target?.reference) return {...request, target: createTarget({...target, ...named, salt: newSalt()})};
 		// Hot path: a public message needs no extra fields, so avoid copying it.
-		if (!target?.room?.startsWith('@')) return request as MessageRequest;
-		const recipient = members.ownerOf(nameKeyOf(target.room.slice(1)));
+		if (!named) return request as MessageRequest;
+		const recipient = members.ownerOf(named.nameKey);
 		if (recipient === undefined) return 'nameUnknown';
 		const readers = [...new Set([members.personOf(device) || device, recipient])];
-		return {...request, target: createTarget({...target, readers, salt: newSalt()})};
+		return {...request, target: createTarget({...target, ...named, readers, salt: newSalt()})};
 	}
 
 	if (request.type === 'redact' || request.type === 'changeReplicas')
 		return normalizeRequest({...request, device});
 	if (request.type === 'addDevice') return normalizeRequest({...request, device, invitation});
+	const standing = isTrusted ? 'secret' : isOpen ? 'open' : 'none';
 	if (request.type === 'link' || request.type === 'removeDevice')
-		return normalizeRequest({...request, device, standing: isTrusted ? 'secret' : isOpen ? 'open' : 'none'});
+		return normalizeRequest({...request, device, standing});
 	const nameKey = nameKeyOf(request.nick);
+	if (request.type === 'invite' && request.inviter !== undefined)
+		return normalizeRequest({...request, device, nameKey, inviterKey: nameKeyOf(request.inviter)});
 	if (request.type !== 'openSession') return normalizeRequest({...request, device, nameKey});
 	const {claimsName, intent, ...rest} = request;
-	const opener = {claimsName, device, nameKey, isTrusted: isOpen || isTrusted, invitation};
-	// In a closed chat a second key would not be admitted, so a second name is always an alias.
-	const isKept = intent === 'rename' || (intent === 'ownName' && isOpen);
-	return normalizeRequest({...rest, opener: isKept ? {...opener, intent} : opener});
+	return normalizeRequest({
+		...rest,
+		opener: {claimsName, ...(intent && {intent}), device, standing, nameKey, invitation},
+	});
 }

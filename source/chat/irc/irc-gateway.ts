@@ -8,7 +8,7 @@ import {safeNick} from '../../common/safe-text.ts';
 import {Client} from '../client/client.ts';
 import type {ClientOptions} from '../client/client-options.ts';
 import type {Credentials} from '../client/credentials.ts';
-import {includesName, isAliasOf, isNickOf, type Renames} from '../client/names.ts';
+import {includesName, isNickOf, type Renames} from '../client/names.ts';
 import type {OpenFailure, Session, SubmitResult} from '../client/session.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {ServerCertificate} from '../directory/certificate.ts';
@@ -297,12 +297,6 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		};
 	}
 
-	/** Whether a speaker writes under the nick of their person, rather than under an alias. */
-	#isUnderOwnNick({device, session}: Speaker): boolean {
-		const profile = this.#client.profileOf(device);
-		return !profile?.nick || !isAliasOf(profile, session.nick);
-	}
-
 	/** Gives a client the nick that its person has chosen on another device, or in an earlier connection. */
 	#followNick(connection: IrcConnection, {device, session}: Speaker): void {
 		const profile = this.#client.profileOf(device);
@@ -371,8 +365,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	): Promise<OpenFailure | undefined> {
 		const delivery = this.#deliveries.get(connection);
 		const speaker = delivery?.speaker;
-		if (speaker && own)
-			return this.#isUnderOwnNick(speaker) ? speaker.session.rename(nick) : speaker.session.open(nick);
+		if (speaker && own) return speaker.session.rename(nick);
 		// The new nick gets a new session. Wait for the old session's pending messages first, to preserve their
 		// order.
 		await speaker?.session.open();
@@ -393,6 +386,10 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			connection.socket.once('close', onClose);
 			failure = await session.open();
 			connection.socket.off('close', onClose);
+			if (failure?.denial === 'otherName')
+				failure = own
+					? this.#explainOtherName(session)
+					: {reason: describeDenial('nameTaken'), denial: 'nameTaken'};
 			if (!failure && !this.#connections.has(connection)) this.#retire(session);
 			else if (!failure) {
 				const next = this.#createSpeaker(session);
@@ -410,6 +407,14 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const ownerNick = this.renames.nickOf(this.#nick);
 		const reason = `${failure.reason}; on this gateway, only the nick ${ownerNick} can connect without an invitation`;
 		return {...failure, reason};
+	}
+
+	#explainOtherName(session: Session): OpenFailure {
+		const nick = this.#client.profileOf(this.#createSpeaker(session).device)?.nick ?? 'another nick';
+		return {
+			reason: `this password belongs to ${nick}: connect under that nick, and change it afterwards with /nick`,
+			denial: 'otherName',
+		};
 	}
 
 	/** Whether `nick` is the current or a former nick of the gateway's owner. */

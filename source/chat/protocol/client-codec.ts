@@ -144,7 +144,9 @@ const requestsWithoutSecret = new Set<ClientRequest['type']>([
  * sending.
  */
 export function validateRequest(request: ClientRequest, isTrusted = false): string | undefined {
-	const nickProblem = validateNick(request.nick);
+	const inviter = request.type === 'invite' ? request.inviter : undefined;
+	const nickProblem =
+		validateNick(request.nick) ?? (inviter === undefined ? undefined : validateNick(inviter));
 	if (nickProblem !== undefined) return nickProblem;
 	if (request.type !== 'message') {
 		if (!isTrusted && !requestsWithoutSecret.has(request.type))
@@ -502,7 +504,6 @@ const personNames = {
 	person: nonce,
 	nick: v.nullable(checkedName),
 	formerNicks: v.pipe(v.array(checkedName), v.maxLength(maxListLength)),
-	aliases: v.pipe(v.array(checkedName), v.maxLength(maxListLength)),
 };
 const linkedDevice = v.object({
 	id: nonce,

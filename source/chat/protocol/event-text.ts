@@ -5,6 +5,7 @@ import type {PendingWork, ReplicaId, Slot, SuspicionReason, ViewChangeReason} fr
 import {fullViewName, viewName} from '../../consensus/index.ts';
 import type {SlowSync} from '../../replication/index.ts';
 import {maxEditsPerMessage, maxReactionsPerMessage} from '../state/amendments.ts';
+import {maxRenames} from '../state/authorize.ts';
 import {maxDevices} from '../state/device-table.ts';
 import type {Denial} from '../state/types.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
@@ -247,6 +248,17 @@ export function describeFounding(replicasToStart: number, f: number): string {
 /** The IRC gateway shows these to strangers, so they do not use `programName`, which may be a local path. */
 const denialTexts: Readonly<Record<Denial, string>> = {
 	nameTaken: 'this name, or one that looks like it, is taken: choose another',
+	nameOwned:
+		'this name, or one that looks like it, belongs to somebody: choose another; its owner adds a device with `paxos-chat link`, or returns with `paxos-chat invite NAME --recover`',
+	nameRetired: 'this name belonged to a person who was revoked',
+	notInvitedName:
+		'this invitation is for another name: join under that name, and change it afterwards with /nick',
+	tooManyRenames: `you have taken ${maxRenames} new nicks, which is the limit: you can still return to a former one`,
+	recipientChanged:
+		'this name no longer belongs to the same person: send the message again only if it is meant for the new owner',
+	otherConversation:
+		'the original message is not in your conversation with this person: send a new message instead',
+	loadOnly: 'a load session can only send plain messages to #load',
 	notMember: 'this chat is members-only: ask for an invitation, then run `paxos-chat join`',
 	readOnly: 'your invitation is read-only',
 	invitationUnknown: 'this invitation was revoked, or never existed here: ask for a new one',
@@ -263,7 +275,8 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 	lastDevice: 'this is your only device, so it cannot be removed: add another with `paxos-chat link` first',
 	tooManyDevices: `you have ${maxDevices} devices, which is the limit: remove one with \`paxos-chat unlink\``,
 	noName: 'you have no name in this chat yet: open the chat once, and try again',
-	otherName: 'you already have another name in this chat: change it with /nick',
+	otherName:
+		'you already have another name in this chat: change it with /nick; a bot needs its own identity, and in a closed chat its own invitation',
 	nameUnknown: 'nobody has this name',
 	replicasChanged: 'the replicas were changed concurrently: see `paxos-chat monitor --once`, and try again',
 	addressUsed: 'another replica has this address',

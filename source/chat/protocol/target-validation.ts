@@ -1,4 +1,4 @@
-import {isCount} from '../../common/checks.ts';
+import {isCount, isRandomId} from '../../common/checks.ts';
 import {rememberLast} from '../../common/remember-last.ts';
 import {mainRoom, toRoomName} from '../state/rooms.ts';
 import {emojiNames, type Target} from '../state/types.ts';
@@ -13,13 +13,18 @@ const isRoomName = rememberLast(
 );
 
 /** Returns the reason why a message's target or topic is invalid, or undefined if it is valid. */
-export function validateTarget({room, isTopic, reference}: Target, text: string): string | undefined {
+export function validateTarget(
+	{room, recipient, isTopic, reference}: Target,
+	text: string,
+): string | undefined {
 	if (isTopic && reference) return 'a topic cannot refer to a message';
 	// A replica ignores a request that it cannot decode, which would block the session forever.
 	if (reference && !isCount(reference.position)) return describeDenial('messageUnknown');
 	if (reference?.kind === 'react' && !emojiNames.includes(reference.emoji)) return emojiRule;
 	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)
 		return `the topic is longer than ${maxTopicBytes} bytes`;
+	if (recipient !== undefined && !(isRandomId(recipient) && room?.startsWith('@')))
+		return 'a recipient is the id of a person, and requires a room such as @bob';
 	if (room === undefined) return undefined;
 	if (room.startsWith('@')) {
 		if (isTopic) return 'only rooms have topics';

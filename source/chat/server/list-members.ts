@@ -1,26 +1,10 @@
 import type {MemberList} from '../protocol/member-list.ts';
+import {invitationDenial} from '../state/invitation-table.ts';
 import type {Members} from '../state/members.ts';
 
 /** Lists the members, and the invitations that can be used at `time`, in Unix milliseconds. */
 export function listMembers(members: Members, time: number): MemberList {
 	const state = members.state();
-	const invitations = state.invitations.map(([, kind, madeAt, validForMs, name, usedBy]) => ({
-		name,
-		kind,
-		madeAt,
-		validForMs,
-		usedBy,
-	}));
-	const links = state.devices.people.flatMap(({person, links}) =>
-		links.map(
-			link =>
-				({
-					...link,
-					name: members.namesOf(person).nick,
-					kind: link.madeBy === '' ? 'recovery' : 'link',
-				}) as const,
-		),
-	);
 	return {
 		members: state.members.map(([person]) => ({
 			person,
@@ -28,8 +12,16 @@ export function listMembers(members: Members, time: number): MemberList {
 			isGateway: members.isGateway(person),
 			devices: members.devicesOf(person),
 		})),
-		invitations: [...invitations, ...links]
-			.filter(({usedBy, madeAt, validForMs}) => usedBy === null && time <= madeAt + validForMs)
-			.map(({name, kind, madeAt, validForMs}) => ({name, kind, expiresAt: madeAt + validForMs})),
+		invitations: state.invitations
+			.filter(each => !invitationDenial(each, time))
+			.map(each => {
+				const expiresAt = each.madeAt + each.validForMs;
+				if (each.access !== 'link') return {name: each.name.text, kind: each.access, expiresAt};
+				return {
+					name: members.namesOf(each.person).nick,
+					kind: each.madeBy === null ? 'recovery' : 'link',
+					expiresAt,
+				};
+			}),
 	};
 }

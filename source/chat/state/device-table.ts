@@ -2,10 +2,6 @@ import type {Denial} from './types.ts';
 
 /** How many devices one person can have. */
 export const maxDevices = 8;
-/** How long a link that a person makes for their own next device stays valid. */
-export const linkValidForMs = 3_600_000;
-/** How many links are kept per person. A new link evicts that person's oldest one. */
-const maxLinksPerPerson = 4;
 /** How many removed devices, other than first devices, are remembered in order to explain their refusal. */
 const maxUnlinked = 1000;
 
@@ -19,28 +15,14 @@ export type LinkedDevice = {
 	readonly addedAt: number;
 };
 
-/** An invitation that names an existing person, and admits one more device of theirs. */
-export type Link = {
-	/** The hash of the link's secret word. */
-	readonly hash: string;
-	/** The device that made the link, or '' if an operator did. */
-	readonly madeBy: string;
-	/** When the link was made, in Unix milliseconds. */
-	readonly madeAt: number;
-	readonly validForMs: number;
-	/** The device that redeemed the link, or null if it is unused. */
-	readonly usedBy: string | null;
-};
-
 type Entry = {
 	readonly person: string;
 	readonly devices: readonly LinkedDevice[];
-	readonly links: readonly Link[];
 };
 
 /** The serializable form of `DeviceTable`. */
 export type DeviceTableState = {
-	/** The people who have made a link. Everyone else has only their first device. */
+	/** The people whose devices have changed. Everyone else has only their first device. */
 	readonly people: readonly Entry[];
 	/** The first devices that were removed. They are kept forever, because their ids are the ids of people. */
 	readonly retired: readonly string[];
@@ -57,9 +39,8 @@ export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: [
  */
 export class DeviceTable {
 	readonly #entries = new Map<string, Entry>();
-	/** The person of each device, and of each link by its hash. */
+	/** The person of each device. */
 	readonly #owners = new Map<string, string>();
-	readonly #linkOwners = new Map<string, string>();
 	readonly #retired: Set<string>;
 	readonly #unlinked: Set<string>;
 
@@ -90,50 +71,29 @@ export class DeviceTable {
 		return this.#entries.get(person)?.devices ?? (isOwnDevice ? [{id: person, name: '', addedAt: 0}] : []);
 	}
 
-	/** Returns the link with this hash and the person that it names. */
-	findLink(hash: string): (Link & {readonly person: string}) | undefined {
-		const entry = this.#entries.get(this.#linkOwners.get(hash) ?? '');
-		return entry && {...entry.links.find(link => link.hash === hash)!, person: entry.person};
-	}
-
-	addLink(person: string, link: Link): void {
-		const entry = this.#entryOf(person);
-		this.#set({...entry, links: [...entry.links, link].slice(-maxLinksPerPerson)});
-	}
-
-	/** Adds a device to a person, and marks the link with this hash as used. */
-	add(person: string, device: LinkedDevice, hash: string): Denial | undefined {
-		const {devices, links} = this.#entryOf(person);
+	add(person: string, device: LinkedDevice): Denial | undefined {
+		const devices = this.devicesOf(person);
 		if (devices.length >= maxDevices) return 'tooManyDevices';
-		this.#set({
-			person,
-			devices: [...devices, device],
-			links: links.map(link => (link.hash === hash ? {...link, usedBy: device.id} : link)),
-		});
+		this.#set({person, devices: [...devices, device]});
 		return undefined;
 	}
 
-	/** Removes one of a person's devices, unless it is their last, and voids the unused links that it made. */
+	/** Removes one of a person's devices, unless it is their last. */
 	remove(person: string, device: string): Denial | undefined {
-		const {devices, links} = this.#entryOf(person);
+		const devices = this.devicesOf(person);
 		if (!devices.some(({id}) => id === device)) return 'deviceUnknown';
 		if (devices.length === 1) return 'lastDevice';
-		this.#set({
-			person,
-			devices: devices.filter(({id}) => id !== device),
-			links: links.filter(({madeBy, usedBy}) => madeBy !== device || usedBy !== null),
-		});
+		this.#set({person, devices: devices.filter(({id}) => id !== device)});
 		this.#markRemoved(person, device);
 		return undefined;
 	}
 
-	/** Removes all of a person's devices, and voids all of their links. */
 	removeAll(person: string): void {
 		for (const {id} of this.devicesOf(person)) this.#markRemoved(person, id);
-		this.#set({person, devices: [], links: []});
+		this.#set({person, devices: []});
 	}
 
-	/** Drops a person's links and linked devices. A first device that was removed stays removed. */
+	/** Drops a person's linked devices. A first device that was removed stays removed. */
 	forget(person: string): void {
 		this.#unindex(person);
 		this.#entries.delete(person);
@@ -144,21 +104,15 @@ export class DeviceTable {
 		if (this.#unlinked.size > maxUnlinked) this.#unlinked.delete(this.#unlinked.values().next().value!);
 	}
 
-	#entryOf(person: string): Entry {
-		return this.#entries.get(person) ?? {person, devices: this.devicesOf(person), links: []};
-	}
-
 	#set(entry: Entry): void {
-		const {person, devices, links} = entry;
+		const {person, devices} = entry;
 		this.#unindex(person);
 		this.#entries.set(person, entry);
 		for (const {id} of devices) this.#owners.set(id, person);
-		for (const {hash} of links) this.#linkOwners.set(hash, person);
 	}
 
 	#unindex(person: string): void {
-		const {devices = [], links = []} = this.#entries.get(person) ?? {};
+		const {devices = []} = this.#entries.get(person) ?? {};
 		for (const {id} of devices) this.#owners.delete(id);
-		for (const {hash} of links) this.#linkOwners.delete(hash);
 	}
 }

@@ -33,7 +33,7 @@ export type LogLine =
 	/** Ends a client's session, because its owner has lost write access. */
 	| (LineHead & {readonly endSession: string})
 	/**
-	 * A message had an invalid reference. The line uses up its sequence number, so that duplicates are declined
+	 * A message had an invalid target. The line uses up its sequence number, so that duplicates are declined
 	 * too.
 	 */
 	| (LineHead & {readonly declined: Declined})

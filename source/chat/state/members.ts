@@ -1,24 +1,27 @@
+import {type Asker, authorize} from './authorize.ts';
 import {
 	DeviceTable,
 	type DeviceTableState,
 	type LinkedDevice,
-	linkValidForMs,
 	maxDevices,
 	noDevices,
 } from './device-table.ts';
-import type {SessionState} from './session-table.ts';
-import type {Access, Denial, DeviceSender, Invite, MakeLink, Opener} from './types.ts';
+import {
+	InvitationTable,
+	invitationDenial,
+	linkValidForMs,
+	type StoredInvitation,
+} from './invitation-table.ts';
+import {type Name, NameTable, type NameTableState} from './name-table.ts';
+import type {Writer} from './session-table.ts';
+import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './types.ts';
 
-/** How many names one person can own. Claiming another releases the least recently used, but never the nick. */
-const maxNamesPerPerson = 4;
 /** How many non-members are remembered. Beyond this, those with the fewest messages are evicted first. */
 const maxStrangers = 5000;
 /** How many of the most recent strangers are exempt from eviction, since everyone starts with no messages. */
 const maxNewcomers = 1000;
 /** The number of messages that makes a person a regular. Counting stops there. */
 const regularMessages = 8;
-/** How many invitations are kept. The oldest is evicted first. */
-const maxInvitations = 1000;
 /** How many denials are remembered for deduplication. Retries arrive within seconds, so few are needed. */
 const maxDenials = 100;
 /** Once this many first devices are removed, which are never forgotten, only members can make links. */
@@ -34,20 +37,6 @@ const maxListedMembers = 5000;
  */
 export const programNameKey = 'systern';
 
-type Invitation = {
-	readonly access: Access;
-	/** When the invitation was created, in Unix milliseconds. */
-	readonly madeAt: number;
-	readonly validForMs: number;
-	/** The key of the name that the invitation was issued for. */
-	readonly nameKey: string;
-	/** The person who redeemed the invitation, or null if it is unused. */
-	readonly usedBy: string | null;
-};
-
-/** A name that a person owns: their nick, a nick that they had before, or an alias, such as their bot's. */
-type Name = readonly [key: string, text: string, kind: 'nick' | 'former' | 'alias'];
-
 /** The names that a person owns. */
 export type PersonNames = {
 	readonly person: string;
@@ -55,20 +44,18 @@ export type PersonNames = {
 	readonly nick: string | null;
 	/** The nicks that the person had before. Mentions of them and messages to them still reach the person. */
 	readonly formerNicks: readonly string[];
-	/** The other names under which the person posts, such as those of their bots. */
-	readonly aliases: readonly string[];
 };
 
 type Person = {
-	/** The person's names, most recently used last. */
-	readonly names: readonly Name[];
 	/** The number of messages that the person has written, capped at `regularMessages`. */
 	messages: number;
+	/** How many new nicks the person has taken; see `maxRenames`. */
+	renames: number;
 };
 
-type PersonRow = readonly [person: string, messages: number, ...names: Name[]];
+type PersonRow = readonly [person: string, messages: number, renames: number];
 
-/** The serializable form of `Members`: people with their names, and invitations by hash. */
+/** The serializable form of `Members`. */
 export type MembersState = {
 	readonly members: readonly PersonRow[];
 	/** People who own a name but are not members, least recently seen first. */
@@ -80,16 +67,8 @@ export type MembersState = {
 	readonly devices: DeviceTableState;
 	/** The most recent denials, by request key. */
 	readonly denials: ReadonlyArray<readonly [request: string, denial: Denial]>;
-	readonly invitations: ReadonlyArray<
-		readonly [
-			hash: string,
-			access: Access,
-			madeAt: number,
-			validForMs: number,
-			nameKey: string,
-			usedBy: string | null,
-		]
-	>;
+	readonly names: NameTableState;
+	readonly invitations: readonly StoredInvitation[];
 };
 
 export const noMembers: MembersState = {
@@ -99,20 +78,19 @@ export const noMembers: MembersState = {
 	renamed: [],
 	devices: noDevices,
 	denials: [],
+	names: {owned: [], retired: []},
 	invitations: [],
 };
 
 /**
- * The part of the replicated state that tracks members, invitations, devices and name ownership. A name
- * belongs to the first person who uses it. To stay deterministic, names are compared by the keys stored in
- * the log, because the confusables table differs between versions.
+ * The part of the replicated state that tracks people. It applies their requests to the tables of names,
+ * invitations and devices.
  */
 export class Members {
-	readonly #members = new Map<string, Person>();
-	readonly #strangers = new Map<string, Person>();
-	/** Maps each name key to its owner. */
-	readonly #owners = new Map<string, string>();
-	readonly #invitations = new Map<string, Invitation>();
+	readonly #members: Map<string, Person>;
+	readonly #strangers: Map<string, Person>;
+	readonly #names: NameTable;
+	readonly #invitations: InvitationTable;
 	readonly #gateways: Set<string>;
 	readonly #denials: Map<string, Denial>;
 	readonly #renamed: Set<string>;
@@ -127,10 +105,10 @@ export class Members {
 		this.#denials = new Map(from.denials);
 		this.#renamed = new Set(from.renamed);
 		this.#devices = new DeviceTable(from.devices);
-		for (const row of from.members) this.#add(this.#members, row);
-		for (const row of from.strangers) this.#add(this.#strangers, row);
-		for (const [hash, access, madeAt, validForMs, nameKey, usedBy] of from.invitations)
-			this.#invitations.set(hash, {access, madeAt, validForMs, nameKey, usedBy});
+		this.#names = new NameTable(from.names);
+		this.#invitations = new InvitationTable(from.invitations);
+		this.#members = new Map(from.members.map(fromRow));
+		this.#strangers = new Map(from.strangers.map(fromRow));
 	}
 
 	state(): MembersState {
@@ -141,11 +119,8 @@ export class Members {
 			renamed: [...this.#renamed],
 			devices: this.#devices.state(),
 			denials: [...this.#denials],
-			invitations: Array.from(
-				this.#invitations,
-				([hash, {access, madeAt, validForMs, nameKey, usedBy}]) =>
-					[hash, access, madeAt, validForMs, nameKey, usedBy] as const,
-			),
+			names: this.#names.state(),
+			invitations: this.#invitations.state(),
 		};
 	}
 
@@ -160,14 +135,8 @@ export class Members {
 	}
 
 	namesOf(person: string): PersonNames {
-		const names = this.#find(person)?.names ?? [];
-		const textsOf = (wanted: Name[2]) => names.flatMap(([, text, kind]) => (kind === wanted ? [text] : []));
-		return {
-			person,
-			nick: textsOf('nick')[0] ?? null,
-			formerNicks: textsOf('former'),
-			aliases: textsOf('alias'),
-		};
+		const names = this.#names.namesOf(person).map(({text}) => text);
+		return {person, nick: names.at(-1) ?? null, formerNicks: names.slice(0, -1)};
 	}
 
 	/** Returns the names of the people who have changed their nick, at most `maxRenamed` of them. */
@@ -186,12 +155,13 @@ export class Members {
 
 	/** Returns the id of the person who owns a name. */
 	ownerOf(nameKey: string): string | undefined {
-		return this.#owners.get(nameKey);
+		return this.#names.ownerOf(nameKey);
 	}
 
 	/** Returns the key of the name that an invitation was issued for, given the hash of its secret word. */
 	invitedNameKey(invitation: string | null): string | undefined {
-		return invitation === null ? undefined : this.#invitations.get(invitation)?.nameKey;
+		const found = this.#invitations.get(invitation);
+		return found?.access === 'link' ? undefined : found?.name.key;
 	}
 
 	/**
@@ -203,9 +173,9 @@ export class Members {
 		if (person === '') return 'deviceRemoved';
 		if (this.#members.has(person)) return undefined;
 		if (invitation === null) return 'notMember';
-		const link = this.#invitations.has(invitation) ? undefined : this.#devices.findLink(invitation);
-		if (link && !this.#members.has(link.person)) return 'notMember';
-		return validate(link ?? this.#invitations.get(invitation), time);
+		const found = this.#invitations.get(invitation);
+		if (found?.access === 'link' && !this.#members.has(found.person)) return 'notMember';
+		return found ? invitationDenial(found, time) : 'invitationUnknown';
 	}
 
 	/** Whether the person is known and has written at least one message. */
@@ -234,20 +204,19 @@ export class Members {
 		return this.#gateways.has(person);
 	}
 
-	/** Whether a name is reserved or belongs to a different person. */
+	/** Whether a name is the program's, is retired, or belongs to a different person. */
 	isTaken(nameKey: string, person: string): boolean {
-		return nameKey === programNameKey || (this.#owners.get(nameKey) ?? person) !== person;
+		if (nameKey === programNameKey || this.#names.isRetired(nameKey)) return true;
+		return (this.ownerOf(nameKey) ?? person) !== person;
 	}
 
-	/** Whether a session opened with these rights may still write. The rights may have been revoked since. */
-	mayWrite({
-		device,
-		isTrusted,
-		nameKey,
-		person,
-	}: Pick<SessionState, 'device' | 'isTrusted' | 'nameKey' | 'person'>): boolean {
+	/** Whether a session may still write. Its rights may have been revoked since it was opened. */
+	mayWrite(writer: Writer): boolean {
+		if (!('person' in writer)) return writer.kind === 'unchecked';
+		const {device, person, standing} = writer;
 		if (this.personOf(device) !== person) return false;
-		return (isTrusted || this.#members.has(person)) && !this.isTaken(nameKey, person);
+		if (standing === 'none' && !this.#members.has(person)) return false;
+		return writer.kind === 'load' || this.ownerOf(writer.nameKey) === person;
 	}
 
 	/**
@@ -266,42 +235,89 @@ export class Members {
 	 * Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name.
 	 */
 	open(opener: Opener, nick: string, time: number): Denial | undefined {
-		const {claimsName, device, intent, invitation, isTrusted, nameKey} = opener;
-		const person = this.personOf(device);
-		if (person === '') return 'deviceRemoved';
-		const isInvited = !isTrusted && !this.#members.has(person);
-		const denial = isInvited ? this.readDenial(device, invitation, time) : undefined;
-		if (denial) return denial;
-		// Only `addDevice` redeems a link. Its holder must not become a person of their own by mistake.
-		const link = invitation === null ? undefined : this.#devices.findLink(invitation);
-		if (link && link.person !== person && (isInvited || !this.#find(person))) return 'invitationIsLink';
-		if (isInvited && this.#invitations.get(invitation!)!.access === 'read') return 'readOnly';
-		if (intent === 'ownName' && this.#find(person) && this.#owners.get(nameKey) !== person)
-			return 'otherName';
-		if (this.isTaken(nameKey, person)) return 'nameTaken';
-		if (invitation !== null) this.#join(person, invitation, time);
-		// An invitee always claims the name, because a member without a name could not be revoked.
-		if (claimsName || isInvited) this.#claim(person, nameKey, nick, intent === 'rename');
-		else this.#keep(person);
-		return undefined;
-	}
-
-	/** Records an invitation issued for `nameKey` at `time`. */
-	invite({access, invitation, validForMs}: Invite, nameKey: string, time: number): Denial | undefined {
-		if (access === 'recovery') return this.#recover(invitation, validForMs, nameKey, time);
-		this.#invitations.set(invitation, {access, madeAt: time, validForMs, nameKey, usedBy: null});
-		if (this.#invitations.size > maxInvitations) this.#invitations.delete(firstKey(this.#invitations));
-		return undefined;
-	}
-
-	/** Removes all devices of the owner of a name, and records a link with which they can return. */
-	#recover(hash: string, validForMs: number, nameKey: string, time: number): Denial | undefined {
-		const person = this.#owners.get(nameKey);
-		if (person === undefined) return 'nameUnknown';
-		if (this.#isInvitation(hash)) return 'invitationUsed';
+		const asker = this.#askerOf(opener);
+		const name = this.#statusOf(opener.nameKey, this.personOf(opener.device), time);
+		const grant = authorize(opener, {
+			asker,
+			name,
+			invitation: this.#invitations.get(opener.invitation),
+			time,
+		});
+		if (typeof grant === 'string') return grant;
+		const {person} = grant;
+		this.#keep(person);
+		if (grant.effect === 'setNick') this.#setNick(person, {key: opener.nameKey, text: nick});
+		if (grant.effect !== 'redeem') return undefined;
+		const {invitation} = grant;
+		// If the clock was set back, the name may have been claimed while its invitation seemed to have expired.
+		if ((this.ownerOf(invitation.name.key) ?? person) !== person) return 'nameTaken';
+		this.#invitations.redeem(invitation, person);
+		if (invitation.access === 'gateway') this.#gateways.add(person);
 		this.#admit(person);
+		this.#setNick(person, invitation.name);
+		return undefined;
+	}
+
+	#askerOf({device, standing}: DeviceSender): Asker {
+		const person = this.personOf(device);
+		if (person === '') return {kind: 'removed'};
+		const known = this.#find(person);
+		const kind = this.#members.has(person) ? 'member' : nonMemberKinds[standing];
+		return {kind, person, hasNick: known !== undefined, renames: known?.renames ?? 0};
+	}
+
+	#statusOf(nameKey: string, person: string, time: number): 'own' | 'free' | 'taken' {
+		if (this.isTaken(nameKey, person)) return 'taken';
+		if (this.ownerOf(nameKey) === person) return 'own';
+		return this.#invitations.reserves(nameKey, time) ? 'taken' : 'free';
+	}
+
+	/** Records an invitation issued at `time`. One for a new member replaces any earlier one for that name. */
+	invite(request: InviteRequest, time: number): Denial | undefined {
+		const {access, invitation: hash, nameKey, validForMs} = request;
+		if (this.#invitations.get(hash)) return 'invitationUsed';
+		if (access === 'recovery') return this.#recover(request, time);
+		if (access !== 'read') {
+			if (nameKey === programNameKey) return 'nameTaken';
+			if (this.ownerOf(nameKey) !== undefined) return 'nameOwned';
+			if (this.#names.isRetired(nameKey) && !request.reissues) return 'nameRetired';
+			this.#invitations.remove(this.#invitations.issuedFor(nameKey).filter(each => each.access !== 'read'));
+		}
+
+		const name = {key: nameKey, text: request.nick};
+		this.#invitations.add({hash, madeAt: time, validForMs, usedBy: null, access, name});
+		const {device, inviter, inviterKey} = request;
+		// The invitation stands even if the operator's nick is denied.
+		if (inviter !== undefined && inviterKey !== undefined)
+			this.open(
+				{device, standing: 'secret', nameKey: inviterKey, claimsName: true, invitation: null},
+				inviter,
+				time,
+			);
+		return undefined;
+	}
+
+	/**
+	 * Removes all devices and links of the owner of a name, and records a link with which they can return. A
+	 * thief may have renamed them, so the name becomes their nick again, and they get their renames back.
+	 */
+	#recover({invitation: hash, nameKey, validForMs}: InviteRequest, time: number): Denial | undefined {
+		const person = this.ownerOf(nameKey);
+		if (person === undefined) return 'nameUnknown';
+		this.#admit(person);
+		this.#members.get(person)!.renames = 0;
+		this.#names.setNick(person, this.#names.namesOf(person).find(({key}) => key === nameKey)!);
 		this.#devices.removeAll(person);
-		this.#devices.addLink(person, {hash, madeBy: '', madeAt: time, validForMs, usedBy: null});
+		this.#invitations.remove(this.#invitations.linksOf(person));
+		this.#invitations.add({
+			hash,
+			madeAt: time,
+			validForMs,
+			usedBy: null,
+			access: 'link',
+			person,
+			madeBy: null,
+		});
 		this.#onRemoval();
 		return undefined;
 	}
@@ -313,17 +329,19 @@ export class Members {
 		const denial = this.#changeDenial(request);
 		if (denial) return denial;
 		if (this.#gateways.has(person)) return 'linkForbidden';
-		if (this.#isInvitation(hash)) return 'invitationUsed';
+		if (this.#invitations.get(hash)) return 'invitationUsed';
 		if (this.devicesOf(person).length >= maxDevices) return 'tooManyDevices';
 		// The next device will not have the secret, so it can only get in as a member.
 		if (standing === 'secret') this.#admit(person);
 		if (!this.#members.has(person) && this.#devices.retiredCount >= maxRetiredDevices) return 'notMember';
-		this.#devices.addLink(person, {
+		this.#invitations.add({
 			hash,
-			madeBy: device,
 			madeAt: time,
 			validForMs: linkValidForMs,
 			usedBy: null,
+			access: 'link',
+			person,
+			madeBy: device,
 		});
 		return undefined;
 	}
@@ -332,33 +350,36 @@ export class Members {
 	addDevice(device: string, name: string, hash: string | null, time: number): Denial | undefined {
 		const own = this.personOf(device);
 		if (own === '') return 'deviceRemoved';
-		const link = hash === null ? undefined : this.#devices.findLink(hash);
+		const link = this.#invitations.get(hash);
+		if (link?.access !== 'link') return 'invitationUnknown';
 		// A device that joins again with its link, or with another of its person, changes nothing.
-		if (link?.person === own) return undefined;
-		const denial = validate(link, time);
+		if (link.person === own) return undefined;
+		const denial =
+			invitationDenial(link, time) ??
+			(this.#find(own) ? 'deviceTaken' : this.#devices.add(link.person, {id: device, name, addedAt: time}));
 		if (denial) return denial;
-		if (this.#find(own)) return 'deviceTaken';
+		this.#invitations.redeem(link, device);
 		this.version++;
-		return this.#devices.add(link!.person, {id: device, name, addedAt: time}, link!.hash);
+		return undefined;
 	}
 
-	/** Removes the device `removed` of the sender's own person. */
+	/** Removes the device `removed` of the sender's own person, and voids the unused links that it made. */
 	removeDevice(sender: DeviceSender, removed: string): Denial | undefined {
-		const denial = this.#changeDenial(sender) ?? this.#devices.remove(this.personOf(sender.device), removed);
-		if (!denial) this.#onRemoval();
-		return denial;
+		const person = this.personOf(sender.device);
+		const denial = this.#changeDenial(sender) ?? this.#devices.remove(person, removed);
+		if (denial) return denial;
+		const links = this.#invitations.linksOf(person);
+		this.#invitations.remove(links.filter(({madeBy, usedBy}) => madeBy === removed && usedBy === null));
+		this.#onRemoval();
+		return undefined;
 	}
 
 	/** Returns why a device may not change the devices of its person, or undefined if it may. */
-	#changeDenial({device, standing}: DeviceSender): Denial | undefined {
-		const person = this.personOf(device);
-		if (person === '') return 'deviceRemoved';
-		if (standing === 'none' && !this.#members.has(person)) return 'notMember';
-		return this.#find(person) ? undefined : 'noName';
-	}
-
-	#isInvitation(hash: string): boolean {
-		return this.#invitations.has(hash) || this.#devices.findLink(hash) !== undefined;
+	#changeDenial(sender: DeviceSender): Denial | undefined {
+		const asker = this.#askerOf(sender);
+		if (asker.kind === 'removed') return 'deviceRemoved';
+		if (asker.kind === 'outsider') return 'notMember';
+		return asker.hasNick ? undefined : 'noName';
 	}
 
 	#onRemoval(): void {
@@ -366,39 +387,27 @@ export class Members {
 		this.removalCount++;
 	}
 
-	/**
-	 * Redeems an invitation if it is valid. It is consumed even for an existing member, so that no one else can
-	 * use it, and even in an open chat, which may be closed later.
-	 */
-	#join(person: string, hash: string, time: number): void {
-		const invitation = this.#invitations.get(hash);
-		if (!invitation || invitation.access === 'read' || validate(invitation, time)) return;
-		this.#invitations.set(hash, {...invitation, usedBy: person});
-		if (invitation.access === 'gateway') this.#gateways.add(person);
-		this.#admit(person);
-	}
-
 	/** Makes a person a member. */
 	#admit(person: string): void {
 		if (this.#members.has(person)) return;
 		this.version++;
-		this.#members.set(person, this.#strangers.get(person) ?? {names: [], messages: 0});
+		this.#members.set(person, this.#strangers.get(person) ?? {messages: 0, renames: 0});
 		this.#strangers.delete(person);
 	}
 
-	/**
-	 * Removes the owner of a name with all their devices or, if it has none, the people invited under it. Also
-	 * cancels unused invitations.
-	 */
+	/** Cancels the invitations for a name, removes its owner with all their devices, and retires their names. */
 	revoke(nameKey: string): Denial | undefined {
-		const owner = this.#owners.get(nameKey);
-		const invitations = Array.from(this.#invitations).filter(([, {nameKey: invited, usedBy}]) =>
-			owner === undefined || usedBy === null ? invited === nameKey : usedBy === owner,
-		);
+		const owner = this.ownerOf(nameKey);
+		const invitations = this.#invitations.issuedFor(nameKey);
 		if (owner === undefined && invitations.length === 0) return 'nameUnknown';
-		for (const person of [owner, ...invitations.map(([, {usedBy}]) => usedBy)])
-			if (person) this.#forget(person);
-		for (const [hash] of invitations) this.#invitations.delete(hash);
+		this.#invitations.remove(invitations);
+		if (owner !== undefined) {
+			for (const {key} of this.#names.namesOf(owner))
+				this.#invitations.remove(this.#invitations.issuedFor(key).filter(({usedBy}) => usedBy === owner));
+			this.#names.retire(owner);
+			this.#forget(owner);
+		}
+
 		this.#onRemoval();
 		return undefined;
 	}
@@ -415,33 +424,17 @@ export class Members {
 		this.#strangers.set(person, known);
 	}
 
-	/** Gives a name to a person. It becomes their nick if it is their first name, or if `isRename` is set. */
-	#claim(person: string, nameKey: string, text: string, isRename: boolean): void {
-		const people = this.#members.has(person) ? this.#members : this.#strangers;
-		const known = people.get(person);
-		const before = known?.names ?? [];
-		const owned = before.find(([key]) => key === nameKey);
-		const isNick = isRename || before.length === 0;
-		const names = before
-			.filter(name => name !== owned)
-			.map(([key, other, kind]): Name => [key, other, isNick && kind === 'nick' ? 'former' : kind]);
-		if (names.length === maxNamesPerPerson) {
-			const [released] = names.splice(
-				names.findIndex(([, , kind]) => kind !== 'nick'),
-				1,
-			);
-			this.#owners.delete(released![0]);
-		}
-
-		names.push(isNick ? [nameKey, text, 'nick'] : (owned ?? [nameKey, text, 'alias']));
-		if (isRename && before.length > 0) {
+	#setNick(person: string, name: Name): void {
+		const known = this.#find(person);
+		if (!known) this.#strangers.set(person, {messages: 0, renames: 0});
+		else if (this.#names.namesOf(person).length > 0) {
+			if (this.ownerOf(name.key) !== person) known.renames++;
 			this.#renamed.delete(person);
 			this.#renamed.add(person);
 		}
 
-		if (isNick || !owned) this.version++;
-		people.delete(person);
-		this.#add(people, [person, known?.messages ?? 0, ...names]);
+		this.#names.setNick(person, name);
+		this.version++;
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
@@ -462,13 +455,9 @@ export class Members {
 		return quietest;
 	}
 
-	#add(people: Map<string, Person>, [person, messages, ...names]: PersonRow): void {
-		people.set(person, {names, messages});
-		for (const [key] of names) this.#owners.set(key, person);
-	}
-
 	#forget(person: string): void {
-		for (const [key] of this.#find(person)?.names ?? []) this.#owners.delete(key);
+		this.#names.release(person);
+		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#members.delete(person);
 		this.#strangers.delete(person);
 		this.#gateways.delete(person);
@@ -477,21 +466,13 @@ export class Members {
 	}
 }
 
-/** Returns why an invitation or a link cannot be redeemed at `time`, or undefined if it can. */
-function validate(
-	invitation: Pick<Invitation, 'madeAt' | 'usedBy' | 'validForMs'> | undefined,
-	time: number,
-): Denial | undefined {
-	if (!invitation) return 'invitationUnknown';
-	if (invitation.usedBy !== null) return 'invitationUsed';
-	// Also reject an invitation dated far in the future by wrong clocks, which would stay valid for too long.
-	return Math.abs(time - invitation.madeAt) <= invitation.validForMs ? undefined : 'invitationExpired';
-}
+const nonMemberKinds = {secret: 'operator', open: 'guest', none: 'outsider'} as const;
 
-const toRow = ([person, {messages, names}]: readonly [string, Person]): PersonRow => [
+const toRow = ([person, {messages, renames}]: readonly [string, Person]): PersonRow => [
 	person,
 	messages,
-	...names,
+	renames,
 ];
+const fromRow = ([person, messages, renames]: PersonRow): [string, Person] => [person, {messages, renames}];
 
 const firstKey = (map: ReadonlyMap<string, unknown>): string => map.keys().next().value!;

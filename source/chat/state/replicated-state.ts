@@ -1,3 +1,4 @@
+import {rememberLast} from '../../common/remember-last.ts';
 import type {Slot} from '../../consensus/index.ts';
 import {noVoters} from '../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../replication/index.ts';
@@ -8,8 +9,8 @@ import {Members, noMembers} from './members.ts';
 import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
 import {requestFunctions} from './requests.ts';
-import {Rooms} from './rooms.ts';
-import {type SessionEntry, SessionTable} from './session-table.ts';
+import {isLoad, Rooms} from './rooms.ts';
+import {authorOf, type SessionEntry, SessionTable} from './session-table.ts';
 import type {StateContent} from './state-codec.ts';
 import type {
 	ChatMessage,
@@ -149,8 +150,8 @@ export class ReplicatedState {
 						break;
 					}
 
-					if (this.members.mayWrite(known!)) {
-						const line = this.#lineFor(request, known!.person, slot, at);
+					if (this.members.mayWrite(known!.writer)) {
+						const line = this.#lineFor(request, known!, slot, at);
 						add(line);
 						if ('text' in line) messages.push(line);
 						results.push(storedResult(client, known!));
@@ -159,7 +160,7 @@ export class ReplicatedState {
 
 					// End the session permanently, because a retry of this request could arrive after the user is
 					// invited again.
-					if (hasRights(known!)) add({position: this.#position, slot, endSession: client});
+					if (known!.writer.kind !== 'nobody') add({position: this.#position, slot, endSession: client});
 					results.push(this.#expiredResult(request));
 					break;
 				}
@@ -255,14 +256,40 @@ export class ReplicatedState {
 	/**
 	 * Returns the log line for the next request of a session: its message, or the record that it was declined.
 	 */
-	#lineFor(request: MessageRequest, person: string, slot: Slot, at: number): LogLine {
-		const position = this.#position;
-		const {client, sequence, target: requested} = request;
-		if (!requested?.reference) return messageOf(request, person, position + 1, slot, at);
-		const target = this.references.resolve(requested, requested.reference, request.original ?? null, person);
-		return typeof target === 'string'
-			? {position, slot, declined: {client, sequence, denial: target}}
-			: messageOf({...request, target}, person, position + 1, slot, at);
+	#lineFor(request: MessageRequest, session: SessionEntry, slot: Slot, at: number): LogLine {
+		const {client, sequence, text} = request;
+		const author = authorOf(session);
+		const isLoadSession = session.writer.kind === 'load';
+		const target = isLoadSession && !isPlainLoad(request) ? 'loadOnly' : this.#targetOf(request, author);
+		if (typeof target === 'string')
+			return {position: this.#position, slot, declined: {client, sequence, denial: target}};
+		const position = this.#position + 1;
+		const nick = isLoadSession ? labelOf(request.nick) : request.nick;
+		// Avoid object spread, which is slower on this hot path.
+		return target
+			? {position, slot, client, sequence, author, nick, text, at, target}
+			: {position, slot, client, sequence, author, nick, text, at};
+	}
+
+	/** Returns the target to log a message with, or the reason for declining it. */
+	#targetOf(
+		{target: requested, original = null}: MessageRequest,
+		author: string,
+	): Target | Denial | undefined {
+		if (!requested?.reference && !requested?.readers) return requested;
+		const {nameKey, recipient, ...rest} = requested;
+		const {reference} = rest;
+		const target = reference
+			? this.references.resolve(rest, reference, original, author)
+			: readableBy(author, rest);
+		if (typeof target === 'string' || !target.readers) return target;
+		// These carry no text, and must remain possible after the other person has left.
+		if (reference?.kind === 'delete' || reference?.kind === 'react') return target;
+		const reader = target.readers.at(-1)!;
+		const isNamed = nameKey === undefined || this.members.ownerOf(nameKey) === reader;
+		if (!isNamed || (recipient ?? reader) !== reader)
+			return reference ? 'otherConversation' : 'recipientChanged';
+		return reference && this.members.namesOf(reader).nick === null ? 'nameUnknown' : target;
 	}
 
 	/**
@@ -303,7 +330,7 @@ export class ReplicatedState {
 		session.denial = null;
 		this.references.add(message);
 		this.members.countMessage(author);
-		this.#sessions.use(client, session, this.members.isRegular(session.person));
+		this.#sessions.use(client, session, this.members.isRegular(authorOf(session)));
 		if (!known) this.#sessions.evict();
 		if (target) this.rooms.apply(message);
 	}
@@ -314,7 +341,7 @@ export class ReplicatedState {
 		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
 		else {
 			const session = newSession(slot, request, this.#sessions.get(request.client), this.members);
-			this.#sessions.use(request.client, session, this.members.isRegular(session.person));
+			this.#sessions.use(request.client, session, this.members.isRegular(authorOf(session)));
 		}
 	}
 
@@ -323,7 +350,7 @@ export class ReplicatedState {
 			case 'openSession':
 				return request.opener && this.members.open(request.opener, request.nick, at);
 			case 'invite':
-				return this.members.invite(request, request.nameKey, at);
+				return this.members.invite(request, at);
 			case 'revoke':
 				return this.members.revoke(request.nameKey);
 			case 'link':
@@ -428,13 +455,14 @@ function newSession(
 		nick: request.nick,
 	};
 	if (request.type !== 'openSession') return session;
-	const {device, isTrusted, nameKey} = request.opener ?? {device: '', isTrusted: true, nameKey: ''};
-	return {...session, person: members.personOf(device), device, nameKey, isTrusted};
+	if (!request.opener) return {...session, writer: {kind: 'unchecked'}};
+	const {claimsName, device, nameKey, standing} = request.opener;
+	const sender = {person: members.personOf(device), device, standing};
+	return {...session, writer: claimsName ? {kind: 'person', ...sender, nameKey} : {kind: 'load', ...sender}};
 }
 
 /** The rights of a session whose owner has lost write access. */
-const noRights = {person: '', device: '', isTrusted: false, isRegular: false};
-const hasRights = ({person, isTrusted}: SessionEntry): boolean => isTrusted || person !== '';
+const noRights = {writer: {kind: 'nobody'}, isRegular: false} as const;
 
 /**
  * Returns a session that no request can refer to (slot 0). The client's next session continues from
@@ -444,7 +472,6 @@ export const endedSession = (sequence = 0): SessionEntry => ({
 	session: 0,
 	nonce: '',
 	nick: '',
-	nameKey: '',
 	...noRights,
 	sequence,
 	position: 0,
@@ -452,20 +479,11 @@ export const endedSession = (sequence = 0): SessionEntry => ({
 	denial: null,
 });
 
-function messageOf(
-	request: MessageRequest,
-	author: string,
-	position: number,
-	slot: Slot,
-	at: number,
-): ChatMessage {
-	const {client, sequence, nick, text} = request;
-	const target = request.target?.readers ? readableBy(author, request.target) : request.target;
-	// Avoid object spread, which is slower on this hot path.
-	return target
-		? {position, slot, client, sequence, author, nick, text, at, target}
-		: {position, slot, client, sequence, author, nick, text, at};
-}
+const isPlainLoad = (request: MessageRequest): boolean =>
+	isLoad(request) && !request.target?.isTopic && !request.target?.reference;
+
+/** Returns the name under which a load session's messages appear. No nick can contain brackets. */
+const labelOf = rememberLast((nick: string) => `[${nick}]`);
 
 /**
  * Makes the author the first reader of a private message. The replica that added the readers may not have

@@ -9,6 +9,7 @@ import {
 	type MessageRequest,
 	type Original,
 	type Request,
+	type RequestTarget,
 	type SessionlessRequest,
 	type Target,
 } from './types.ts';
@@ -86,7 +87,7 @@ export const normalizeRequest = (request: SessionlessRequest): SessionlessReques
 	v.parse(sessionlessSchema, request);
 
 /** Returns the target exactly as other replicas will decode it. Throws if it is invalid. */
-export const createTarget = (target: Target): Target => v.parse(targetSchema, target);
+export const createTarget = (target: RequestTarget): RequestTarget => v.parse(targetSchema, target);
 
 /**
  * The last decoded room target. Consecutive messages in one room share this object, saving memory and time.
@@ -198,6 +199,8 @@ const invite = {
 	invitation: hash,
 	access: v.picklist(['write', 'read', 'gateway', 'recovery']),
 	validForMs: count,
+	inviter: v.exactOptional(v.string()),
+	reissues: v.exactOptional(v.literal(true)),
 };
 const revoke = sessionless('revoke');
 const redact = {...sessionless('redact'), position: count};
@@ -210,12 +213,11 @@ const link = {...sessionless('link'), invitation: hash};
 const addDevice = {...sessionless('addDevice'), name: v.pipe(v.string(), v.regex(deviceNamePattern))};
 const removeDevice = {...sessionless('removeDevice'), removed: hash};
 const sender = {device: hash, standing: v.picklist(['secret', 'open', 'none'])};
-const naming = {claimsName: v.boolean(), intent: v.exactOptional(v.picklist(['rename', 'ownName']))};
+const naming = {claimsName: v.boolean(), intent: v.exactOptional(v.literal('rename'))};
 const openerSchema = v.object({
 	...naming,
-	device: hash,
+	...sender,
 	nameKey,
-	isTrusted: v.boolean(),
 	invitation: v.nullable(hash),
 });
 
@@ -231,7 +233,7 @@ const clientRequestSchema = v.variant('type', [
 ]);
 const sessionlessSchema = v.variant('type', [
 	v.object({...openSession, opener: v.exactOptional(openerSchema)}),
-	v.object({...invite, device: hash, nameKey}),
+	v.object({...invite, device: hash, nameKey, inviterKey: v.exactOptional(nameKey)}),
 	v.object({...revoke, device: hash, nameKey}),
 	v.object({...redact, device: hash}),
 	v.object({...changeReplicas, device: hash}),
@@ -258,6 +260,8 @@ const referenceSchema = v.variant('kind', [
 
 const targetSchema = v.object({
 	room: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength))),
+	recipient: v.exactOptional(hash),
+	nameKey: v.exactOptional(nameKey),
 	readers: v.exactOptional(v.pipe(v.array(hash), v.maxLength(2))),
 	salt: v.exactOptional(hash),
 	isTopic: v.exactOptional(v.literal(true)),
@@ -274,5 +278,5 @@ const originalSchema = v.nullable(
 	}),
 );
 
-/** A target as clients may send it. Only the replica may set `readers` and `salt`. */
-const clientTargetSchema = v.omit(targetSchema, ['readers', 'salt']);
+/** A target as clients may send it. Only the replica may set `nameKey`, `readers` and `salt`. */
+const clientTargetSchema = v.omit(targetSchema, ['nameKey', 'readers', 'salt']);

@@ -32,7 +32,7 @@ export const isPrivate = ({target}: {readonly target?: Target}): boolean => targ
 
 /** Returns the target for a reply: the same room, or the author of a private message. */
 export const replyTo = (message: ChatMessage): Destination | undefined =>
-	targetOf(isPrivate(message) ? `@${message.nick}` : roomOf(message));
+	isPrivate(message) ? {room: `@${message.nick}`, recipient: message.author} : targetOf(roomOf(message));
 
 /** A room that has at least one message. */
 export type Room = {

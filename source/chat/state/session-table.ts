@@ -1,10 +1,21 @@
 import type {Slot} from '../../consensus/index.ts';
-import type {Denial, Opener} from './types.ts';
+import type {Denial, DeviceSender} from './types.ts';
+
+/** Who writes in a session. `person` is whom the device acted as when the session was opened. */
+export type Writer =
+	| (DeviceSender & {readonly kind: 'person'; readonly person: string; readonly nameKey: string})
+	| (DeviceSender & {readonly kind: 'load'; readonly person: string})
+	/** The session was opened without an `Opener`, which no client can do. */
+	| {readonly kind: 'unchecked'}
+	/** The session has lost its rights, or only deduplicates an administrative change. */
+	| {readonly kind: 'nobody'};
+
+/** Returns the `author` of a session's messages. */
+export const authorOf = ({writer}: SessionEntry): string => ('person' in writer ? writer.person : '');
 
 /** A client's session. Each client has at most one at a time. */
-export type SessionState = Pick<Opener, 'device' | 'nameKey' | 'isTrusted'> & {
-	/** The person that the device acted as when the session was opened. */
-	readonly person: string;
+export type SessionState = {
+	readonly writer: Writer;
 	readonly client: string;
 	/** The slot that opened the session, which serves as its id. */
 	readonly session: Slot;
@@ -31,7 +42,7 @@ export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'clien
 /**
  * Returns a session's eviction group. Non-regulars share one group, because identities are free to create.
  */
-const groupOf = ({isRegular, person}: SessionEntry): string => (isRegular ? person : '');
+const groupOf = (session: SessionEntry): string => (session.isRegular ? authorOf(session) : '');
 
 type Entry = {
 	readonly client: string;

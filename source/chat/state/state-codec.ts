@@ -39,10 +39,7 @@ export const encodeState = ({sessions, ...rest}: StateContent) => ({
 		one.position,
 		one.slot,
 		one.nick,
-		one.person,
-		one.device,
-		one.nameKey,
-		one.isTrusted,
+		one.writer,
 		one.isRegular,
 		...(one.denial === null ? [] : [one.denial]),
 	]),
@@ -58,17 +55,27 @@ export function decodeState(data: unknown): StateContent | undefined {
 
 const text = v.string();
 const count = v.custom<number>(isCount);
-const name = v.tuple([text, text, v.picklist(['nick', 'former', 'alias'])]);
-const people = v.array(v.tupleWithRest([text, count], name));
+const name = v.object({key: text, text});
+const people = v.array(v.tuple([text, count, count]));
+
+const token = {hash: text, madeAt: count, validForMs: count, usedBy: v.nullable(text)};
+const invitationSchema = v.variant('access', [
+	v.object({...token, access: v.picklist(['write', 'read', 'gateway']), name}),
+	v.object({...token, access: v.literal('link'), person: text, madeBy: v.nullable(text)}),
+]);
+
+const sender = {person: text, device: text, standing: v.picklist(['secret', 'open', 'none'])};
+const writerSchema = v.variant('kind', [
+	v.object({kind: v.literal('person'), ...sender, nameKey: text}),
+	v.object({kind: v.literal('load'), ...sender}),
+	v.object({kind: v.picklist(['unchecked', 'nobody'])}),
+]);
 
 const devicesSchema = v.object({
 	people: v.array(
 		v.object({
 			person: text,
 			devices: v.array(v.object({id: text, name: text, addedAt: count})),
-			links: v.array(
-				v.object({hash: text, madeBy: text, madeAt: count, validForMs: count, usedBy: v.nullable(text)}),
-			),
 		}),
 	),
 	retired: v.array(text),
@@ -84,30 +91,13 @@ const sessionSchema = v.pipe(
 		count,
 		count,
 		text,
-		text,
-		text,
-		text,
-		v.boolean(),
+		writerSchema,
 		v.boolean(),
 		v.nullish(v.picklist(denials), null),
 	]),
 	v.transform(([client, session, nonce, sequence, position, slot, ...opener]): SessionState => {
-		const [nick, person, device, nameKey, isTrusted, isRegular, denial] = opener;
-		return {
-			client,
-			session,
-			nonce,
-			sequence,
-			position,
-			slot,
-			nick,
-			person,
-			device,
-			nameKey,
-			isTrusted,
-			isRegular,
-			denial,
-		};
+		const [nick, writer, isRegular, denial] = opener;
+		return {client, session, nonce, sequence, position, slot, nick, writer, isRegular, denial};
 	}),
 );
 
@@ -139,9 +129,8 @@ const stateSchema = v.object({
 		renamed: v.array(text),
 		devices: devicesSchema,
 		denials: v.array(v.tuple([text, v.picklist(denials)])),
-		invitations: v.array(
-			v.tuple([text, v.picklist(['write', 'read', 'gateway']), count, count, text, v.nullable(text)]),
-		),
+		names: v.object({owned: v.array(v.tuple([text, v.array(name)])), retired: v.array(name)}),
+		invitations: v.array(invitationSchema),
 	}),
 	rooms: roomsSchema,
 	replicas: replicasSchema,

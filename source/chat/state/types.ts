@@ -29,7 +29,7 @@ export type MessageRequest = {
 	readonly nick: string;
 	readonly text: string;
 	/** The message's destination. Absent for an ordinary message in #main. */
-	readonly target?: Target;
+	readonly target?: RequestTarget;
 	/**
 	 * The message that `target.reference` names, as the receiving replica found it in its log. Null if it found
 	 * none that can be referred to, and absent if its log did not reach that position.
@@ -59,10 +59,19 @@ type OpenSessionRequest = Sessionless & {
 
 /** An administrative change. `device` is the administrator's; `nameKey` is `nameKeyOf(nick)`. */
 type ChangeRequest = Sessionless & {readonly device: string} & (
-		| ((Invite | Revoke) & {readonly nameKey: string})
+		| InviteRequest
+		| (Revoke & {readonly nameKey: string})
 		| Redact
 		| ChangeReplicas
 	);
+
+/** An invitation as it is replicated. `inviterKey` is `nameKeyOf(inviter)`. */
+export type InviteRequest = Invite & {
+	readonly device: string;
+	readonly nick: string;
+	readonly nameKey: string;
+	readonly inviterKey?: string;
+};
 
 /** A change to the sender's own devices. A new device presents the hash of its link as `invitation`. */
 type DeviceRequest = Sessionless &
@@ -86,6 +95,11 @@ export type Target = {
 	/** A room such as `#ops`, or `@bob` for a private message. Absent for #main. */
 	readonly room?: string;
 	/**
+	 * The id of the person whom the sender means by `@bob`. The message is declined if the name belongs to
+	 * somebody else. Only requests have it.
+	 */
+	readonly recipient?: string;
+	/**
 	 * The ids of the people who may read a private message: its author and its recipient.
 	 */
 	readonly readers?: readonly string[];
@@ -101,6 +115,9 @@ export type Target = {
 	/** The earlier message that this one replies to or amends. The log copies its room and readers. */
 	readonly reference?: Reference;
 };
+
+/** A target as it is replicated. `nameKey` is the key of the name in a room such as `@bob`. */
+export type RequestTarget = Target & {readonly nameKey?: string};
 
 /** The reactions that can be added to a message, by name. */
 export const emojiNames = ['+1', '-1', 'heart', 'joy', 'tada', 'eyes'] as const;
@@ -166,10 +183,14 @@ export type Invite = {
 	readonly invitation: string;
 	readonly access: Access | 'recovery';
 	readonly validForMs: number;
+	/** A nick for the operator, which they claim if it is free and they have none. */
+	readonly inviter?: string;
+	/** Allows a retired name. */
+	readonly reissues?: true;
 };
 
 /**
- * Removes the owner of the request's `nick` with all their names, and cancels the invitations for that name.
+ * Removes the owner of the request's `nick`, retires their names, and cancels the invitations for that name.
  */
 type Revoke = {readonly type: 'revoke'};
 
@@ -205,20 +226,13 @@ export type ClientMessage = Omit<MessageRequest, 'target' | 'original'> & {
 };
 
 /** The device that opens a session, as authenticated by the replica that received the request. */
-export type Opener = {
-	/** If false, the session uses the name without claiming it, as load tests do. */
+export type Opener = DeviceSender & {
+	/** If false, this is a load session: its name is only a label, and it can write only to #load. */
 	readonly claimsName: boolean;
-	/**
-	 * `rename` makes the name the person's nick. `ownName` refuses a new name to a person who already has one.
-	 * By default, a person's first name becomes their nick, and any other an alias.
-	 */
-	readonly intent?: 'rename' | 'ownName';
-	/** The device's id; see `deviceIdOf`. The log decides which person it acts as. */
-	readonly device: string;
+	/** Makes the name the person's nick. Without it, a person who has a nick can use only their own names. */
+	readonly intent?: 'rename';
 	/** The key of the requested name; see `nameKeyOf`. */
 	readonly nameKey: string;
-	/** Whether the person may write without being a member. */
-	readonly isTrusted: boolean;
 	/** The hash of the invitation word that the person presented, if any. */
 	readonly invitation: string | null;
 };
@@ -227,6 +241,19 @@ export type Opener = {
 export const denials = [
 	/** The name, or a lookalike, belongs to another person. */
 	'nameTaken',
+	/** The name to invite has an owner. */
+	'nameOwned',
+	/** The name to invite is that of a revoked person; see `Invite.reissues`. */
+	'nameRetired',
+	/** The invitation was issued for a different name. */
+	'notInvitedName',
+	'tooManyRenames',
+	/** The name of a private message's recipient belongs to another person than the sender meant. */
+	'recipientChanged',
+	/** A reply or an edit names a different person than the private conversation that it belongs to. */
+	'otherConversation',
+	/** A load session sent something other than a plain message to #load. */
+	'loadOnly',
 	'notMember',
 	/** The invitation is read-only. */
 	'readOnly',
@@ -324,7 +351,7 @@ export type RequestResult =
 			readonly sequence: 0;
 			readonly denial: Denial;
 	  }
-	/** The message has an invalid reference. It is not in the chat, but has used up its sequence number. */
+	/** The message has an invalid target. It is not in the chat, but has used up its sequence number. */
 	| {
 			readonly status: 'declined';
 			readonly client: string;

@@ -78,7 +78,7 @@ export class IrcWitness implements Witness {
 		);
 		// Wait until the output stops growing, so that late duplicates are noticed.
 		for (let length = -1; length !== read().length; await sleep(1000)) length = read().length;
-		const received = Array.from(read().matchAll(/^\d+ <client-\d+> (.*)$/gm), match => match[1]!);
+		const received = Array.from(read().matchAll(/^\d+ <\[client-\d+\]> (.*)$/gm), match => match[1]!);
 		const expected = written.slice(written.indexOf(received[0]!));
 		const difference = expected.findIndex((text, index) => text !== received[index]);
 		expect(

@@ -56,7 +56,7 @@ function withRoomsOf(marks: ReadMarks, state: UiState): UiState {
 /** Applies read marks from the user's other devices to all mentions, and to background conversations. */
 export function withReadElsewhere(before: UiState, input: ScreenInput): UiState {
 	const {messages, readMarks} = input.client;
-	if (readMarks === before.readMarks || input.info.isAlias) return before;
+	if (readMarks === before.readMarks) return before;
 	const state = withRoomsOf(readMarks, before);
 	const marks = new Map<string, number>();
 	for (const [room, position] of readMarks) {

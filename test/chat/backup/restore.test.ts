@@ -122,7 +122,7 @@ function opening(nameKey: string, change?: AdminChange): Request {
 		device: hash(nameKey),
 		nameKey,
 		claimsName: true,
-		isTrusted: false,
+		standing: 'none' as const,
 		invitation: hash(nameKey),
 	};
 	return normalizeRequest({...head, type: 'openSession', client: nameKey, opener});

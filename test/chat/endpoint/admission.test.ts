@@ -85,11 +85,11 @@ describe('the client handshake', () => {
 			{
 				...opener,
 				device: deviceIdOf(member.identity.publicKey),
-				isTrusted: false,
+				standing: 'none',
 				invitation: invitationHashOf(word),
 			},
 			undefined,
-			{...opener, device: deviceIdOf(operator.identity.publicKey), isTrusted: true, invitation: null},
+			{...opener, device: deviceIdOf(operator.identity.publicKey), standing: 'secret', invitation: null},
 			undefined,
 		]);
 	});
@@ -230,7 +230,7 @@ test('a client can neither raise the log version nor claim its own privileges', 
 		claimsName: true,
 		device: 'f'.repeat(32),
 		nameKey: 'root',
-		isTrusted: true,
+		standing: 'secret',
 		invitation: null,
 	};
 	const forged = {...createOpenRequest('a'), client: 0, opener};

@@ -271,7 +271,7 @@ describe('ClientEndpoint: connections', () => {
 	test('never evicts a regular for strangers from the same network', async () => {
 		const credentials = newCredentials();
 		const person = deviceIdOf(credentials.identity.publicKey);
-		const members = new Members({...noMembers, strangers: [[person, 8, ['regular', 'regular', 'nick']]]});
+		const members = new Members({...noMembers, strangers: [[person, 8, 0]]});
 		const {port} = await startEndpoint({connections: 4, handlers: {chat: () => chatOf(members)}});
 		const regular = await connectClient(port, credentials);
 		for (let count = 0; count < 10; count++) await connectClient(port);
@@ -542,7 +542,7 @@ describe('ClientEndpoint: protocol errors', () => {
 		const person = deviceIdOf(credentials.identity.publicKey);
 		members = new Members({
 			...noMembers,
-			members: [[person, 0, ['team', 'team', 'nick']]],
+			members: [[person, 0, 0]],
 			gateways: [person],
 		});
 		// Wait for two updates: the second is sent by the endpoint's periodic sweep, which also updates the packet

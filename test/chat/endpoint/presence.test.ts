@@ -22,7 +22,13 @@ describe('PresenceTable', () => {
 	});
 	const claim = (person: string, nick: string) =>
 		members.open(
-			{device: person, nameKey: nameKeyOf(nick), claimsName: true, isTrusted: true, invitation: null},
+			{
+				device: person,
+				nameKey: nameKeyOf(nick),
+				claimsName: true,
+				standing: 'open' as const,
+				invitation: null,
+			},
 			nick,
 			0,
 		);
@@ -178,7 +184,7 @@ describe('PresenceTable', () => {
 
 	test("shows a read-only guest under the invitation's nick, without free text", () => {
 		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
-		members.invite(change, nameKeyOf('press'), 0);
+		members.invite({...change, device: 'operator', nick: 'press', nameKey: nameKeyOf('press')}, 0);
 		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
 		table.setClient(connectionOf('guest', 'net', 'word'), [here('ann'), press], false);
 		expect(table.lists(0).all.people).toEqual([here('Press', ['#main'], '')]);
@@ -212,7 +218,7 @@ describe('PresenceExchange', () => {
 		const ownerId = deviceIdOf(owner.identity.publicKey);
 		const chat = new ReplicatedState({sessions: 1});
 		const opener = {device: ownerId, nameKey: nameKeyOf('alice'), claimsName: true};
-		chat.members.open({...opener, isTrusted: true, invitation: null}, 'alice', 0);
+		chat.members.open({...opener, standing: 'open' as const, invitation: null}, 'alice', 0);
 		const {port} = await startEndpoint({handlers: {chat: () => chat}});
 		const [reader, other] = [await connectClient(port, owner), await connectClient(port)];
 		const monitor = await connectMonitor(port);

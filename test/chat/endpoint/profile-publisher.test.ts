@@ -15,7 +15,7 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});
-	const opener = {claimsName: true, device: personOf('bob'), isTrusted: true, invitation: null};
+	const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 	const rename = (nick: string) => members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
 	rename('bob');
 	const clients = 10_000;

@@ -73,7 +73,7 @@ test('does not save again until the previous save has finished', async () => {
 test('keeps the most recent conversations, and never evicts regulars for strangers', () => {
 	const chat = new ReplicatedState({sessions: 1});
 	chat.members.open(
-		{device: 'ann', nameKey: 'ann', claimsName: true, isTrusted: true, invitation: null},
+		{device: 'ann', nameKey: 'ann', claimsName: true, standing: 'open' as const, invitation: null},
 		'ann',
 		0,
 	);

@@ -1270,13 +1270,14 @@ describe('the IRC gateway of a cluster', () => {
 describe('a person with a linked device', () => {
 	async function startWithBob() {
 		const {cluster, open} = await startRealIrc();
-		const laptop = cluster.connect({credentials: newCredentials()});
+		const credentials = newCredentials();
+		const laptop = cluster.connect({credentials});
 		const session = laptop.userSession('bob');
 		await session.open();
 		const phone = {...newCredentials(), invitation: newWord()};
 		await laptop.administer({type: 'link', invitation: invitationHashOf(phone.invitation)}, 'bob');
 		await cluster.connect({credentials: phone}).administer({type: 'addDevice', name: 'phone'}, 'bob');
-		return {laptop, open, phone, session};
+		return {credentials, laptop, open, phone, session};
 	}
 
 	test('is renamed once for IRC users, whose history of the new nick includes the old', async () => {
@@ -1311,9 +1312,9 @@ describe('a person with a linked device', () => {
 	});
 
 	test('cannot outlast its removal in a login that is still in progress', async () => {
-		const {laptop, open, phone, session} = await startWithBob();
+		const {credentials, laptop, open, phone, session} = await startWithBob();
 		const [ann, first, second] = [await open().join('ann'), open(), open()];
-		first.send(`PASS ${laptop.credentials.identity.word}`);
+		first.send(`PASS ${credentials.identity.word}`);
 		await first.join('bob');
 		// The second login waits until the first client, which looks the same, has answered a ping.
 		first.answersPings = false;

@@ -30,7 +30,13 @@ test('every name has a key that replicas accept', () => {
 	);
 	// The worst case: the ligature U+FDFA expands to eighteen characters.
 	const nameKey = nameKeyOf('\ufdfa'.repeat(16));
-	const opener = {isTrusted: true, invitation: null, nameKey, device: 'ab'.repeat(16), claimsName: true};
+	const opener = {
+		standing: 'open' as const,
+		invitation: null,
+		nameKey,
+		device: 'ab'.repeat(16),
+		claimsName: true,
+	};
 	const given = {type: 'openSession', client: 'c', nick: 'n', nonce: 'n', opener} as const;
 	const request = normalizeRequest(given);
 	const decoded = decodeRequest(JSON.parse(JSON.stringify(request)));

@@ -31,7 +31,7 @@ const ending: ChatValue = {
 
 test('an encoded value is not much larger than its estimated size, whatever it contains', () => {
 	const opener = {
-		...{claimsName: false, device: '0'.repeat(32), nameKey: '王'.repeat(128), isTrusted: true},
+		...{claimsName: false, device: '0'.repeat(32), nameKey: '王'.repeat(128), standing: 'open' as const},
 		invitation: '0'.repeat(32),
 	};
 	for (const each of [

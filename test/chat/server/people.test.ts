@@ -1,5 +1,4 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
@@ -10,20 +9,22 @@ const idOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
 async function startChat(open: boolean) {
 	const cluster = await startCluster(0, {open});
 	const operator = cluster.connect({credentials: await cluster.operator()});
-	const connect = (credentials: Credentials, nick: string, options: Partial<ClientOptions> = {}) => {
+	const connect = (credentials: Credentials, nick: string) => {
 		const texts: string[] = [];
 		const client = cluster.connect({
 			credentials,
 			subscribeFrom: {after: 0},
 			onMessages: messages => void texts.push(...messages.map(({text}) => text)),
-			...options,
 		});
 		return {client, credentials, session: client.userSession(nick), texts};
 	};
 	const invite = async (nick: string) => {
 		const credentials = {...newCredentials(), invitation: newWord()};
 		const invitation = invitationHashOf(credentials.invitation);
-		await operator.administer({type: 'invite', invitation, access: 'write', validForMs: 3_600_000}, nick);
+		await operator.administer(
+			{type: 'invite', invitation, access: 'write', validForMs: 3_600_000, reissues: true},
+			nick,
+		);
 		const user = connect(credentials, nick);
 		await user.session.open();
 		return user;
@@ -44,7 +45,7 @@ test('clients know the members by their current nicks, whether or not they are o
 		until(() => client.store.getSnapshot().members.join() === nicks, `the members ${nicks}`);
 	const bob = await invite('bob');
 	await untilMembers(bob, 'ann,bob');
-	await bob.client.rename(bob.session, 'Al');
+	await bob.session.rename('Al');
 	bob.client.close();
 	await untilMembers(ann, 'Al,ann');
 	await operator.administer({type: 'revoke'}, 'Al');
@@ -103,38 +104,38 @@ describe('a nick', () => {
 		await laptop.session.rename('robert');
 		await until(() => phone.session.nick === 'robert', 'the new nick');
 		await phone.session.submit('two');
-		await connect(laptop.credentials, 'bob', {nick: 'bob'}).session.submit('three');
+		await connect(laptop.credentials, 'bob').session.submit('three');
 		const author = idOf(laptop.credentials);
 		expect(cluster.messages(0)).toMatchObject(['bob', 'robert', 'robert'].map(nick => ({author, nick})));
 	});
 
-	test('that is requested in an open chat selects a person, even if two terminals start together', async () => {
-		const {cluster, connect} = await startChat(true);
-		const credentials = newCredentials();
-		const start = (nick: string) => connect(credentials, nick, {nick});
-		const [alice, bob] = [start('alice'), start('bob')];
-		await Promise.all([alice.session.open(), bob.session.open()]);
-		await alice.session.submit('for bob', targetOf('@bob'));
-		await start('bob').session.submit('for bob only', targetOf('@bob'));
-		await start('alice').session.submit('public');
-		await until(() => [alice, bob].every(({texts}) => texts.includes('public')), 'the last message');
-		expect([alice.texts, bob.texts]).toEqual([
-			['for bob', 'public'],
-			['for bob', 'for bob only', 'public'],
-		]);
-		const [first, second, third] = cluster.messages(0).map(({author}) => author);
-		expect([first === second, first === third]).toEqual([false, true]);
+	test('that has changed hands does not take a conversation with it', async () => {
+		const {invite, operator} = await startChat(false);
+		const [ann] = [await invite('ann'), await invite('dan')];
+		await ann.session.submit('hello', targetOf('@dan'));
+		await operator.administer({type: 'revoke'}, 'dan');
+		const successor = await invite('dan');
+		await successor.session.submit('go on', targetOf('@ann'));
+		await until(() => ann.texts.includes('go on'), 'the message of the new owner');
+		const parts = await Promise.all(['one', 'two'].map(text => ann.session.submit(text, targetOf('@dan'))));
+		expect(parts).toMatchObject(Array(2).fill({status: 'failed', denial: 'recipientChanged'}));
+		await ann.session.submit('welcome', targetOf('@dan'));
+		await until(() => successor.texts.includes('welcome'), 'the message for the new owner');
+		expect(successor.texts).toEqual(['go on', 'welcome']);
 	});
 
-	test('that is requested in a closed chat is an alias, which renames nobody and is not renamed', async () => {
-		const {connect, invite} = await startChat(false);
-		const bob = await invite('bob');
-		const bot = connect(bob.credentials, 'bot', {nick: 'bot'});
-		await bot.session.open();
-		await bot.client.rename(bot.session, 'clock');
-		await bob.client.rename(bob.session, 'robert');
-		await until(() => bot.client.store.profile?.nick === 'robert', 'the new nick');
-		expect(bot.client.store.profile).toMatchObject({formerNicks: ['bob'], aliases: ['bot', 'clock']});
-		expect(bot.session.nick).toBe('clock');
+	test('in a reply or an edit must be that of the other person in the conversation', async () => {
+		const {invite, operator} = await startChat(false);
+		const [ann, bob] = [await invite('ann'), await invite('bob'), await invite('carol')];
+		await bob.session.submit('question', targetOf('@ann'));
+		await bob.session.rename('robert');
+		const send = (room: string, kind: 'reply' | 'edit', position: number) =>
+			ann.session.submit('answer', {room, reference: {kind, position}});
+		expect(await send('@carol', 'reply', 1)).toMatchObject({denial: 'otherConversation'});
+		expect(await send('@robert', 'reply', 1)).toMatchObject({status: 'ok', position: 2});
+		expect(await send('@carol', 'edit', 2)).toMatchObject({denial: 'otherConversation'});
+		await operator.administer({type: 'revoke'}, 'bob');
+		expect(await ann.session.reply(1, 'still there?')).toMatchObject({denial: 'nameUnknown'});
+		expect(await ann.session.delete(2)).toMatchObject({status: 'ok'});
 	});
 });

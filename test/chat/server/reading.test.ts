@@ -48,7 +48,8 @@ describe('reading from real replicas', () => {
 		await bob.session('bob').submit('the PR is up');
 		await eve.session('eve').submit('please review my PR');
 		await cluster.runLoad(400);
-		const robert = bob.session('robert');
+		const robert = bob.session('bob');
+		await robert.rename('robert');
 		await robert.submit('the PR is up, please review', {reference: {kind: 'edit', position: 1}});
 		await robert.submit('lunch', targetOf('#ops'));
 		await cluster.untilCaughtUp();

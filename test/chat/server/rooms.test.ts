@@ -54,15 +54,17 @@ test('a reply goes to the author of a private message, and otherwise to the room
 	await untilHas(() => received, ['@ann re: @bot', '#ops re: #ops', 'undefined re: #main']);
 });
 
-test('a session cannot keep writing under a name that someone else has since claimed', async () => {
+test('a load session writes only plain messages to #load, under a label that is no nick', async () => {
 	const cluster = await startCluster(0);
 	const [eve, ann] = [cluster.connect(), cluster.connect()];
-	const early = eve.session('ann', {claimsName: false});
-	expect(await early.submit('nobody has this name')).toMatchObject({status: 'ok'});
-	expect(await ann.session('ann').open()).toBeUndefined();
-	expect(await early.submit('I am ann')).toMatchObject({status: 'failed', denial: 'nameTaken'});
-	expect(await early.open('eve')).toBeUndefined();
-	expect(await early.submit('I am eve')).toMatchObject({status: 'ok'});
+	expect(await ann.session('ann').submit('hello')).toMatchObject({status: 'ok'});
+	const load = eve.session('ann', {claimsName: false});
+	for (const target of [undefined, targetOf('@ann'), targetOf('#load', {isTopic: true})])
+		expect(await load.submit('I am ann', target)).toMatchObject({status: 'failed', denial: 'loadOnly'});
+	await load.submit('load', targetOf('#load'));
+	expect(await ann.read({room: '#load', limit: 9})).toMatchObject([
+		{nick: '[ann]', author: eve.store.profile!.person},
+	]);
 });
 
 test.concurrent('a client whose idle session was evicted reopens it transparently', async () => {

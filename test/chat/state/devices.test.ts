@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
-import {linkValidForMs} from '../../../source/chat/state/device-table.ts';
+import {linkValidForMs} from '../../../source/chat/state/invitation-table.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
@@ -51,8 +51,8 @@ class Chat {
 		return result?.status === 'denied' ? result.denial : undefined;
 	}
 
-	invite(nick: string, word: string, access: Invite['access'] = 'write') {
-		const change = {type: 'invite', invitation: idOf(word), access, validForMs: 1000} as const;
+	invite(nick: string, word: string, access: Invite['access'] = 'write', more: Partial<Invite> = {}) {
+		const change = {type: 'invite', invitation: idOf(word), access, validForMs: 1000, ...more} as const;
 		return this.change('operator', change, {hasSecret: true}, nick);
 	}
 
@@ -179,7 +179,7 @@ function testDevices(kind: 'open' | 'closed'): void {
 		chat.change('operator', {type: 'revoke'}, {hasSecret: true}, 'bob');
 		expect(session.say()).toBeUndefined();
 		expect(chat.add('tablet', 'second')).toBe('invitationUnknown');
-		chat.invite('bob', 'again');
+		chat.invite('bob', 'again', 'write', {reissues: true});
 		expect(chat.open('laptop', 'bob', {word: 'again'}).denial).toBe('deviceRemoved');
 		expect(chat.open('phone', 'bob', {word: 'again'}).say()?.author).toBe(idOf('phone'));
 	});
@@ -204,7 +204,8 @@ function testDevices(kind: 'open' | 'closed'): void {
 		chat.link('desk', 'of ann');
 		chat.invite('eve', 'for eve');
 		for (let index = 0; index < 50; index++) chat.link('phone', `flood ${index}`);
-		expect(chat.state.members.state().devices.people.map(({links}) => links.length)).toEqual([4, 1]);
+		const links = chat.state.members.state().invitations.filter(each => each.access === 'link');
+		expect(links.map(({person}) => person)).toEqual([ann, bob, bob, bob, bob]);
 		expect([chat.link('phone', 'of ann'), chat.link('phone', 'for eve')]).toEqual([
 			'invitationUsed',
 			'invitationUsed',
@@ -257,7 +258,12 @@ test('a removed first device stays removed after its person has been evicted', (
 	chat.remove('phone', 'laptop');
 	const {members} = chat.state;
 	for (let index = 0; index < 5000; index++) {
-		const opener = {device: idOf(`${index}`), nameKey: `${index}`, claimsName: true, isTrusted: true};
+		const opener = {
+			device: idOf(`${index}`),
+			nameKey: `${index}`,
+			claimsName: true,
+			standing: 'open' as const,
+		};
 		members.open({...opener, invitation: null}, `${index}`, 0);
 	}
 
@@ -268,27 +274,72 @@ test('a removed first device stays removed after its person has been evicted', (
 describe('nicks', () => {
 	test('change only by a rename, and the former nick still reaches the person', () => {
 		const chat = createChat('closed');
-		chat.open('laptop', 'bot');
+		expect(chat.open('laptop', 'bot').denial).toBe('otherName');
 		expect(chat.state.members.renamedPeople()).toEqual([]);
 		chat.open('phone', 'robert', {intent: 'rename'});
 		chat.open('laptop', 'bob');
-		const names = {person: bob, nick: 'robert', formerNicks: ['bob'], aliases: ['bot']};
+		const names = {person: bob, nick: 'robert', formerNicks: ['bob']};
 		expect(chat.state.members.renamedPeople()).toEqual([names]);
 		expect(chat.open('desk', 'ann').say('@bob')?.target?.readers).toEqual([ann, bob]);
 	});
 
-	test('are never released to make room for aliases', () => {
+	const rename = (chat: Chat, device: string, nick: string) =>
+		chat.open(device, nick, {intent: 'rename'}).denial;
+
+	test('are reserved by an invitation until it expires, unless it is read-only', () => {
 		const chat = createChat('closed');
-		for (const alias of ['a', 'b', 'c', 'd', 'e']) chat.open('laptop', alias);
-		expect(chat.state.members.namesOf(bob)).toMatchObject({nick: 'bob', aliases: ['c', 'd', 'e']});
+		chat.invite('carl', 'for carl');
+		chat.invite('press', 'for readers', 'read');
+		expect([rename(chat, 'desk', 'Carl'), rename(chat, 'desk', 'press')]).toEqual(['nameTaken', undefined]);
+		expect(chat.invite('ann', 'for another')).toBe('nameOwned');
+		chat.time = 1001;
+		expect(rename(chat, 'desk', 'carl')).toBeUndefined();
+		// A new leader's clock may be behind.
+		chat.time = 1000;
+		expect(chat.open('new', 'carl', {word: 'for carl'}).denial).toBe('nameTaken');
 	});
 
-	test('that must be the own name are refused to a person with another, but only in an open chat', () => {
-		const open = (chat: Chat, nick: string) => chat.open('laptop', nick, {intent: 'ownName'}).denial;
-		expect([open(createChat('open'), 'bob'), open(createChat('open'), 'carl')]).toEqual([
+	test('go to the latest invitation', () => {
+		const chat = new Chat('closed');
+		const words = ['lost', 'sent again'];
+		for (const word of words) chat.invite('carl', word);
+		expect(words.map(word => chat.open('new', 'carl', {word}).denial)).toEqual([
+			'invitationUnknown',
 			undefined,
-			'otherName',
 		]);
-		expect(open(createChat('closed'), 'carl')).toBeUndefined();
+	});
+
+	test('of operators are claimed by their first invitation for another name', () => {
+		const chat = new Chat('closed');
+		for (const inviter of ['carl', 'admin', 'root']) chat.invite('carl', inviter, 'write', {inviter});
+		expect(chat.state.members.namesOf(idOf('operator'))).toMatchObject({nick: 'admin', formerNicks: []});
+	});
+
+	test('are retired by a revocation, until an invitation reissues them', () => {
+		const chat = createChat('closed');
+		rename(chat, 'phone', 'robert');
+		chat.change('operator', {type: 'revoke'}, {hasSecret: true}, 'bob');
+		expect(['bob', 'robert'].map(nick => rename(chat, 'desk', nick))).toEqual(['nameTaken', 'nameTaken']);
+		expect(chat.invite('bob', 'again')).toBe('nameRetired');
+		chat.invite('bob', 'again', 'write', {reissues: true});
+		expect(chat.open('new', 'bob', {word: 'again'}).say()?.author).toBe(idOf('new'));
+	});
+
+	test('are limited, but a recovery gives back the nick, renames and devices that a thief has used up', () => {
+		const chat = createChat('closed');
+		for (const nick of 'abcdefg') {
+			expect(rename(chat, 'phone', nick)).toBeUndefined();
+			chat.link('phone', nick);
+			chat.add(nick, nick);
+		}
+
+		expect([rename(chat, 'phone', 'h'), rename(chat, 'phone', 'a'), rename(chat, 'desk', 'bob')]).toEqual([
+			'tooManyRenames',
+			undefined,
+			'nameTaken',
+		]);
+		expect([chat.invite('bob', 'back', 'recovery'), chat.add('new', 'back')]).toEqual([undefined, undefined]);
+		expect(chat.state.members.namesOf(bob).nick).toBe('bob');
+		expect([rename(chat, 'new', 'robert'), chat.link('new', 'next')]).toEqual([undefined, undefined]);
 	});
 });

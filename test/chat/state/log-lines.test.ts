@@ -5,7 +5,13 @@ import {findText, withoutTexts} from '../../../source/chat/state/redaction.ts';
 import {decodeState, encodeState, type StateContent} from '../../../source/chat/state/state-codec.ts';
 
 const head = {position: 3, slot: 4};
-const opener = {claimsName: true, device: 'a'.repeat(32), nameKey: 'ann', isTrusted: false, invitation: null};
+const opener = {
+	claimsName: true,
+	device: 'a'.repeat(32),
+	nameKey: 'ann',
+	standing: 'none' as const,
+	invitation: null,
+};
 const sender = {client: 'c', nonce: 'nonce', nick: 'ann\u200b'};
 const {device, nameKey} = opener;
 const person = device;
@@ -21,23 +27,30 @@ const state: StateContent = {
 			slot: 4,
 			denial: 'notAuthor',
 			nick: 'ann',
-			person: 'a11',
-			device: 'd1',
-			nameKey: 'ann',
-			isTrusted: false,
+			writer: {kind: 'person', person: 'a11', device: 'd1', nameKey: 'ann', standing: 'none'},
 			isRegular: true,
 		},
 	],
 	evictedThrough: 6,
 	configuration: {epoch: 1, voters},
 	members: {
-		members: [['b0b', 0, ['bob', 'Bob', 'former'], ['rob', 'Rob', 'nick']]],
-		strangers: [['a11', 8, ['ann', 'ann', 'nick']]],
+		members: [['b0b', 0, 1]],
+		strangers: [['a11', 8, 0]],
+		names: {owned: [['b0b', [{key: 'bob', text: 'Bob'}]]], retired: [{key: 'dan', text: 'Dan'}]},
 		gateways: ['b0b'],
 		renamed: ['b0b'],
 		devices: {people: [], retired: ['01d'], unlinked: []},
 		denials: [['c1/n1', 'nameTaken']],
-		invitations: [['c0de', 'read', 5000, 1000, 'bob', null]],
+		invitations: [
+			{
+				hash: 'c0de',
+				access: 'read',
+				madeAt: 5000,
+				validForMs: 1000,
+				name: {key: 'bob', text: 'Bob'},
+				usedBy: null,
+			},
+		],
 	},
 	replicas: {slot: 0, places: [], nextId: 0},
 	logVersion: {version: 17, slot: 3},
@@ -142,7 +155,7 @@ test.each([
 	{...plain, sessions: [row.slice(1)]},
 	{...plain, sessions: [[...row, 5]]},
 	{...plain, sessions: [row.with(3, null)]},
-	{...plain, sessions: [row.with(9, null)]},
+	{...plain, sessions: [row.with(7, null)]},
 	{...plain, evictedThrough: -1},
 	{...plain, configuration: {epoch: 1, voters: [{id: 2}]}},
 	{...plain, members: {...state.members, denials: [['c1/n1', 'other']]}},

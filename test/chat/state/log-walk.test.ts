@@ -20,7 +20,7 @@ const opener: fc.Arbitrary<Opener> = fc.record({
 	claimsName: fc.boolean(),
 	device: person,
 	nameKey,
-	isTrusted: fc.boolean(),
+	standing: fc.constantFrom('secret', 'open', 'none'),
 	invitation: fc.option(word),
 });
 const change: fc.Arbitrary<AdminChange> = fc.oneof(

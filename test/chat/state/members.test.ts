@@ -1,89 +1,84 @@
 import {describe, expect, test} from '@jest/globals';
 import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {Access, Invite, Opener, Request} from '../../../source/chat/state/types.ts';
+import type {Access, InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
 	device: hash(person),
 	nameKey: person,
 	claimsName: true,
-	isTrusted: false,
+	standing: 'none',
 	invitation: null,
 	...change,
 });
-const invite = (word: string, access: Access = 'write', validForMs = 1000): Invite => ({
+const invite = (word: string, nick = 'bob', access: Access = 'write'): InviteRequest => ({
 	type: 'invite',
 	invitation: hash(word),
 	access,
-	validForMs,
+	validForMs: 1000,
+	device: hash('operator'),
+	nick,
+	nameKey: nick,
+	reissues: true,
 });
 /** Round-trips the members through JSON, as installing a snapshot does. */
 const reopened = (members: Members): Members => new Members(JSON.parse(JSON.stringify(members.state())));
 
 describe('names', () => {
-	test('belong to the first person who used them, until they are revoked', () => {
+	test('belong to the first person who used them', () => {
 		const members = new Members();
-		const alice = opener('alice', {isTrusted: true});
-		const impostor = opener('eve', {isTrusted: true, nameKey: 'alice'});
+		const alice = opener('alice', {standing: 'open'});
+		const impostor = opener('eve', {standing: 'open', nameKey: 'alice'});
 		expect(members.open(alice, 'n', 0)).toBeUndefined();
 		expect(members.open(impostor, 'n', 0)).toBe('nameTaken');
 		expect(reopened(members).open(impostor, 'n', 0)).toBe('nameTaken');
 		expect(members.open(alice, 'n', 0)).toBeUndefined();
-		expect(members.revoke('alice')).toBeUndefined();
-		expect(members.revoke('alice')).toBe('nameUnknown');
-		expect(members.open(impostor, 'n', 0)).toBeUndefined();
-		expect(members.open(alice, 'n', 0)).toBe('nameTaken');
 	});
 
 	test('that look like the system nick cannot be claimed, even if a stored state says otherwise', () => {
-		const members = new Members({...noMembers, members: [['alice', 0, [programNameKey, 'system', 'nick']]]});
+		const members = new Members({
+			...noMembers,
+			members: [['alice', 0, 0]],
+			names: {owned: [['alice', [{key: programNameKey, text: 'system'}]]], retired: []},
+		});
 		for (const person of ['alice', 'eve']) {
-			const claim = opener(person, {isTrusted: true, nameKey: programNameKey});
+			const claim = opener(person, {standing: 'open', nameKey: programNameKey});
 			expect(members.open(claim, 'n', 0)).toBe('nameTaken');
 			members.revoke(programNameKey);
 			for (const each of [members, reopened(members)]) expect(each.open(claim, 'n', 0)).toBe('nameTaken');
 		}
 	});
 
-	test("of load tests are not claimed, and cannot be another user's name", () => {
+	test("of load tests are not claimed, and may be another user's name", () => {
 		const members = new Members();
-		const load = (person: string) => opener(person, {nameKey: 'load', isTrusted: true, claimsName: false});
+		const load = (person: string) => opener(person, {nameKey: 'load', standing: 'open', claimsName: false});
 		for (const person of ['a', 'b']) expect(members.open(load(person), 'n', 0)).toBeUndefined();
-		expect(members.open(opener('c', {nameKey: 'load', isTrusted: true}), 'n', 0)).toBeUndefined();
-		expect(members.open(load('a'), 'n', 0)).toBe('nameTaken');
-	});
-
-	test('are limited to four per person, releasing the least recently used alias', () => {
-		const members = new Members();
-		for (const nameKey of ['a', 'b', 'c', 'd', 'a', 'e'])
-			expect(members.open(opener('x', {nameKey, isTrusted: true}), 'n', 0)).toBeUndefined();
-		const isFree = (nameKey: string) =>
-			reopened(members).open(opener('y', {nameKey, isTrusted: true}), 'n', 0) === undefined;
-		expect(['a', 'b', 'c', 'd', 'e'].filter(isFree)).toEqual(['b']);
+		expect(members.open(opener('c', {nameKey: 'load', standing: 'open'}), 'n', 0)).toBeUndefined();
+		expect(members.open(load('a'), 'n', 0)).toBeUndefined();
 	});
 
 	test('of strangers are limited, and never evict those of members', () => {
 		const members = new Members();
-		members.invite(invite('word'), 'operator', 0);
+		members.invite(invite('word'), 0);
 		members.open(opener('bob', {invitation: hash('word')}), 'n', 0);
-		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {isTrusted: true}), 'n', 0);
+		for (let index = 0; index < 6000; index++) members.open(opener(`s${index}`, {standing: 'open'}), 'n', 0);
 		const {strangers} = members.state();
 		expect(strangers).toHaveLength(5000);
-		expect(strangers.at(-1)).toEqual([hash('s5999'), 0, ['s5999', 'n', 'nick']]);
-		expect(members.open(opener('eve', {nameKey: 'bob', isTrusted: true}), 'n', 0)).toBe('nameTaken');
+		expect(strangers.at(-1)).toEqual([hash('s5999'), 0, 0]);
+		expect(members.open(opener('eve', {nameKey: 'bob', standing: 'open'}), 'n', 0)).toBe('nameTaken');
 	});
 });
 
 describe('people who have written', () => {
-	const come = (members: Members, person: string) => members.open(opener(person, {isTrusted: true}), 'n', 0);
+	const come = (members: Members, person: string) => members.open(opener(person, {standing: 'open'}), 'n', 0);
 	const write = (members: Members, person: string, count: number) => {
 		for (; count > 0; count--) members.countMessage(hash(person));
 	};
 
 	test('become regulars after eight messages, while members are regulars from the start', () => {
 		const members = new Members();
-		members.invite(invite('word'), 'operator', 0);
+		members.invite(invite('word', 'member'), 0);
 		members.open(opener('member', {invitation: hash('word')}), 'n', 0);
 		for (const person of ['silent', 'new', 'regular']) come(members, person);
 		write(members, 'new', 7);
@@ -119,34 +114,31 @@ describe('a closed chat', () => {
 		const members = new Members();
 		expect(members.open(opener('bob'), 'n', 0)).toBe('notMember');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 'n', 0)).toBe('invitationUnknown');
-		members.invite(invite('word'), 'operator', 5000);
+		members.invite(invite('word'), 5000);
 		expect(members.readDenial(hash('bob'), hash('word'), 6001)).toBe('invitationExpired');
 		expect(members.readDenial(hash('bob'), hash('word'), 6000)).toBeUndefined();
 		// An invitation created while the clocks were far ahead is also rejected.
 		expect(members.readDenial(hash('bob'), hash('word'), 3999)).toBe('invitationExpired');
 		expect(members.open(opener('bob', {invitation: hash('word')}), 'n', 6000)).toBeUndefined();
 		expect(members.open(opener('eve', {invitation: hash('word')}), 'n', 6000)).toBe('invitationUsed');
-		members.invite(invite('second'), 'operator', 6000);
-		expect(members.open(opener('bob', {invitation: hash('second')}), 'n', 6000)).toBeUndefined();
-		expect(members.readDenial(hash('eve'), hash('second'), 6000)).toBe('invitationUsed');
 		const later = reopened(members);
 		expect(later.open(opener('bob'), 'n', 9_000_000)).toBeUndefined();
 		expect(later.readDenial(hash('bob'), null, 9_000_000)).toBeUndefined();
 		expect(later.readDenial(hash('eve'), null, 0)).toBe('notMember');
 	});
 
-	test('an invitation is not used up by a name that is taken', () => {
+	test('an invitation is not used up under another name', () => {
 		const members = new Members();
-		members.invite(invite('word'), 'operator', 0);
-		members.open(opener('alice', {isTrusted: true}), 'n', 0);
+		members.invite(invite('word'), 0);
+		members.open(opener('alice', {standing: 'open'}), 'n', 0);
 		const bob = opener('bob', {invitation: hash('word'), nameKey: 'alice'});
-		expect(members.open(bob, 'n', 0)).toBe('nameTaken');
+		expect(members.open(bob, 'n', 0)).toBe('notInvitedName');
 		expect(members.open({...bob, nameKey: 'bob'}, 'n', 0)).toBeUndefined();
 	});
 
 	test('a read-only invitation can be shared, and does not allow writing', () => {
 		const members = new Members();
-		members.invite(invite('word', 'read'), 'operator', 0);
+		members.invite(invite('word', 'bob', 'read'), 0);
 		for (const person of ['a', 'b']) {
 			expect(members.readDenial(hash(person), hash('word'), 0)).toBeUndefined();
 			expect(members.open(opener(person, {invitation: hash('word')}), 'n', 0)).toBe('readOnly');
@@ -155,7 +147,7 @@ describe('a closed chat', () => {
 
 	test('a gateway invitation grants gateway status until it is revoked', () => {
 		const members = new Members();
-		members.invite(invite('word', 'gateway'), 'operator', 0);
+		members.invite(invite('word', 'team', 'gateway'), 0);
 		members.open(opener('team', {invitation: hash('word')}), 'n', 0);
 		for (const each of [members, reopened(members)])
 			expect([each.isGateway(hash('team')), each.isGateway(hash('bob'))]).toEqual([true, false]);
@@ -165,38 +157,25 @@ describe('a closed chat', () => {
 
 	test('a revoked user is no longer a member', () => {
 		const members = new Members();
-		members.invite(invite('word'), 'operator', 0);
+		members.invite(invite('word'), 0);
 		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 'n', 0);
 		members.revoke('bob');
 		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
 	});
 
-	test('revoking an invited name cancels the invitation, and the membership of the user who redeemed it', () => {
-		const isMember = (members: Members, person: string) =>
-			members.readDenial(hash(person), null, 0) === undefined;
+	test('revoking an invited name cancels the invitation', () => {
 		for (const access of ['write', 'read'] as const) {
 			const members = new Members();
-			members.invite(invite('word', access), 'bob', 0);
+			members.invite(invite('word', 'bob', access), 0);
 			expect(members.revoke('bob')).toBeUndefined();
 			expect(members.readDenial(hash('x'), hash('word'), 0)).toBe('invitationUnknown');
 			expect(members.revoke('bob')).toBe('nameUnknown');
 		}
-
-		// Robert was invited as bob, and later another user takes that name.
-		const members = new Members();
-		for (const word of ['one', 'two']) members.invite(invite(word), 'bob', 0);
-		members.open(opener('robert', {invitation: hash('one')}), 'n', 0);
-		const later = reopened(members);
-		expect(members.revoke('bob')).toBeUndefined();
-		expect(isMember(members, 'robert')).toBe(false);
-		later.open(opener('eve', {nameKey: 'bob', invitation: hash('two')}), 'n', 0);
-		expect(later.revoke('bob')).toBeUndefined();
-		expect([isMember(later, 'robert'), isMember(later, 'eve')]).toEqual([true, false]);
 	});
 });
 
 describe('revocation', () => {
-	const secret = {isTrusted: true} as const;
+	const secret = {standing: 'open'} as const;
 	const request = (client: string, session: number, sequence: number, text = 'x'): Request => ({
 		type: 'message',
 		client,
@@ -209,12 +188,13 @@ describe('revocation', () => {
 		({type: 'openSession', client, nonce, nick: 'eve', opener: by}) as const;
 	const operator = {client: 'c0', nonce: 'x', nick: 'eve', device: hash('operator'), nameKey: 'operator'};
 	const revoke: Request = {...operator, type: 'revoke', nameKey: 'eve'};
+	const inviteAgain: Request = {...invite('two', 'eve'), client: 'c9', nonce: 'x'};
 	const join = (word: string, nonce?: string) => open('c1', opener('eve', {invitation: hash(word)}), nonce);
 	/** Creates a chat in which Eve is a member with an open session. */
 	const createChat = () => {
 		const chat = new ReplicatedState({sessions: 9});
 		const apply = (...requests: Request[]) => chat.apply(chat.appliedSlot + 1, {at: 1, requests}).results;
-		apply({...operator, ...invite('one')}, {...operator, ...invite('two'), nonce: 'y'}, join('one'));
+		apply({...operator, ...invite('one', 'eve'), nonce: 'w'}, join('one'));
 		return {chat, apply};
 	};
 
@@ -229,7 +209,7 @@ describe('revocation', () => {
 		]);
 		expect(apply(join('one', 'y'))).toMatchObject([{status: 'denied', denial: 'invitationUnknown'}]);
 		// Rejoining does not reopen the old session, because the client has given up on this message.
-		apply({...join('two'), client: 'c2'});
+		apply(inviteAgain, {...join('two'), client: 'c2'});
 		expect(apply(request('c1', 1, 2))).toMatchObject([{status: 'expired'}]);
 		expect(chat.position).toBe(1);
 	});
@@ -237,22 +217,17 @@ describe('revocation', () => {
 	test('is applied once, even if the request is decided repeatedly', () => {
 		const {chat, apply} = createChat();
 		const [first] = apply(revoke);
-		apply(join('two', 'y'));
+		apply(inviteAgain, join('two', 'y'));
 		expect(apply(revoke)).toEqual([first]);
 		expect(chat.members.isMember(hash('eve'))).toBe(true);
 	});
 
-	test('ends sessions whose name now belongs to another user, even trusted ones', () => {
+	test('ends sessions under a retired name, even those that need no membership', () => {
 		const {apply} = createChat();
-		const owner = open('c3', opener('other', {nameKey: 'eve', ...secret}));
-		apply(open('c2', opener('load', {nameKey: 'eve2', claimsName: false, ...secret})));
+		apply(open('c2', opener('eve', secret)));
 		expect(apply(request('c2', 2, 1))).toMatchObject([{status: 'ok'}]);
-		expect(apply(owner)).toMatchObject([{denial: 'nameTaken'}]);
-		apply(revoke, owner, {...owner, client: 'c4', opener: {...owner.opener, nameKey: 'eve2'}});
-		expect(apply(request('c1', 1, 1), request('c2', 2, 2))).toMatchObject([
-			{status: 'expired'},
-			{status: 'expired'},
-		]);
+		apply(revoke);
+		expect(apply(request('c2', 2, 2))).toMatchObject([{status: 'expired'}]);
 	});
 });
 
@@ -273,7 +248,7 @@ test('the replicated state denies a session with a taken name, and a message who
 			client,
 			nonce: 'x',
 			nick: 'alice',
-			opener: opener(person, {nameKey: 'alice', isTrusted: true}),
+			opener: opener(person, {nameKey: 'alice', standing: 'open'}),
 		});
 	expect(open('c1', 'alice')).toMatchObject({status: 'opened', session: 1});
 	expect(open('c2', 'eve')).toEqual({

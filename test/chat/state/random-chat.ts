@@ -11,7 +11,7 @@ import {
 	type Opener,
 	type Reference,
 	type Request,
-	type Target,
+	type RequestTarget,
 } from '../../../source/chat/state/types.ts';
 import {Random} from '../../../source/simulation/random.ts';
 
@@ -72,7 +72,12 @@ export class RandomChat {
 	}
 
 	open(device: number, {name = device, client = device} = {}, details: Partial<Opener> = {}): Request {
-		const opener = {device: hashOf(device), nameKey: nameOf(name), claimsName: true, isTrusted: true};
+		const opener = {
+			device: hashOf(device),
+			nameKey: nameOf(name),
+			claimsName: true,
+			standing: 'open' as const,
+		};
 		return {
 			type: 'openSession',
 			...this.#head(name),
@@ -82,7 +87,7 @@ export class RandomChat {
 	}
 
 	/** Returns the next message of a client's latest session. */
-	post(id: number, target?: Target): MessageRequest {
+	post(id: number, target?: RequestTarget): MessageRequest {
 		const client = hashOf(id);
 		const session = this.#sessions.get(client) ?? {session: 1, nick: nameOf(id), sequence: 0};
 		session.sequence++;
@@ -99,7 +104,12 @@ export class RandomChat {
 	}
 
 	invite(id: number, access: Invite['access']): Request {
-		const invitation = {invitation: hashOf(id), access, validForMs: 3_000_000};
+		const invitation = {
+			invitation: hashOf(id),
+			access,
+			validForMs: 3_000_000,
+			...(id % 2 === 0 && {reissues: true as const}),
+		};
 		return {type: 'invite', ...this.#change(id), nameKey: nameOf(id), ...invitation};
 	}
 
@@ -127,9 +137,9 @@ export class RandomChat {
 				{name: usually(), client: usually()},
 				{
 					claimsName: random.chance(0.9),
-					isTrusted: random.chance(0.7),
+					standing: random.pick(['secret', 'open', 'none']),
 					invitation: random.chance(0.5) ? hashOf(this.#id()) : null,
-					...random.pick<Partial<Opener>>([{}, {intent: 'rename'}, {intent: 'ownName'}]),
+					...random.pick<Partial<Opener>>([{}, {intent: 'rename'}]),
 				},
 			);
 		},
@@ -171,9 +181,10 @@ export class RandomChat {
 		return random.pick([
 			...Object.values(amendments),
 			() => this.post(client),
+			() => this.post(client, {room: '#load'}),
 			() => this.post(client, {isTopic: true, ...(other > 0 && {room: `#room${other}`})}),
 			() => this.post(client, {room: `#room${other}`, ...(random.chance(0.2) && {isNotice: true})}),
-			() => this.post(client, {room: `@${nameOf(other)}`, readers, salt: hashOf(0)}),
+			() => this.post(client, {room: `@${nameOf(other)}`, nameKey: nameOf(other), readers, salt: hashOf(0)}),
 			// A reference without its original, which is what a lagging replica proposes.
 			() => this.post(client, {reference: {kind: 'reply', position}}),
 		])();

@@ -39,9 +39,15 @@ class Chat {
 		return results[0]!;
 	}
 
-	open(name: string, nick = name): void {
+	open(name: string, nick = name, invitation: string | null = null): void {
 		const client = idOf(name);
-		const opener = {device: client, nameKey: nick, claimsName: true, isTrusted: true, invitation: null};
+		const opener = {
+			device: client,
+			nameKey: nick,
+			claimsName: true,
+			standing: 'open' as const,
+			invitation,
+		};
 		const {session, sequence} = this.apply({
 			type: 'openSession',
 			client,
@@ -101,8 +107,20 @@ describe('References', () => {
 	test('decides by person, also when a name has changed owners', () => {
 		const chat = new Chat();
 		chat.say('ann', 'hi');
-		for (const nick of ['a', 'b', 'c', 'd']) chat.open('ann', nick);
-		chat.open('eve', 'ann');
+		const change = {client: 'operator', device: idOf('operator'), nick: 'ann', nameKey: 'ann'};
+		const invitation = idOf('word');
+		chat.apply({...change, type: 'revoke', nonce: '1'});
+		chat.apply({
+			...change,
+			type: 'invite',
+			nonce: '2',
+			invitation,
+			access: 'write',
+			validForMs: 1000,
+			reissues: true,
+		});
+		chat.open('ann', 'anna');
+		chat.open('eve', 'ann', invitation);
 		expect(chat.refer('eve', {kind: 'edit', position: 1})).toBe('notAuthor');
 		expect(chat.refer('ann', {kind: 'edit', position: 1})).toBe(2);
 	});

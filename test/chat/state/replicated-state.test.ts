@@ -21,7 +21,7 @@ const openRequest = (client: string, nonce = 'first', person?: string) => ({
 	nonce,
 	nick: client,
 	...(person && {
-		opener: {device: person, nameKey: person, claimsName: true, isTrusted: true, invitation: null},
+		opener: {device: person, nameKey: person, claimsName: true, standing: 'open' as const, invitation: null},
 	}),
 });
 const messageRequest = (

@@ -104,9 +104,9 @@ const tables: Record<string, Table> = {
 		size: ({sessions}) => sessions.length,
 	},
 	'names of a person': {
-		limit: 4,
+		limit: 8,
 		grow: chat => chat.apply(chat.open(0, {name: chat.newId()}, {intent: 'rename'})),
-		size: ({members}) => members.strangers.at(-1)!.filter(Array.isArray).length,
+		size: ({members}) => members.names.owned[0]![1].length,
 	},
 	strangers: {
 		limit: 5000,
@@ -123,13 +123,13 @@ const tables: Record<string, Table> = {
 	},
 	denials: {
 		limit: 100,
-		grow: chat => chat.apply(chat.open(chat.newId(), {}, {isTrusted: false})),
+		grow: chat => chat.apply(chat.open(chat.newId(), {}, {standing: 'none'})),
 		size: ({members}) => members.denials.length,
 	},
 	'links of a person': {
 		limit: 4,
 		grow: chat => chat.apply(chat.link(0, chat.newId())),
-		size: ({members}) => members.devices.people[0]!.links.length,
+		size: ({members}) => members.invitations.length,
 	},
 	'devices of a person': {
 		limit: 8,

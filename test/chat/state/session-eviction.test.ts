@@ -2,11 +2,8 @@ import {describe, expect, test} from '@jest/globals';
 import {type SessionEntry, SessionTable} from '../../../source/chat/state/session-table.ts';
 
 const sessionOf = (person: string, rest: Partial<SessionEntry> = {}): SessionEntry => ({
-	person,
-	nameKey: person,
+	writer: {kind: 'person', person, device: person, nameKey: person, standing: 'open'},
 	nick: person,
-	device: '',
-	isTrusted: true,
 	isRegular: true,
 	session: 1,
 	nonce: '',

@@ -9,10 +9,7 @@ test('does not leak memory when a session is reused', () => {
 		session: 1,
 		nonce: '',
 		nick: 'ann',
-		person: 'ann',
-		device: 'ann',
-		nameKey: 'ann',
-		isTrusted: true,
+		writer: {kind: 'person', person: 'ann', device: 'ann', nameKey: 'ann', standing: 'open'} as const,
 	};
 	const writeOften = () => {
 		for (let sequence = 1; sequence <= 200_000; sequence++)

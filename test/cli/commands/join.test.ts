@@ -60,7 +60,7 @@ describe('a closed chat', () => {
 		await directory.start(['cluster']).waitForLog(/leads from slot 2/);
 	});
 
-	test('accepts an invitation once, and assigns an unused name', async () => {
+	test('accepts an invitation once, and only for a name without an owner', async () => {
 		const {stdout: line, stderr: advice} = await directory.run(['invite', 'bob']);
 		expect(advice).toMatch(/run `paxos-chat join` in a terminal[\s\S]*send the single executable/);
 		expect(line).toMatch(/^paxos-chat-1-[\w-]+\n$/);
@@ -76,8 +76,9 @@ describe('a closed chat', () => {
 			failure(1, /this invitation has already been used: to add a device, run `paxos-chat link`/),
 		);
 		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
-		expect(await run('eve', ['join', '--nick', 'bob'], await invite('eve'))).toMatchObject({
-			stdout: 'you are a member of the chat, as bob2; to open it, run: npx paxos-chat\n',
+		expect(await directory.run(['invite', 'bob'])).toEqual(failure(1, /belongs to somebody/));
+		expect(await run('eve', ['join'], await invite('eve'))).toMatchObject({
+			stdout: 'you are a member of the chat, as eve; to open it, run: npx paxos-chat\n',
 		});
 	});
 
@@ -117,7 +118,7 @@ describe('a closed chat', () => {
 	test('denies access to a revoked member', async () => {
 		await run('joe', ['join'], await invite('joe'));
 		expect(await directory.run(['revoke', 'joe'])).toEqual(
-			success('joe is no longer a member, and the name is free\n'),
+			success('joe is no longer a member, and any invitation for that name is void\n'),
 		);
 		for (const args of [[], ['--batch', '5']])
 			expect(await run('joe', args, 'hello\n')).toMatchObject({
@@ -127,6 +128,10 @@ describe('a closed chat', () => {
 				),
 			});
 		expect(await directory.run(['revoke', 'joe'])).toEqual(failure(1, 'nobody has this name'));
+		expect(await directory.run(['invite', 'joe'])).toMatchObject({
+			code: 0,
+			stderr: expect.stringContaining('joe was the name of a revoked person'),
+		});
 	});
 
 	test('explains why an invitation is invalid', async () => {
@@ -156,9 +161,9 @@ describe('a closed chat', () => {
 		expect(await directory.run(['restore', 'old'])).toMatchObject({code: 0, stderr: ''});
 		await directory.start(['cluster']).waitForLog(/leads from slot/);
 		expect(await run('bob', [], 'again\n')).toEqual(success(/^#\d+ bob: again\n$/));
-		expect(await run('eve', ['--nick', 'bob'], 'am I bob?\n')).toMatchObject({
-			stdout: expect.stringMatching(/^#\d+ bob2: am I bob\?\n$/),
-		});
+		expect(await run('eve', ['--nick', 'bob'], 'am I bob?\n')).toEqual(
+			failure(2, /you are eve .* use \/nick/),
+		);
 		expect(await run('joe', [], 'let me in\n')).toMatchObject({code: 1});
 	});
 
@@ -169,5 +174,22 @@ describe('a closed chat', () => {
 				`revoke: there is no data/secret; the replicas run with --data ${join(directory.path, 'data')}`,
 			),
 		);
+	});
+});
+
+describe('--nick in an open chat', () => {
+	const directory = new TestDirectory();
+
+	test('selects a person, even if two terminals start together', async () => {
+		await directory.writeConfig(0);
+		await directory.start(['cluster']).waitForLog(/leads from slot/);
+		const run = (nick: string, input: object) =>
+			directory.run(['--json', '--nick', nick], JSON.stringify(input));
+		await Promise.all(['alice', 'bob'].map(nick => run(nick, {text: 'hello'})));
+		await run('bob', {text: 'for bob only', room: '@bob'});
+		expect((await run('bob', {read: {}})).stdout).toContain('for bob only');
+		const {stdout} = await run('alice', {read: {}});
+		expect(stdout).toMatch(/"nick":"alice"[^}]*"hello"/);
+		expect(stdout).not.toContain('for bob only');
 	});
 });

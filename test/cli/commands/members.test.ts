@@ -25,14 +25,14 @@ describe('paxos-chat members', () => {
 		await directory.start(['cluster']).waitForLog(/leads from slot 2/);
 		await runOn('laptop', 'join', await invite('bob'));
 		await runOn('phone', 'join', (await runOn('laptop', 'link')).stdout);
-		await invite('carl');
+		await invite('Emil');
 		await invite('guests', '--read-only');
 	});
 
 	test('lists members with their devices, and the unused invitations', async () => {
 		const {stdout} = await directory.run(['members']);
 		expect(stdout).toMatch(/^bob +person +\w{8} \(first device\), \w{8} \(.+\)$/m);
-		expect(stdout).toMatch(/EXPIRES\ncarl +person +[\d :-]+ UTC\nguests +read-only +[\d :-]+ UTC\n$/);
+		expect(stdout).toMatch(/EXPIRES\nEmil +person +[\d :-]+ UTC\nguests +read-only +[\d :-]+ UTC\n$/);
 	});
 
 	test('refuses a member', async () => {
@@ -40,7 +40,7 @@ describe('paxos-chat members', () => {
 	});
 
 	test('shows a revocation and a recovery at once, with --json', async () => {
-		await directory.run(['revoke', 'carl']);
+		await directory.run(['revoke', 'Emil']);
 		await invite('bob', '--recover');
 		const {members, invitations} = await list();
 		expect(members).toContainEqual({person: expect.any(String), nick: 'bob', isGateway: false, devices: []});

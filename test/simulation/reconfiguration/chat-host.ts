@@ -11,6 +11,7 @@ import {
 	noChange,
 	type ReplicaListState,
 } from '../../../source/chat/state/replica-list.ts';
+import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError, randomId} from '../../../source/replication/index.ts';
@@ -57,7 +58,7 @@ export class ChatHost extends ReplicaHost {
 
 	/** Opens a session and sends one message in it. */
 	async submit(text: string): Promise<unknown> {
-		const result = await this.#newSession().submit(text);
+		const result = await this.#newSession().submit(text, {room: loadRoom});
 		return result.status === 'ok' ? result.position - 1 : result.status;
 	}
 

@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 
 test('a skipped slot is followed by the next two messages, and filled when heal reports success', async () => {
-	const [alice, bob] = [client.session('alice'), client.session('bob')];
+	const [alice, bob] = [client.session('alice'), client.session('alice')];
 	await Promise.all([alice.open(), bob.open()]);
 	const skipped = await administrator.execute(0, {kind: 'skip', slot: null});
 	if (!skipped.ok) throw new Error(skipped.reason);
@@ -71,7 +71,7 @@ test('clients that wait for skips time out only once the leader has lost its maj
 	const options = {cluster: cluster.config, credentials: await cluster.operator(), timeoutMs: 3000};
 	const send = (name: string, more: Partial<ClientOptions>) => {
 		const sender = closeAfterTest(new Client({...options, ...more, onTimeout: () => timedOut.push(name)}));
-		sender.session(name).submitUntracked('hello', () => {});
+		sender.session('sender').submitUntracked('hello', () => {});
 	};
 	send('at-leader', {waitsForSkips: true});
 	send('at-follower', {waitsForSkips: true, via: 1});

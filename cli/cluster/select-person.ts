@@ -1,0 +1,53 @@
+import {Client} from '../../source/chat/client/client.ts';
+import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {identityOfNick} from '../../source/chat/client/invitation.ts';
+import {includesName, isNickOf} from '../../source/chat/client/names.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {Profile} from '../../source/chat/protocol/events.ts';
+import {UserError} from '../../source/common/errors.ts';
+import type {Flags} from '../arguments/flags.ts';
+import {nickOf} from './cluster-flags.ts';
+import {credentialsOf} from './credentials.ts';
+
+/**
+ * Returns the credentials of the person that --nick selects: the stored key for the user's own name, and a key
+ * derived from it for any other. Rejects with a UserError if the chat would not admit a second person.
+ */
+export async function selectPerson(cluster: ClusterConfig, flags: Flags): Promise<Credentials> {
+	const stored = await credentialsOf(cluster, flags);
+	const {nick} = flags;
+	if (nick === undefined) return stored;
+	const second = {identity: identityOfNick(stored.identity.word, nick), secret: stored.secret};
+	const profile = await fetchProfile(cluster, stored, flags);
+	if (!profile?.nick) {
+		// Keep the stored key for the default nick, so that two terminals that start together do not compete for it.
+		const isDefault = includesName([nickOf({...flags, nick: undefined}, cluster)], nick);
+		return isDefault || cluster.invitation ? stored : second;
+	}
+
+	if (isNickOf(profile, nick)) return stored;
+	if (profile.isChatOpen || stored.secret) return second;
+	throw new UserError(
+		`you are ${profile.nick} in this chat: omit --nick, and use /nick to change your name; a bot needs its own invitation`,
+		2,
+	);
+}
+
+/** Resolves with the profile of a key, or with undefined if no replica accepts its connection. */
+function fetchProfile(
+	cluster: ClusterConfig,
+	credentials: Credentials,
+	{via = 0}: Flags,
+): Promise<Profile | undefined> {
+	const {promise, resolve} = Promise.withResolvers<Profile | undefined>();
+	const client = new Client({
+		cluster,
+		credentials,
+		via,
+		onProfile: resolve,
+		onConnectionStatus({state, isDenied}) {
+			if (isDenied || state === 'offline') resolve(undefined);
+		},
+	});
+	return promise.finally(() => client.close());
+}

@@ -1,0 +1,41 @@
+import {toRoomName} from '../state/rooms.ts';
+import type {ChatMessage} from '../state/types.ts';
+
+/** How many conversations are remembered. Further ones go by name alone, so that a flood evicts nothing. */
+const maxConversations = 100_000;
+
+const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room)}`;
+
+/**
+ * Remembers which person each private conversation is with, so that the log can decline a message if the name
+ * has since passed to somebody else. `user` is a person id, because a gateway serves many.
+ */
+export class Correspondents {
+	readonly #people = new Map<string, string>();
+
+	/** Returns the id of the person whom `user` knows by a name such as `@bob`. */
+	get(user: string, room: string): string | undefined {
+		return this.#people.get(keyOf(user, room));
+	}
+
+	/**
+	 * Learns from a message. Only the latest message that the user has addressed to a name replaces its person:
+	 * a new owner cannot take a conversation over by writing to it.
+	 */
+	add({author, nick, target}: ChatMessage, isLatest: boolean): void {
+		if (!target?.readers || target.room === undefined) return;
+		const recipient = target.readers.at(-1)!;
+		this.#set(keyOf(author, target.room), recipient, isLatest && !target.reference);
+		this.#set(keyOf(recipient, `@${nick}`), author, false);
+	}
+
+	/** Lets the next message go to the name's new owner. Call it once the user has been told of the change. */
+	forget(user: string, room: string): void {
+		this.#people.delete(keyOf(user, room));
+	}
+
+	#set(key: string, person: string, replaces: boolean): void {
+		if (this.#people.has(key) ? replaces : this.#people.size < maxConversations)
+			this.#people.set(key, person);
+	}
+}

@@ -1,0 +1,63 @@
+/**
+ * A name as it is written, with the key by which it is compared; see `nameKeyOf`. Keys come from the log,
+ * because the confusables table differs between versions.
+ */
+export type Name = {readonly key: string; readonly text: string};
+
+/** The serializable form of `NameTable`. */
+export type NameTableState = {
+	/** Each person's former nicks, followed by their nick. */
+	readonly owned: ReadonlyArray<readonly [person: string, names: readonly Name[]]>;
+	/** The names of revoked people, which belong to nobody until an invitation reissues them. */
+	readonly retired: readonly Name[];
+};
+
+/** The part of the replicated state that records who owns each name. See "Nicks" in docs/protocol.md. */
+export class NameTable {
+	readonly #owned: Map<string, readonly Name[]>;
+	/** The owners and the retired names, by name key. */
+	readonly #owners = new Map<string, string>();
+	readonly #retired: Map<string, Name>;
+
+	constructor({owned, retired}: NameTableState) {
+		this.#owned = new Map(owned);
+		this.#retired = new Map(retired.map(name => [name.key, name]));
+		for (const [person, names] of owned) for (const {key} of names) this.#owners.set(key, person);
+	}
+
+	state(): NameTableState {
+		return {owned: [...this.#owned], retired: [...this.#retired.values()]};
+	}
+
+	ownerOf(key: string): string | undefined {
+		return this.#owners.get(key);
+	}
+
+	isRetired(key: string): boolean {
+		return this.#retired.has(key);
+	}
+
+	/** Returns a person's former nicks, followed by their nick. */
+	namesOf(person: string): readonly Name[] {
+		return this.#owned.get(person) ?? [];
+	}
+
+	/** Makes a name, which nobody else may own, the person's nick. They keep their previous names. */
+	setNick(person: string, name: Name): void {
+		this.#owned.set(person, [...this.namesOf(person).filter(({key}) => key !== name.key), name]);
+		this.#owners.set(name.key, person);
+		this.#retired.delete(name.key);
+	}
+
+	/** Takes a person's names away, and keeps anyone else from claiming them. */
+	retire(person: string): void {
+		for (const name of this.namesOf(person)) this.#retired.set(name.key, name);
+		this.release(person);
+	}
+
+	/** Frees a person's names for anyone to claim. */
+	release(person: string): void {
+		for (const {key} of this.namesOf(person)) this.#owners.delete(key);
+		this.#owned.delete(person);
+	}
+}
