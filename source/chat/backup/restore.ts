@@ -68,6 +68,8 @@ export type RestoredChat = FoundChat & {
 	readonly founders: readonly ReplicaId[];
 	/** The members' nicks, with the number of their devices if they have several; empty for a backup. */
 	readonly members: readonly string[];
+	/** The aliases of a chat of log version 18, which now belong to nobody. */
+	readonly retiredAliases: readonly string[];
 };
 
 /**
@@ -109,7 +111,8 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
 	if (stored) writeKnownReplicas(knownReplicasPath(data), stored);
-	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members};
+	const retiredAliases = isOlder ? state.members.names.retired.map(({text}) => text).sort() : [];
+	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members, retiredAliases};
 }
 
 /**

@@ -20,7 +20,7 @@ import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
-import {privately} from '../../../source/chat/state/rooms.ts';
+import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -152,6 +152,20 @@ describe('a data directory of log version 18', () => {
 			'robert: still between us',
 		]);
 		expect(await carol.read(privately)).toEqual(['robert: will it rain?']);
+	});
+
+	test('retires the aliases, and keeps an open invitation with its name', async () => {
+		const {restored, connect} = await startFrom(copyBackup('data-18'));
+		expect(restored.retiredAliases).toEqual(['clock', 'weather']);
+		const {session} = await connect('alice');
+		expect(await session.submit('hello', targetOf('@weather'))).toMatchObject({status: 'failed'});
+		for (const name of ['clock', 'carol'])
+			expect(await session.rename(name)).toMatchObject({denial: 'nameTaken'});
+		const {chat} = await startStorage((await restoreFrom(copyBackup('data-18'))).dataDirectory, 0);
+		// The invitation was valid for only a week, so it is not redeemed here.
+		expect(chat.members.state().invitations.filter(({usedBy}) => usedBy === null)).toMatchObject([
+			{access: 'write', name: {text: 'emma'}},
+		]);
 	});
 
 	test.each([undefined, 3])('gives a log from which the state can be rebuilt, with --last %s', async last => {

@@ -163,7 +163,9 @@ export class OldState implements SourceState<OldRequest, OldLine> {
 	/** Marks a session as recently used, within its person's eviction group. */
 	#use(client: string, session: SessionEntry): void {
 		const person = this.#rights.get(session)?.person ?? '';
-		this.#sessions.use(client, Object.assign(session, {person}), this.members.isRegular(person));
+		// The table reads only the writer's person.
+		session.writer = {kind: 'load', person, device: person, standing: 'none'};
+		this.#sessions.use(client, session, this.members.isRegular(person));
 	}
 
 	/** Returns whether the request was granted. */
