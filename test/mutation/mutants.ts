@@ -1114,7 +1114,7 @@ const networkMutants: readonly Mutant[] = [
 	),
 	...mutantsOf('source/chat/endpoint/log-reader.ts', [
 		'a search returns private messages of other users',
-		'test chat/server/reading finds old messages by room and text',
+		'test chat/endpoint/log-reader does the same work',
 		'connection.mayRead(message) && ',
 	]),
 	...mutantsOf('source/chat/endpoint/session-router.ts', [

@@ -18,7 +18,13 @@ export type SubscriptionLimits = {
  * Reads up to `limit` messages, and roughly `bytes` bytes, after a position from disk. The range is empty if
  * the log does not contain them yet. If the log starts after that position, the range's `after` is 0.
  */
-export type ReadMessages = (after: number, limit: number, bytes: number) => Promise<MessageRange>;
+export type ReadMessages = (
+	after: number,
+	limit: number,
+	bytes: number,
+	/** Selects the messages whose edits and reactions are looked up. The caller must discard the others. */
+	isWanted: (message: ChatMessage) => boolean,
+) => Promise<MessageRange>;
 
 export type SubscriptionsOptions = {
 	readonly server: ClientServer;
@@ -219,7 +225,9 @@ export class Subscriptions {
 		subscriber.isWaiting = false;
 		if (subscriber.isLive || this.#subscribers.get(connection) !== subscriber) return;
 		try {
-			const range = await readMessages(after, limits.pageMessages, limits.pageBytes);
+			const range = await readMessages(after, limits.pageMessages, limits.pageBytes, message =>
+				connection.mayRead(message),
+			);
 			if (this.#isCurrentRequest(subscriber, requestNumber))
 				this.#sendPage(subscriber, this.#limitRange(range));
 		} catch (error) {

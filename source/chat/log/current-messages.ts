@@ -9,11 +9,14 @@ type Log = Pick<ChatLog, 'read' | 'written'>;
 
 /** Edits that are fewer than this many positions apart are read together. */
 const editRunMessages = 200;
+/** The number of reads for edits after which a page ends. Each costs about as much as the page itself. */
+const maxEditReads = 2;
 
 /**
  * Like `ChatLog.read`, but returns each message as it is now: with its latest text and its reactions, or
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
- * it exceed `pageBytes`.
+ * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
+ * for the messages that satisfy `isWanted`.
  */
 export async function readCurrentMessages(
 	log: Log,
@@ -21,23 +24,31 @@ export async function readCurrentMessages(
 	after: number,
 	limit: number,
 	pageBytes: number,
+	isWanted: (message: ChatMessage) => boolean,
 ): Promise<MessageRange> {
 	const range = await log.read(after, limit, pageBytes);
-	const editLists = range.messages.map(({position}) => chat.references.editsOf(position));
-	const texts = await readTexts(
-		log,
-		editLists.filter(edits => edits !== undefined).map(edits => edits.at(-1)!),
+	const editLists = range.messages.map(message =>
+		isWanted(message) ? chat.references.editsOf(message.position) : undefined,
 	);
+	const lastEdits = editLists.flatMap(edits => edits?.at(-1) ?? []);
+	const texts = new Map<number, string>();
+	let editReads = 0;
 	const messages: ChatMessage[] = [];
 	let bytes = 0;
 	for (const [index, stored] of range.messages.entries()) {
 		if (bytes >= pageBytes) break;
 		const edits = editLists[index] ?? [];
 		const lastEdit = edits.at(-1);
-		const reactions = chat.references.reactionsOf(stored.position);
+		if (lastEdit && !texts.has(lastEdit) && editReads >= maxEditReads) break;
+		for (; lastEdit && !texts.has(lastEdit); editReads++) {
+			const near = lastEdits.filter(edit => !texts.has(edit) && Math.abs(edit - lastEdit) < editRunMessages);
+			for (const [position, text] of await readTexts(log, near)) texts.set(position, text);
+		}
+
+		const reactions = isWanted(stored) ? chat.references.reactionsOf(stored.position) : undefined;
 		const reacted = reactions ? {...stored, reactions} : stored;
 		const message = lastEdit
-			? {...reacted, text: texts.get(lastEdit) ?? '', lastEdit, editCount: edits.length}
+			? {...reacted, text: texts.get(lastEdit)!, lastEdit, editCount: edits.length}
 			: reacted;
 		messages.push(message);
 		bytes += 2 * message.text.length + 100 * (1 + (reactions?.length ?? 0));
@@ -53,20 +64,13 @@ function withoutErasedText(message: ChatMessage, {redacted, references}: Chat): 
 	return {...withoutContent(message), ...(isDeleted && {isDeleted})};
 }
 
-/** Reads the texts at these positions in log order, so that each part of the file is read about once. */
+/** Reads one page of texts, from the lowest of these positions, which it always includes, to the highest. */
 async function readTexts(log: Log, positions: readonly number[]): Promise<ReadonlyMap<number, string>> {
-	const texts = new Map<number, string>();
-	if (positions.length === 0) return texts;
 	// The state is ahead of the file until the pending appends are written.
 	await log.written();
-	const wanted = new Set(positions);
-	const sorted = positions.toSorted((one, other) => one - other);
-	for (const first of sorted) {
-		if (texts.has(first)) continue;
-		const last = sorted.findLast(position => position < first + editRunMessages)!;
-		const {messages} = await log.read(first - 1, last - first + 1);
-		for (const {position, text} of messages) if (wanted.has(position)) texts.set(position, text);
-	}
-
+	const first = Math.min(...positions);
+	const {messages} = await log.read(first - 1, Math.max(...positions) - first + 1);
+	const texts = new Map([[first, '']]);
+	for (const {position, text} of messages) texts.set(position, text);
 	return texts;
 }

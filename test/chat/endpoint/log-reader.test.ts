@@ -122,6 +122,34 @@ describe('LogReader', () => {
 		}
 	});
 
+	test.each([{text: 'pin4'}, {text: 'pin4', room: '@'}, {from: 'ann'}, {room: '@'}, {}])(
+		"does the same work for %j whatever other people's private messages say",
+		async filter => {
+			const observe = async (text: string) => {
+				const lastEditOf = jest.fn((position: number) => (position === 5 ? 250 : undefined));
+				await start({handlers: {lastEditOf}});
+				const {log} = fixture;
+				log.write(300);
+				log.write(1, 'a public pin4');
+				const target = {room: '@bob', readers: ['1'.repeat(32), '2'.repeat(32)], salt: '3'.repeat(32)};
+				log.messages[4] = messageAt(5, {text, target});
+				log.messages[249] = messageAt(250, {
+					text,
+					target: {...target, reference: {kind: 'edit', position: 5}},
+				});
+				const parse = jest.spyOn(JSON, 'parse');
+				const answer = await read(filter);
+				const decoded = parse.mock.calls.map(([json]) => json).filter(json => json.startsWith('{"position"'));
+				parse.mockRestore();
+				expect(answer.positions).not.toContain(5);
+				expect(lastEditOf.mock.calls).not.toContainEqual([5]);
+				return {answer, decoded, reads: log.reads};
+			};
+
+			expect(await observe('pin470')).toEqual(await observe('pin999'));
+		},
+	);
+
 	test('refuses malformed requests', async () => {
 		await start({limits: {protocolErrors: 3}});
 		for (const wrong of [{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])

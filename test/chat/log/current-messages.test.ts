@@ -1,0 +1,48 @@
+import {describe, expect, jest, test} from '@jest/globals';
+import {readCurrentMessages} from '../../../source/chat/log/current-messages.ts';
+import {References} from '../../../source/chat/state/references.ts';
+import {rangeOf} from '../../support/message-range.ts';
+import {messageAt} from '../client/fixtures.ts';
+import {connectClient, startEndpoint} from '../endpoint/fixtures.ts';
+
+/** Creates a log whose first 20 messages were edited 500 positions apart. */
+function createScatteredEdits() {
+	const messages = Array.from({length: 10_000}, (_, index) => messageAt(index + 1, {text: `${index + 1}`}));
+	const edits = messages.slice(0, 20).map(({position}) => [position, [500 * position]] as const);
+	const chat = {redacted: new Map(), references: new References({edits, reactions: [], erased: []})};
+	const read = jest.fn(async (after: number, limit: number) =>
+		rangeOf(messages.slice(after, after + limit), after),
+	);
+	const readMessages = readCurrentMessages.bind(undefined, {read, written: async () => {}}, chat);
+	return {read, readMessages};
+}
+
+describe('reading messages whose edits are far apart', () => {
+	test('a page ends after a few reads of the log', async () => {
+		const {read, readMessages} = createScatteredEdits();
+		expect(await readMessages(0, 20, 100_000, () => true)).toMatchObject({
+			end: 2,
+			messages: [{text: '500'}, {text: '1000'}],
+		});
+		expect(read).toHaveBeenCalledTimes(3);
+	});
+
+	test('the edits of unwanted messages are not read', async () => {
+		const {read, readMessages} = createScatteredEdits();
+		expect(await readMessages(0, 20, 100_000, () => false)).toMatchObject({end: 20});
+		expect(read).toHaveBeenCalledTimes(1);
+	});
+
+	test.each([-1, 1] as const)('a request in direction %i reads only the edits that it returns', async by => {
+		const {read, readMessages} = createScatteredEdits();
+		const {log, port} = await startEndpoint({handlers: {readMessages}});
+		log.write(20);
+		const client = await connectClient(port);
+		client.socket.emit('read', {id: 0, after: 0, by, limit: 1});
+		expect(await client.next('read')).toMatchObject({messages: [{text: by < 0 ? '10000' : '500'}]});
+		expect(read).toHaveBeenCalledTimes(2);
+		client.socket.emit('read', {id: 1, after: 0, by, limit: 20});
+		const {messages} = await client.next('read');
+		expect(messages.map(({text}) => text)).toEqual(log.messages.map(({position}) => `${500 * position}`));
+	});
+});
