@@ -24,10 +24,28 @@ type AppliedSlot = {readonly text: string; readonly end: LogPoint};
 /** The maximum length of one append, unless a single slot is longer. */
 const maxAppended = 65_536;
 
-/** Whether a slot holds a message request that was not posted in it, such as a duplicate. */
-const hasUnloggedMessage = ({requests}: ChatValue, {messages}: ApplyResult): boolean =>
-	messages.length < requests.length &&
-	messages.length < requests.filter(({type}) => type === 'message').length;
+/**
+ * Whether a slot may hold a copy of an erased text, in a request that was not posted in it. Clearing the
+ * journal is expensive, so requests that cannot have been posted before do not count.
+ */
+function mayRepeatErasedText(
+	{slot, value: {requests}}: Pick<ChatDecision, 'slot' | 'value'>,
+	{messages, results}: ApplyResult,
+	erased: ReadonlySet<number>,
+): boolean {
+	if (erased.size === 0 || messages.length === requests.length) return false;
+	const resultsByClient = Map.groupBy(results, ({client}) => client);
+	return requests.some(request => {
+		if (request.type !== 'message' || request.text === '' || request.session > slot) return false;
+		const result = resultsByClient
+			.get(request.client)
+			?.find(({session, sequence}) => session === request.session && sequence === request.sequence);
+		if (result?.status === 'ok') return erased.has(result.position);
+		if (result?.status !== 'declined') return result?.status !== 'gap' && result?.status !== 'busy';
+		const reference = request.target?.reference;
+		return reference?.kind === 'edit' && erased.has(reference.position);
+	});
+}
 
 /**
  * The storage for a replica's chat log. Callbacks run in call order, and never after the replica has stopped.
@@ -148,7 +166,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 			const result = this.state.apply(slot, value);
 			slots.push({text: result.logText, end: this.state.end});
 			// An election can decide a request again after its message has been deleted.
-			if (hasUnloggedMessage(value, result)) this.clearJournal();
+			if (mayRepeatErasedText({slot, value}, result, this.state.references.erased)) this.clearJournal();
 			// There are no listeners during journal replay, and collecting its results would waste memory.
 			if (this.listeners.length === 0) continue;
 			messages.push(...result.messages);

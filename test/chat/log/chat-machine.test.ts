@@ -172,3 +172,27 @@ test('a replica that detects its own divergence does not apply the rest of the p
 	expect((await replica.failure).message).toContain('diverged after slot 2');
 	expect(state.appliedSlot).toBe(2);
 });
+
+test.each([
+	['an unknown session', {session: 1000}, false],
+	['a gap in the sequence', {sequence: 9}, false],
+	['a declined reply', {sequence: 3, target: {reference: {kind: 'reply', position: 99}}}, false],
+	['a duplicate of a message that still exists', {sequence: 2}, false],
+	['a duplicate of an erased message', {sequence: 1}, true],
+] as const)('whether %s clears the journal', async (_name, fields, isCleared) => {
+	const {machine} = (await TestReplica.start()).lone.chat.replica;
+	const message = {
+		type: 'message',
+		client: 'a'.repeat(32),
+		session: 2,
+		sequence: 1,
+		nick: 'ada',
+		text: 'hi',
+	} as const;
+	applyLog(machine.state, 2);
+	machine.state.apply(3, {at: 1000, requests: [message, {...message, sequence: 2}]});
+	machine.state.references.erase(1);
+	const clearJournal = jest.spyOn(machine, 'clearJournal');
+	machine.apply([{slot: 4, value: {at: 1000, requests: [{...message, ...fields}]}}]);
+	expect(clearJournal).toHaveBeenCalledTimes(Number(isCleared));
+});
