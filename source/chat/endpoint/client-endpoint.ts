@@ -28,8 +28,8 @@ import type {
 	AdminRequest,
 	Challenge,
 	CommandResult,
+	DeviceReadMarks,
 	HashResponse,
-	PeopleReadMarks,
 	Rejection,
 	ServiceState,
 	Status,
@@ -38,7 +38,7 @@ import {isOperatorCommand, paths, secretDiffers} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
-import {decodePeopleReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
+import {decodeDeviceReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
@@ -83,7 +83,7 @@ export type EndpointHandlers = LogHandlers & {
 	readonly status: () => Status;
 	/** Broadcasts an event to the other replicas, which handle it in their endpoint's `peerEvents`. */
 	readonly sendToPeers: (event: string, data: unknown) => void;
-	readonly saveReadMarks: (marks: PeopleReadMarks) => Promise<void>;
+	readonly saveReadMarks: (marks: DeviceReadMarks) => Promise<void>;
 };
 
 export type EndpointOptions = {
@@ -180,7 +180,7 @@ export class ClientEndpoint {
 				this.#presence.setClient(connection, people),
 			),
 			readMarks: createEventHandler(['client'], decodeReadMarks, ({visitor}, marks) =>
-				this.readMarks.add([[visitor!.person, marks]]),
+				this.readMarks.addFromClient(visitor!, marks),
 			),
 			hash: createEventHandler(allRoles, decodeHashRequest, ({socket}, {slot}) => {
 				socket.emit('hash', this.#handlers.hash(slot));
@@ -208,7 +208,7 @@ export class ClientEndpoint {
 			] as const,
 		receive: (peer: ReplicaId, event: unknown, data: unknown): boolean => {
 			const people = event === 'people' ? decodePeerPeople(data) : undefined;
-			const readMarks = event === 'readMarks' ? decodePeopleReadMarks(data) : undefined;
+			const readMarks = event === 'readMarks' ? decodeDeviceReadMarks(data) : undefined;
 			if (people) this.#presence.setPeer(peer, people);
 			if (readMarks) this.readMarks.add(readMarks);
 			return Boolean(people ?? readMarks);

@@ -1,4 +1,4 @@
-import type {RequestQueue} from '../../consensus/index.ts';
+import type {RequestQueue, Slot} from '../../consensus/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {createRejection} from '../protocol/client-codec.ts';
 import type {ClientLimitedEvent, Rejection} from '../protocol/events.ts';
@@ -32,6 +32,8 @@ export type RequestIntakeOptions = {
 	readonly onRejected: (rejections: readonly Rejection[]) => void;
 	/** Reports that requests from this address and nick are being throttled. */
 	readonly onLimited: (address: string, nick: string, reason: ClientLimitedEvent['reason']) => void;
+	/** Returns the last slot that this replica has applied. */
+	readonly appliedSlot: () => Slot;
 	/** Returns the members from the replicated state. */
 	readonly members: () => Standings;
 	/** Returns the time in milliseconds on a monotonic clock. */
@@ -82,6 +84,11 @@ const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
  * submitted requests. By default, untrusted senders together have eight reads pending at most.
  */
 const lookupBytes = 2048;
+/**
+ * What removing a device costs a member's device, in seconds of its budget for removals. A burst of 32 takes
+ * less room in the log than was charged for linking that device.
+ */
+const removalSeconds = 32;
 /** The fair-queue share for everyone who holds the cluster secret. Its write budget is unlimited. */
 const trustedShare = 'trusted';
 
@@ -97,6 +104,9 @@ const loggedBytes = (request: SubmittedRequest): number =>
 	request.type === 'message'
 		? 200 + Buffer.byteLength(request.text) + referenceBytes[request.target?.reference?.kind ?? 'reply']
 		: sessionBytes;
+
+const isRemovalByMember = ({type}: SubmittedRequest, share: string): boolean =>
+	type === 'removeDevice' && !isNetwork(share);
 
 /** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
 const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>
@@ -190,16 +200,39 @@ export class RequestIntake {
 	}
 
 	#enqueue({requests, connection}: Submission): void {
-		for (const [visitor, own] of Map.groupBy(requests, ({client}) => connection.visitorOf(client)))
-			this.#enqueueOf(visitor, own, connection);
+		for (const [visitor, own] of Map.groupBy(requests, ({client}) => connection.visitorOf(client))) {
+			if (visitor.isTrusted) this.#enqueueOf(visitor, [trustedShare, visitor.person], own, connection);
+			else this.#enqueueUntrusted(visitor, own, connection);
+		}
 	}
 
-	#enqueueOf(visitor: Visitor, requests: readonly SubmittedRequest[], connection: ClientConnection): void {
+	#enqueueUntrusted(
+		visitor: Visitor,
+		requests: readonly SubmittedRequest[],
+		connection: ClientConnection,
+	): void {
+		const {appliedSlot, members} = this.#options;
+		const share = shareOf(visitor, connection, members());
+		const {early, removals, others} = Object.groupBy(requests, request => {
+			if (request.type === 'message' && request.session > appliedSlot()) return 'early';
+			return isRemovalByMember(request, share[0]!) ? 'removals' : 'others';
+		});
+		// Anyone can make up a session, and a real one could not be answered before this replica has caught up.
+		if (early) this.reject(early, 'this replica does not know your session yet');
+		// A stolen device can exhaust its person's budget, which must not delay its removal.
+		if (removals) this.#enqueueOf(visitor, [`removals by ${visitor.device}`], removals, connection);
+		if (others) this.#enqueueOf(visitor, share, others, connection);
+	}
+
+	#enqueueOf(
+		{isTrusted}: Visitor,
+		share: readonly string[],
+		requests: readonly SubmittedRequest[],
+		connection: ClientConnection,
+	): void {
 		const {cluster, members, onLimited, queue} = this.#options;
-		const {isTrusted, person} = visitor;
 		const held = queue.size;
 		const limit = isTrusted ? cluster.queueRequests : Math.min(cluster.queueRequests, maxQueuedUntrusted);
-		const share = isTrusted ? [trustedShare, person] : shareOf(visitor, connection, members());
 		const path = [...share, connection.nonce];
 		const payer = path[0]!;
 		const tooMany: SubmittedRequest[] = [];
@@ -232,7 +265,7 @@ export class RequestIntake {
 		const requests: SubmittedRequest[] = [];
 		const strangerRequests: SubmittedRequest[] = [];
 		const strangerRefusal = this.#options.refusalReason(true);
-		const {batchBytes} = this.#options.cluster;
+		const {batchBytes, writeBytesPerSecond} = this.#options.cluster;
 		const untrustedRoom = room - (maxHeldBatches - maxUntrustedBatches) * batchBytes;
 		const now = this.#options.now();
 		let newcomerRoom = now < this.#newcomersPausedUntil ? 0 : maxNewcomerBatches * batchBytes;
@@ -263,7 +296,10 @@ export class RequestIntake {
 					Math.max(now, this.#newcomersPausedUntil) + newcomerPauseMs * (1 + Math.floor(size / 1024));
 			}
 
-			this.#writeRate.add(payer, loggedBytes(request) + lookupBytesOf(request));
+			const cost = isRemovalByMember(request, payer)
+				? removalSeconds * writeBytesPerSecond
+				: loggedBytes(request) + lookupBytesOf(request);
+			this.#writeRate.add(payer, cost);
 			if (this.#mayWrite(payer)) continue;
 			this.#options.onLimited(connection.address, request.nick, isNetwork(payer) ? 'network' : 'person');
 		}

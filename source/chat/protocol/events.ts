@@ -423,8 +423,8 @@ export type PeerPeople = {readonly connected: readonly Presence[]; readonly lost
  * or left the room, so it is odd while they are in it. Read marks are not stored in the log.
  */
 export type ReadMarks = ReadonlyArray<readonly [room: string, position: number, changes?: number]>;
-/** Read marks by person id. */
-export type PeopleReadMarks = ReadonlyArray<readonly [person: string, marks: ReadMarks]>;
+/** Read marks by the id of the device that set them. */
+export type DeviceReadMarks = ReadonlyArray<readonly [device: string, marks: ReadMarks]>;
 
 export type ClientToServer = {
 	hello: (hello: Hello) => void;

@@ -9,7 +9,7 @@ import type {PlainAnswer} from '../endpoint/http-server.ts';
 import {RequestIntake} from '../endpoint/request-intake.ts';
 import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
-import type {AdminRequest, CommandResult, PeopleReadMarks} from '../protocol/events.ts';
+import type {AdminRequest, CommandResult, DeviceReadMarks} from '../protocol/events.ts';
 import {isOperatorCommand} from '../protocol/events.ts';
 import type {ChatReplica} from './chat-replica.ts';
 import {localDirectory} from './listen.ts';
@@ -27,7 +27,7 @@ type ServerParts = {
 	readonly quota: ConnectionQuota;
 	readonly accessLog: AccessLog;
 	/** The read marks saved by the previous run. */
-	readonly readMarks: PeopleReadMarks;
+	readonly readMarks: DeviceReadMarks;
 };
 
 /**
@@ -120,6 +120,7 @@ export class ChatClients {
 			submit: (requests, refusal) => chat.submit(requests, refusal),
 			queue: replica.core.requests,
 			lookups: chat.lookups,
+			appliedSlot: () => state.appliedSlot,
 			members: () => state.members,
 			refusalReason: isStranger => this.#refusalReason(isStranger),
 			schedule: work => setImmediate(replica.guard(work)),

@@ -1,8 +1,8 @@
 import {setImmediate} from 'node:timers/promises';
-import {expect, test} from '@jest/globals';
+import {expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
-import type {PeopleReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
+import type {DeviceReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {maxReaders} from '../../../source/chat/protocol/read-marks-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -10,11 +10,12 @@ import {connectClient, startEndpoint} from './fixtures.ts';
 
 const createExchange = (
 	chat = new ReplicatedState({sessions: 1}),
-	saveReadMarks = async (_marks: PeopleReadMarks) => {},
+	saveReadMarks = async (_marks: DeviceReadMarks) => {},
 ) => {
-	const sent: PeopleReadMarks[] = [];
+	const sent: DeviceReadMarks[] = [];
 	const exchange = new ReadMarkExchange({
 		chat: () => chat,
+		lastPosition: () => 100,
 		sendToPeers: (_event, marks) => sent.push(marks),
 		saveReadMarks,
 	});
@@ -52,7 +53,7 @@ test('read marks only increase, and changes are sent to the peers', async () => 
 
 test('does not save again until the previous save has finished', async () => {
 	const stored = Promise.withResolvers<void>();
-	const sent: PeopleReadMarks[] = [];
+	const sent: DeviceReadMarks[] = [];
 	const {exchange} = createExchange(undefined, marks => {
 		sent.push(marks);
 		return stored.promise;
@@ -111,14 +112,15 @@ test('replicas with more readers than they can keep stop exchanging marks', asyn
 });
 
 test('accepts any number of updates on one connection, and sends them only to the same person', async () => {
-	const sent: PeopleReadMarks[] = [];
+	const sent: DeviceReadMarks[] = [];
 	const fixture = await startEndpoint({
 		handlers: {
 			sendToPeers(event, marks) {
-				if (event === 'readMarks') sent.push(marks as PeopleReadMarks);
+				if (event === 'readMarks') sent.push(marks as DeviceReadMarks);
 			},
 		},
 	});
+	fixture.log.write(600);
 	const credentials = newCredentials();
 	const connect = (who = credentials) => connectClient(fixture.port, who);
 	const [desktop, phone, stranger] = [await connect(), await connect(), await connect(newCredentials())];
@@ -140,4 +142,32 @@ test('sends all read marks to a peer that connects', async () => {
 	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
 	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);
 	expect(peerEvents.greeting()).toContainEqual(['readMarks', marks]);
+});
+
+test('limits the marks of a client to values that later marks can exceed', async () => {
+	const {log, port} = await startEndpoint();
+	log.write(7);
+	const thief = await connectClient(port);
+	thief.socket.emit('readMarks', [['#ops', 2 ** 50, Number.MAX_SAFE_INTEGER - 2]]);
+	expect(await thief.next('readMarks')).toEqual([['#ops', 7, 999]]);
+});
+
+test('shares the marks of a device only until it is removed', async () => {
+	const chat = new ReplicatedState({sessions: 1});
+	const stolen = newCredentials();
+	const id = deviceIdOf(stolen.identity.publicKey);
+	jest.spyOn(chat.members, 'personOf').mockReturnValue(id);
+	const devices = jest.spyOn(chat.members, 'devicesOf').mockReturnValue([{id, name: 'phone', addedAt: 0}]);
+	const {log, port} = await startEndpoint({handlers: {chat: () => chat}});
+	log.write(7);
+	const [thief, desktop] = [await connectClient(port, stolen), await connectClient(port, newCredentials())];
+	thief.socket.emit(
+		'readMarks',
+		Array.from({length: 50}, (_, room) => [`#r${room}`, 7] as const),
+	);
+	expect(await desktop.next('readMarks')).toHaveLength(50);
+	devices.mockReturnValue([]);
+	const recovered = await connectClient(port, newCredentials());
+	recovered.socket.emit('readMarks', [['#main', 3]]);
+	expect(await recovered.next('readMarks')).toEqual([['#main', 3]]);
 });

@@ -55,6 +55,7 @@ beforeEach(() => {
 		submit,
 		queue: requests,
 		lookups: {size: 0},
+		appliedSlot: () => 1,
 		members: () => ({
 			isMember: person => person.startsWith('member'),
 			isRegular: person => /^(?:member|regular)/.test(person),
@@ -81,8 +82,13 @@ const decide = (count: number): string[] => {
 	endTurn();
 	return decided;
 };
-const connect = (nonce: string, isTrusted = false, network = '127.0.0.1') => {
-	const visitor = {person: nonce, isTrusted};
+const connect = (
+	nonce: string,
+	isTrusted = false,
+	network = '127.0.0.1',
+	identity = {person: nonce, device: nonce},
+) => {
+	const visitor = {...identity, isTrusted};
 	const others = new Map<string, typeof visitor>();
 	return {
 		nonce,
@@ -110,6 +116,39 @@ const submit = (connection: ClientConnection, count: number, text = '', target?:
 };
 
 describe('RequestIntake', () => {
+	test('does not propose messages of a session that no applied slot can have opened', () => {
+		intake = new RequestIntake({...options, appliedSlot: () => 0});
+		submit(connect('guest'), 2);
+		expect(held).toEqual([]);
+		expect(rejected).toMatchObject([{status: 'busy'}, {status: 'busy'}]);
+	});
+
+	const connectDevice = (device: string, nonce = device) =>
+		connect(nonce, false, undefined, {person: 'member', device});
+
+	test("a person's devices take turns, however many connections one of them has", () => {
+		for (let count = 0; count < 10; count++) submit(connectDevice('stolen', `thief${count}`), 1);
+		submit(connectDevice('owner'), 1);
+		expect([...decide(1), ...decide(1), ...decide(1)]).toContain('owner1');
+	});
+
+	test('admits the removal of a device that has exhausted every budget it can', () => {
+		batchBytes = 1_000_000;
+		queueRequests = 1000;
+		const remove = (device: string, removed: string, nonce: string) => {
+			intake.add(
+				[{type: 'removeDevice', client: device, nick: 'ann', nonce, device, removed, standing: 'none'}],
+				connectDevice(device),
+			);
+			endTurn();
+		};
+		submit(connectDevice('stolen'), 2000, 'x'.repeat(4000));
+		for (let count = 0; count < 100; count++) remove('stolen', 'nobody', `${count}`);
+		remove('owner', 'stolen', 'once');
+		expect(held.at(-1)).toMatchObject({removed: 'stolen'});
+		expect(held.filter(({type}) => type === 'removeDevice')).toHaveLength(34);
+	});
+
 	test.each([
 		[{kind: 'reply', position: 1}, 92],
 		[{kind: 'react', position: 1, emoji: '+1'}, 63],

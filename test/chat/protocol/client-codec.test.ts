@@ -7,7 +7,7 @@ import {
 	decodePeople,
 	decodePresence,
 } from '../../../source/chat/protocol/presence-codec.ts';
-import {decodePeopleReadMarks, decodeReadMarks} from '../../../source/chat/protocol/read-marks-codec.ts';
+import {decodeDeviceReadMarks, decodeReadMarks} from '../../../source/chat/protocol/read-marks-codec.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
 import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
@@ -228,7 +228,7 @@ const events: Record<
 	serviceState: [wire.decodeServiceState, serviceState],
 	readMarks: [decodeReadMarks, readMarks],
 	peopleReadMarks: [
-		decodePeopleReadMarks,
+		decodeDeviceReadMarks,
 		fc.array(fc.tuple(fc.constantFrom('0'.repeat(32), 'ab'.repeat(16)), readMarks), {maxLength: 5}),
 	],
 	detachSessions: [wire.decodeDetachSessions, fc.array(count, {maxLength: 5})],

@@ -115,6 +115,8 @@ test('a revoked member cannot write, even through a replica that is cut off from
 
 test.concurrent('read marks reach other devices and survive a restart, without being written to the log', async () => {
 	const cluster = await startCluster(1);
+	await cluster.runLoad(10);
+	await cluster.untilCaughtUp();
 	const credentials = newCredentials();
 	const connect = (via: number, who = credentials) => cluster.connect({credentials: who, via});
 	const marksOf = ({store}: Client) => store.getSnapshot().readMarks.join(' ');
