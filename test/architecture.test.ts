@@ -13,6 +13,15 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	'source/replication': ['common', 'consensus'],
 	'source/node': ['common', 'consensus', 'replication/index.ts'],
 	'source/chat': ['common', 'consensus', 'replication/index.ts'],
+	'source/irc': [
+		'common',
+		'chat/client',
+		'chat/cluster.ts',
+		'chat/directory/certificate.ts',
+		'chat/protocol',
+		'chat/state',
+		'chat/text',
+	],
 	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
 	// The screen is shared by the TUI and the browser.
 	'source/screen': [

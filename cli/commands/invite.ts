@@ -1,13 +1,13 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {encodeInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {shortPasswordOf} from '../../source/chat/irc/login.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import type {Invite} from '../../source/chat/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
+import {shortPasswordOf} from '../../source/irc/login.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withClient} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';

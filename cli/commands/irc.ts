@@ -7,10 +7,10 @@ import {
 	type ServerCertificate,
 	watchOwnCertificate,
 } from '../../source/chat/directory/certificate.ts';
-import type {DevicesFile} from '../../source/chat/irc/devices.ts';
-import {IrcGateway} from '../../source/chat/irc/irc-gateway.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
+import type {DevicesFile} from '../../source/irc/devices.ts';
+import {IrcGateway} from '../../source/irc/irc-gateway.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';

@@ -1,5 +1,5 @@
-import {isCount} from '../../common/checks.ts';
-import type {ChatMessage} from '../state/types.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {isCount} from '../common/checks.ts';
 
 /**
  * A device's delivery progress in one room. Messages between the two positions may or may not have arrived.

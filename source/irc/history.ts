@@ -1,11 +1,11 @@
-import type {ClientStore} from '../client/client-store.ts';
-import {readAll} from '../client/log-reads.ts';
-import {maxMentions, readMentions} from '../client/mentions.ts';
-import {isUnloaded} from '../client/message-history.ts';
-import type {MessageRange, ReadRequest} from '../protocol/events.ts';
-import {isPrivate, privately, roomOf} from '../state/rooms.ts';
-import type {ChatMessage} from '../state/types.ts';
-import {isMentionOf} from '../text/addressing.ts';
+import type {ClientStore} from '../chat/client/client-store.ts';
+import {readAll} from '../chat/client/log-reads.ts';
+import {maxMentions, readMentions} from '../chat/client/mentions.ts';
+import {isUnloaded} from '../chat/client/message-history.ts';
+import type {MessageRange, ReadRequest} from '../chat/protocol/events.ts';
+import {isPrivate, privately, roomOf} from '../chat/state/rooms.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {isMentionOf} from '../chat/text/addressing.ts';
 
 const pageMessages = 500;
 /** Size of the LRU page cache. Clients that reconnect at the same time tend to read the same pages. */

@@ -2,11 +2,11 @@ import {spawn} from 'node:child_process';
 import {appendFileSync, existsSync, readdirSync, readFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
-import {TestDirectory, type TestProcess, waitUntil} from '../../cli/test-process.ts';
-import {onCleanup} from '../../support/cleanup.ts';
-import {Tmux} from '../../support/tmux.ts';
-import {testWithTools} from '../../support/tools.ts';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {Tmux} from '../support/tmux.ts';
+import {testWithTools} from '../support/tools.ts';
 
 /** Runs these tests concurrently, each with its own cluster, since they mostly wait for their IRC clients. */
 const testWithClients = (...tools: readonly string[]) => testWithTools(tools, undefined, test.concurrent);

@@ -1,5 +1,5 @@
 import type {Socket} from 'node:net';
-import {tcpTables} from '../../common/platform.ts';
+import {tcpTables} from '../common/platform.ts';
 
 type Connection = {
 	readonly socket: Socket;

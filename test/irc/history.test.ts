@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
-import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {History} from '../../../source/chat/irc/history.ts';
-import {toHistoryLines} from '../../../source/chat/irc/messages.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {History} from '../../source/irc/history.ts';
+import {toHistoryLines} from '../../source/irc/messages.ts';
 
 test('a redacted text is not sent to IRC clients that connect later', () => {
 	const store = new ClientStore();

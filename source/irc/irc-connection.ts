@@ -1,11 +1,11 @@
 import {isUtf8} from 'node:buffer';
 import type {Socket} from 'node:net';
-import type {AccessLog} from '../../common/access-log.ts';
-import {safeLine} from '../../common/safe-text.ts';
-import type {OpenFailure} from '../client/session.ts';
-import type {Presence} from '../protocol/events.ts';
-import {validateNick} from '../protocol/nick-validation.ts';
-import {maxRealNameLength, userNamePattern} from '../protocol/presence-codec.ts';
+import type {OpenFailure} from '../chat/client/session.ts';
+import type {Presence} from '../chat/protocol/events.ts';
+import {validateNick} from '../chat/protocol/nick-validation.ts';
+import {maxRealNameLength, userNamePattern} from '../chat/protocol/presence-codec.ts';
+import type {AccessLog} from '../common/access-log.ts';
+import {safeLine} from '../common/safe-text.ts';
 import type {DeliveryReceipts} from './delivery-receipts.ts';
 import {type IrcLine, parseLine} from './line.ts';
 import {capabilities, maskOf, maxLineBytes, serverName, type TagOptions} from './messages.ts';

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {Devices, type DevicesFile, setRoom} from '../../../source/chat/irc/devices.ts';
+import {Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
 import {createDevicesFile} from './devices-file.ts';
 
 const message = {

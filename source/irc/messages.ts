@@ -1,7 +1,7 @@
-import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {annotatedText, describeAmendment, isAmendment} from '../state/amendments.ts';
-import {isPrivate, roomOf} from '../state/rooms.ts';
-import type {ChatMessage} from '../state/types.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
+import {isPrivate, roomOf} from '../chat/state/rooms.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {safeLine, safeNick} from '../common/safe-text.ts';
 import {splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 

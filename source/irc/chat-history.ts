@@ -1,8 +1,8 @@
-import {UserError} from '../../common/errors.ts';
-import {findFirst, type ReadPart, readMatching} from '../client/log-reads.ts';
-import {roomPattern} from '../protocol/events.ts';
-import {privately, toRoomName} from '../state/rooms.ts';
-import type {ChatMessage} from '../state/types.ts';
+import {findFirst, type ReadPart, readMatching} from '../chat/client/log-reads.ts';
+import {roomPattern} from '../chat/protocol/events.ts';
+import {privately, toRoomName} from '../chat/state/rooms.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {UserError} from '../common/errors.ts';
 import type {Delivery} from './delivery.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';

@@ -1,8 +1,8 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {parseLine, splitText} from '../../../source/chat/irc/line.ts';
-import {invitationTo, maxLineBytes, toLines, toText} from '../../../source/chat/irc/messages.ts';
-import {SharedLines} from '../../../source/chat/irc/shared-lines.ts';
+import {parseLine, splitText} from '../../source/irc/line.ts';
+import {invitationTo, maxLineBytes, toLines, toText} from '../../source/irc/messages.ts';
+import {SharedLines} from '../../source/irc/shared-lines.ts';
 
 test.each([
 	['nick alice', 'NICK', ['alice']],

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {People} from '../../../source/chat/irc/people.ts';
+import {People} from '../../source/irc/people.ts';
 
 const here = (nick: string, ...rooms: readonly string[]) => ({nick, rooms, away: null});
 

@@ -1,7 +1,7 @@
-import type {Credentials} from '../client/credentials.ts';
-import {decodeInvitation, identityOfInvitation, identityOfNick} from '../client/invitation.ts';
-import {createIdentity} from '../protocol/identity.ts';
-import {isWord} from '../protocol/nonce.ts';
+import type {Credentials} from '../chat/client/credentials.ts';
+import {decodeInvitation, identityOfInvitation, identityOfNick} from '../chat/client/invitation.ts';
+import {createIdentity} from '../chat/protocol/identity.ts';
+import {isWord} from '../chat/protocol/nonce.ts';
 
 /**
  * Prefix of the short form of an invitation. Many clients truncate the full form, which includes the

@@ -1,8 +1,8 @@
-import {safeLine} from '../../common/safe-text.ts';
-import type {SubmitResult} from '../client/session.ts';
-import {maxAwayLength, type Presence, roomPattern} from '../protocol/events.ts';
-import {mainRoom, type Room, targetOf, toRoomName} from '../state/rooms.ts';
-import type {Denial, Destination} from '../state/types.ts';
+import type {SubmitResult} from '../chat/client/session.ts';
+import {maxAwayLength, type Presence, roomPattern} from '../chat/protocol/events.ts';
+import {mainRoom, type Room, targetOf, toRoomName} from '../chat/state/rooms.ts';
+import type {Denial, Destination} from '../chat/state/types.ts';
+import {safeLine} from '../common/safe-text.ts';
 import {maxHistory} from './chat-history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {invitationTo, maskOf, maxLineBytes, serverName, toText} from './messages.ts';
