@@ -648,8 +648,8 @@ const replicaMutants: readonly Mutant[] = [
 		[
 			'messages are sent before the journal is durable',
 			['script accept-lost', 'scope message'],
-			'this.#log.append(entries, () => {\n\t\t\t\t\tthis.#isWriting = false;\n\t\t\t\t\tthis.#sendMessages(outputs);',
-			'this.#sendMessages(outputs);\n\t\t\t\tthis.#log.append(entries, () => {\n\t\t\t\t\tthis.#isWriting = false;',
+			'this.#log.append(entries, () => {\n\t\t\t\t\tthis.#onDurable(entries);\n\t\t\t\t\tthis.#sendMessages(outputs);',
+			'this.#sendMessages(outputs);\n\t\t\t\tthis.#log.append(entries, () => {\n\t\t\t\t\tthis.#onDurable(entries);',
 		],
 		[
 			'votes are sent before they are durable',

@@ -1,6 +1,6 @@
 import {rememberLast} from '../../common/remember-last.ts';
 import type {Slot} from '../../consensus/index.ts';
-import {noVoters} from '../../consensus/index.ts';
+import {assert, noVoters} from '../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../replication/index.ts';
 import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
@@ -153,6 +153,7 @@ export class ReplicatedState {
 					if (this.members.mayWrite(known!.writer)) {
 						const line = this.#lineFor(request, known!, slot, at);
 						add(line);
+						assert(known!.sequence === request.sequence, 'an applied request uses up its sequence number');
 						if ('text' in line) messages.push(line);
 						results.push(storedResult(client, known!));
 						break;

@@ -1,4 +1,4 @@
-import type {Slot} from '../../consensus/index.ts';
+import {assert, type Slot} from '../../consensus/index.ts';
 import type {Denial, DeviceSender} from './types.ts';
 
 /** Who writes in a session. `person` is whom the device acted as when the session was opened. */
@@ -114,9 +114,10 @@ export class SessionTable {
 	evict(): readonly string[] {
 		const evicted: string[] = [];
 		while (this.#entries.size > this.#limit) {
-			while (!this.#groupsBySize.has(this.#largestSize)) this.#largestSize--;
-			const [group] = this.#groupsBySize.get(this.#largestSize)!;
-			const {client} = group!.oldest!;
+			while (this.#largestSize > 0 && !this.#groupsBySize.has(this.#largestSize)) this.#largestSize--;
+			const [group] = this.#groupsBySize.get(this.#largestSize) ?? [];
+			assert(group?.oldest !== undefined, 'a full session table has a session to evict');
+			const {client} = group.oldest;
 			this.forget(client);
 			evicted.push(client);
 		}
@@ -141,6 +142,7 @@ export class SessionTable {
 	}
 
 	#resize(group: Group, size: number): void {
+		assert((size === 0) === (group.oldest === undefined), 'the size of a session group matches its list');
 		const sameSize = this.#groupsBySize.get(group.size);
 		sameSize?.delete(group);
 		if (sameSize?.size === 0) this.#groupsBySize.delete(group.size);
@@ -162,6 +164,7 @@ export class SessionTable {
 			for (const {oldest} of groups)
 				for (let entry = oldest; entry; entry = entry.newer)
 					states.push({client: entry.client, ...entry.session});
+		assert(states.length === this.#entries.size, 'every session is in exactly one group');
 		return states;
 	}
 }

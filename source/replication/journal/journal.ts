@@ -1,7 +1,7 @@
 import {dirname} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {toUserError} from '../../common/system-errors.ts';
-import type {JournalEntry} from '../../consensus/index.ts';
+import {assert, type JournalEntry} from '../../consensus/index.ts';
 import type {FileOperations} from '../disk/disk.ts';
 import type {Host} from '../environment.ts';
 import {SyncTimer} from '../latency/sync-timer.ts';
@@ -193,6 +193,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#isClosing = true;
 		await this.#whenDurable(this.#addToRecord([]));
 		if (!this.#isLastRecordExpendable) await this.#whenDurable(this.#addToRecord([]));
+		assert(!this.#writing && this.#queue.length === 0, 'a closed journal has no pending record');
 		await this.#segmentPreparation;
 		await this.#options.lengths?.save();
 		await this.#files.close(this.#segment.fd);
@@ -272,6 +273,8 @@ export class Journal<Command> implements DurableLog<Command> {
 			else if (record.isRotation) return;
 		}
 
+		assert(this.#lastRecord === this.#lastDurableRecord, 'a record follows only a durable record');
+		assert(!record.isRotation || this.#segment.position === 0, 'a rotation starts its own segment');
 		this.#queue.shift();
 		this.#writing = record;
 		this.syncs.begin();
@@ -300,6 +303,8 @@ export class Journal<Command> implements DurableLog<Command> {
 
 	#onSynced(record: PendingRecord, length: number): void {
 		if (this.#error) return;
+		assert(record === this.#writing, 'a sync completes the record that is being written');
+		assert(record.buffer.length === length, 'a record does not grow while it is being written');
 		this.#writing = undefined;
 		this.syncs.end();
 		this.#segment.position += length;
@@ -315,6 +320,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	}
 
 	#switchSegment(segment: Segment): void {
+		assert(segment.number === this.#segment.number + 1, 'segments are used in order');
 		// The old segment is fully synced, so a failure to close it is harmless.
 		this.#files.close(this.#segment.fd).catch(() => {});
 		this.#segment = segment;

@@ -11,7 +11,9 @@ import type {
 	ReplicaId,
 	Requests,
 	Slot,
+	View,
 } from '../../consensus/index.ts';
+import {assert} from '../../consensus/index.ts';
 import type {DurableLog} from '../journal/durable-log.ts';
 import type {Transport} from '../peers/transport.ts';
 import type {Tagged} from '../wire/messages.ts';
@@ -58,6 +60,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	readonly #observeStep: StepObserver<Command> | undefined;
 	#pendingOutputs: Output<Command>[] = [];
 	#isWriting = false;
+	/** The highest view in the durable part of the journal. */
+	#durableView: View;
 
 	/**
 	 * Creates the driver and synchronously applies the decisions in the journal. `now` returns Unix
@@ -72,6 +76,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		observeStep?: StepObserver<Command>,
 	) {
 		this.replica = replica;
+		this.#durableView = replica.view;
 		this.#log = log;
 		this.#transport = transport;
 		this.#callbacks = callbacks;
@@ -164,7 +169,9 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 
 	#step(input: Input<Command>) {
 		const step = this.#observeStep;
+		let lastSlot = Math.max(this.replica.learner.deliveredSlot, input.type === 'compact' ? input.slot : 0);
 		const output = step ? step(input, () => this.replica.step(input)) : this.replica.step(input);
+		for (const {slot} of output.decisions) assert(slot === ++lastSlot, 'slots are delivered in order');
 		if (output.decisions.length > 0) this.#callbacks.apply(output.decisions);
 		if (output.rejected.length > 0) this.#callbacks.reject(output.rejected);
 		if (output.fetchSnapshotFrom !== null) this.#callbacks.fetchState(output.fetchSnapshotFrom);
@@ -182,7 +189,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 			if (entries.some(entry => entry.type !== 'decided')) {
 				this.#isWriting = true;
 				this.#log.append(entries, () => {
-					this.#isWriting = false;
+					this.#onDurable(entries);
 					this.#sendMessages(outputs);
 					this.#flush();
 				});
@@ -192,6 +199,12 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 			if (entries.length > 0) this.#log.defer(entries);
 			this.#sendMessages(outputs);
 		}
+	}
+
+	#onDurable(entries: readonly JournalEntry<Command>[]) {
+		assert(this.#isWriting, 'the journal completes only the write in progress');
+		this.#isWriting = false;
+		for (const entry of entries) if (entry.type === 'view') this.#durableView = entry.view;
 	}
 
 	/**
@@ -207,6 +220,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 			for (const {to, message: original} of this.#callbacks.filterMessages(messages)) {
 				const message = original.type === 'request' ? this.#dropObsolete(original) : original;
 				if (!message) continue;
+				if (message.type === 'promise' || message.type === 'accept' || message.type === 'accepted')
+					assert(message.view <= this.#durableView, 'a view is durable before the replica acts in it');
 				if (to === 'all') toAll.push(message);
 				if (to === 'all' || to === id) {
 					toSelf.push(message);

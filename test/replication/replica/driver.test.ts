@@ -2,6 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import type {Request} from '../../../source/chat/state/types.ts';
 import {
 	type Input,
+	InvariantError,
 	type JournalEntry,
 	type Message,
 	noOp,
@@ -91,6 +92,22 @@ describe('ReplicaDriver', () => {
 		expect(packets).toEqual([]);
 		finishWrite();
 		expect(packets).toEqual([reply]);
+	});
+
+	test('stops if the journal completes a write twice', () => {
+		const {driver, writes} = startDriver();
+		driver.receive(0, [prepare(3, 1)]);
+		writes[0]!.done();
+		expect(writes[0]!.done).toThrow(InvariantError);
+	});
+
+	test('stops instead of sending a promise for a view that is not durable', () => {
+		const core = new CoreHarness(1);
+		const {driver, packets} = startDriver({}, core);
+		// Bypassing the driver loses the journal entry of the view.
+		core.replica.step({type: 'messages', now: 0, from: 0, messages: [prepare(3, 1)]});
+		expect(() => driver.receive(0, [prepare(3, 1)])).toThrow(InvariantError);
+		expect(packets).toEqual([]);
 	});
 
 	test('counts its own vote only once it is durable, and does not wait for the decision to be written', () => {
