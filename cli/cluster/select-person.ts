@@ -22,7 +22,8 @@ export async function selectPerson(cluster: ClusterConfig, flags: Flags): Promis
 	if (!profile?.nick) {
 		// Keep the stored key for the default nick, so that two terminals that start together do not compete for it.
 		const isDefault = includesName([nickOf({...flags, nick: undefined}, cluster)], nick);
-		return isDefault || cluster.invitation ? stored : second;
+		const admitsSecond = cluster.open || stored.secret !== undefined;
+		return admitsSecond && !isDefault && !cluster.invitation ? second : stored;
 	}
 
 	if (isNickOf(profile, nick)) return stored;

@@ -121,3 +121,12 @@ test.each([
 ])('safeNick shows %j as %j', (nick, shown) => {
 	expect(safeNick(nick)).toBe(shown);
 });
+
+test('safeNick keeps only the brackets around the label of a load session', () => {
+	expect(['[ann]', '[a\u001b]', '[[ann]]', 'a[n]'].map(safeNick)).toEqual([
+		'[ann]',
+		'[a?]',
+		'??ann??',
+		'a?n?',
+	]);
+});

@@ -838,7 +838,7 @@ describe('the IRC gateway of a cluster', () => {
 		await open().join('bob');
 		const {client} = createClient(credentials);
 		expect(await client.session('alice').open()).toBeUndefined();
-		expect(await client.session('bob').open()).toMatchObject({denial: 'nameTaken'});
+		expect(await client.session('alice').rename('bob')).toMatchObject({denial: 'nameTaken'});
 	});
 
 	test.concurrent('explains why logins wait without a quorum, and lets a reconnecting client keep its nick', async () => {
@@ -1067,14 +1067,14 @@ describe('the IRC gateway of a cluster', () => {
 		expect(again.text).not.toMatch(/ :(in the room|privately)\r|messages? may not have arrived/);
 	});
 
-	test("shows a person's private messages from another nick in the conversation with the recipient", async () => {
+	test("shows a person's private messages from another client in the conversation with the recipient", async () => {
 		const {createClient, open} = await startRealIrc();
 		const zoe = createClient().client.session('zoe');
 		await zoe.open();
 		const password = `PASS ${newWord()}`;
 		const [laptop, phone] = [open(), open()];
 		laptop.send(password, 'NICK ann', 'USER a@laptop 0 * :a');
-		phone.send(password, 'NICK ann_phone', 'USER a@phone 0 * :a');
+		phone.send(password, 'NICK ann', 'USER a@phone 0 * :a');
 		for (const client of [laptop, phone]) await client.waitFor(/ 422 /);
 		phone.send('PRIVMSG zoe :a secret');
 		await laptop.waitFor(/:ann!\S+ PRIVMSG zoe :a secret\r/);
@@ -1190,15 +1190,17 @@ describe('the IRC gateway of a cluster', () => {
 			expect(await operator.administer(change, nick)).toBeUndefined();
 			return encodeInvitation(cluster.config, {cluster: '0'.repeat(32), word, nick});
 		};
-		const login = async (password: string) => {
+		const login = async (password: string, nick = 'bob') => {
 			const client = open();
-			client.send(`PASS ${password}`, 'NICK bob', 'USER b 0 * :b', 'JOIN #main');
+			client.send(`PASS ${password}`, `NICK ${nick}`, 'USER b 0 * :b', 'JOIN #main');
 			await client.waitFor(/ 366 |ERROR/);
 			return client;
 		};
 		expect((await login(secret)).text).toContain('this chat is members-only');
 		const invitation = await invite('bob', 'write');
+		expect((await login(invitation, 'robert')).text).toContain('this invitation is for another name');
 		const bob = await login(invitation);
+		expect((await login(invitation, 'robert')).text).toContain('this password belongs to bob');
 		bob.send('PRIVMSG #main :hi', 'PART #main', 'PING :parted');
 		await bob.waitFor(/PONG \S+ :parted/);
 		await operator.session('ann').submit('missed');
@@ -1221,7 +1223,7 @@ describe('the IRC gateway of a cluster', () => {
 		expect(await operator.administer({type: 'revoke'}, 'bob')).toBeUndefined();
 		await again.waitFor(/ERROR :you no longer have access to this chat/);
 		// If the gateway has the cluster secret, its owner can log in without being a member.
-		expect((await login(credentials.identity.word)).text).toContain(' 001 bob ');
+		expect((await login(credentials.identity.word, 'owner')).text).toContain(' 001 owner ');
 	});
 
 	test("admits its owner to an invitation-only chat, and tells other local users the owner's nick", async () => {
