@@ -2,6 +2,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {KnownReplicas, Profile, Redactions} from '../protocol/events.ts';
 import type {ChatMessage} from '../state/types.ts';
+import type {ClientEnvironment} from './client-environment.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 import type {LogReadsOptions} from './log-reads.ts';
@@ -9,6 +10,8 @@ import type {SubscriptionStart} from './subscription.ts';
 
 export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
+	/** The clock, randomness and network. Default: the system's. */
+	readonly environment?: ClientEnvironment;
 	/**
 	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.
 	 */

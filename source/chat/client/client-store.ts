@@ -1,4 +1,5 @@
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import type {Clock} from '../../replication/index.ts';
 import type {Outage, Warning} from '../protocol/diagnosis.ts';
 import type {
 	MessageRange,
@@ -145,7 +146,7 @@ const keptReplicas = 4;
 export class ClientStore extends Store<ClientSnapshot> {
 	#connection: ConnectionStatus = {
 		state: 'connecting',
-		sinceMs: Date.now(),
+		sinceMs: this.clock.time(),
 		replica: null,
 		address: null,
 		roundTripMs: null,
@@ -177,8 +178,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 	/** Reads messages from the log without adding them to the store. */
 	readonly read: ReadPart;
 
-	constructor(read: ReadPart = ({after}) => Promise.resolve(emptyRange(after))) {
-		super();
+	constructor(read: ReadPart = ({after}) => Promise.resolve(emptyRange(after)), clock?: Clock) {
+		super(clock);
 		this.read = read;
 	}
 
@@ -401,7 +402,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	addPending(client: string, nick: string, text: string, target?: Destination): number {
 		const key = ++this.#lastKey;
-		const sinceMs = Date.now();
+		const sinceMs = this.clock.time();
 		this.#pending.set(key, {
 			key,
 			client,
@@ -445,7 +446,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	): void {
 		const pending = this.#pending.get(key);
 		if (pending === undefined) return;
-		this.#pending.set(key, {...pending, ...change, completedAt: Date.now()});
+		this.#pending.set(key, {...pending, ...change, completedAt: this.clock.time()});
 		// Limit each state separately, so that decided messages never evict failed ones that the user may want to
 		// resend.
 		const same = [...this.#pending.values()].filter(({state}) => state === change.state);

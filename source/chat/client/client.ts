@@ -1,4 +1,5 @@
 import type {ReplicaId} from '../../consensus/index.ts';
+import {type Cancel, randomId} from '../../replication/index.ts';
 import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import type {
 	HashResponse,
@@ -9,24 +10,25 @@ import type {
 	ServiceState,
 	Welcome,
 } from '../protocol/events.ts';
-import {deviceIdOf} from '../protocol/identity.ts';
-import {newNonce} from '../protocol/nonce.ts';
+import {createIdentity, deviceIdOf, newWord} from '../protocol/identity.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {AdminChange, DeviceChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {AttachedSessions} from './attached-sessions.ts';
+import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientOptions} from './client-options.ts';
 import {ClientStore, type ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {describeConnection, isStalled} from './connection-state.ts';
-import {type Credentials, newCredentials} from './credentials.ts';
+import type {Credentials} from './credentials.ts';
 import {LogReads} from './log-reads.ts';
 import {OwnMessages} from './own-messages.ts';
 import {ReplicaSelector} from './replica-selector.ts';
 import {RoundTrip} from './round-trip.ts';
 import {type OpenFailure, Session, type SessionClient, type SessionOptions} from './session.ts';
 import {Subscription, type SubscriptionStart} from './subscription.ts';
+import {systemClientEnvironment} from './system-client-environment.ts';
 
 /** The interval of the periodic checks while work is pending, and while the client is idle. */
 const scanMs = 100;
@@ -49,7 +51,7 @@ const maxBusyRetryMs = 2000;
 export class Client implements SessionClient {
 	readonly #reads: LogReads;
 	readonly store: ClientStore;
-	readonly newNonce = newNonce;
+	readonly newNonce = (): string => randomId(this.#environment);
 	/**
 	 * Reads messages visible to this user: by default the latest ones, or those of a room or range (see
 	 * `ReadRequest`).
@@ -59,6 +61,7 @@ export class Client implements SessionClient {
 	retries = 0;
 
 	readonly #options: ClientOptions;
+	readonly #environment: ClientEnvironment;
 	/** The cluster configuration, updated with the current replica list. */
 	#cluster: ClusterConfig;
 	readonly #credentials: Credentials;
@@ -81,12 +84,12 @@ export class Client implements SessionClient {
 	#isFlushScheduled = false;
 	readonly #attachedSessions = new AttachedSessions();
 
-	#timer: NodeJS.Timeout;
+	#cancelScan: Cancel;
 	#isIdle = false;
 	#closeReason: string | null = null;
 	/** The client's clock in milliseconds, excluding time during which the process was suspended. */
 	#clockMs = 0;
-	#scannedAt = performance.now();
+	#scannedAt: number;
 	#seenEventCount = 0;
 	#lastSeenAt = 0;
 	#serviceState: ServiceState | null = null;
@@ -111,17 +114,22 @@ export class Client implements SessionClient {
 
 	constructor(options: ClientOptions) {
 		this.#options = options;
+		this.#environment = options.environment ?? systemClientEnvironment;
+		this.#scannedAt = this.#environment.clock.now();
 		this.#reads = new LogReads(options);
-		this.store = new ClientStore(this.#reads.read);
+		this.store = new ClientStore(this.#reads.read, this.#environment.clock);
 		this.read = this.#reads.readMessages;
 		this.#cluster = options.cluster;
-		this.#credentials = options.credentials ?? newCredentials();
+		this.#credentials = options.credentials ?? {
+			identity: createIdentity(newWord(this.#environment.randomBytes(32))),
+		};
 		this.#requestTimeoutMs = options.requestTimeoutMs ?? 1500;
 		this.#ownMessages = options.subscribeFrom
 			? new OwnMessages(reason => options.onMismatch?.(reason))
 			: null;
 		this.#subscription = options.subscribeFrom ? this.#createSubscription(options.subscribeFrom) : null;
 		this.#selector = new ReplicaSelector({
+			environment: this.#environment,
 			cluster: () => this.#cluster,
 			credentials: () => this.#credentials,
 			via: options.via ?? 0,
@@ -131,7 +139,7 @@ export class Client implements SessionClient {
 			onChange: () => this.#updateConnectionStatus(),
 			onNoBetterReplica: () => this.#onNoBetterReplica(),
 		});
-		this.#timer = setTimeout(() => this.#scan(), scanMs);
+		this.#cancelScan = this.#environment.clock.schedule(() => this.#scan(), scanMs);
 		this.#selector.start();
 	}
 
@@ -226,7 +234,7 @@ export class Client implements SessionClient {
 	/** Disconnects, and completes all pending messages as `failed` or `unknown`. */
 	close(reason = 'the client was closed'): void {
 		this.#closeReason = reason;
-		clearTimeout(this.#timer);
+		this.#cancelScan();
 		const {connection} = this.#selector;
 		if (connection) this.#readMarks.sendIfDue(connection, Number.POSITIVE_INFINITY);
 		this.#selector.close();
@@ -362,7 +370,7 @@ export class Client implements SessionClient {
 			case 'hash':
 				this.#onLogGrown(event.data);
 				if (this.#probe?.slot !== event.data.slot) return;
-				this.#roundTrip.add(performance.now() - this.#probe.at);
+				this.#roundTrip.add(this.#environment.clock.now() - this.#probe.at);
 				this.#probe = null;
 				break;
 			default:
@@ -390,7 +398,7 @@ export class Client implements SessionClient {
 
 	#onBusy(session: Session): void {
 		const pause = Math.min(maxBusyRetryMs, minBusyRetryMs * 2 ** session.busyCount);
-		session.busyUntil = this.#clockMs + Math.random() * pause;
+		session.busyUntil = this.#clockMs + this.#environment.random() * pause;
 	}
 
 	#onServiceState(serviceState: ServiceState, hasFaultInjection?: boolean): void {
@@ -423,7 +431,7 @@ export class Client implements SessionClient {
 		this.#isFlushScheduled = true;
 		// Wait until all packets of this event loop turn are handled, so that the next requests go out in one
 		// batch.
-		setImmediate(() => this.#flush());
+		this.#environment.clock.defer(() => this.#flush());
 	}
 
 	/** Resends all unanswered requests to the current replica. */
@@ -475,11 +483,14 @@ export class Client implements SessionClient {
 			this.#connectionStatus?.state === 'online' &&
 			(this.#probe === null || this.#probedAt === this.#clockMs) &&
 			![...this.#sessions.values()].some(session => session.hasPendingRequest);
-		this.#timer = setTimeout(() => this.#scan(), this.#isIdle ? idleScanMs : scanMs);
+		this.#cancelScan = this.#environment.clock.schedule(
+			() => this.#scan(),
+			this.#isIdle ? idleScanMs : scanMs,
+		);
 	}
 
 	#advanceClock(): void {
-		const now = performance.now();
+		const now = this.#environment.clock.now();
 		this.#clockMs += Math.min(maxScanMs, now - this.#scannedAt);
 		this.#scannedAt = now;
 	}
@@ -488,8 +499,8 @@ export class Client implements SessionClient {
 	#wake(): void {
 		this.#isIdle = false;
 		this.#advanceClock();
-		clearTimeout(this.#timer);
-		this.#timer = setTimeout(() => this.#scan(), scanMs);
+		this.#cancelScan();
+		this.#cancelScan = this.#environment.clock.schedule(() => this.#scan(), scanMs);
 	}
 
 	/** Looks for another replica if the current one is silent, slow or has no quorum. */
@@ -536,7 +547,7 @@ export class Client implements SessionClient {
 	}
 
 	#sendProbe(connection: ReplicaConnection): void {
-		this.#probe = {slot: this.#serviceState?.appliedSlot ?? 0, at: performance.now()};
+		this.#probe = {slot: this.#serviceState?.appliedSlot ?? 0, at: this.#environment.clock.now()};
 		this.#probedAt = this.#clockMs;
 		connection.emit('hash', {slot: this.#probe.slot});
 	}
@@ -579,7 +590,10 @@ export class Client implements SessionClient {
 		const {nextRoundAt} = selector;
 		if (nextRoundAt !== this.#nextRoundAt) {
 			this.#nextRoundAt = nextRoundAt;
-			this.#retryAt = nextRoundAt === null ? null : Math.round(Date.now() + nextRoundAt - this.#clockMs);
+			this.#retryAt =
+				nextRoundAt === null
+					? null
+					: Math.round(this.#environment.clock.time() + nextRoundAt - this.#clockMs);
 		}
 
 		const hasSlowDisk = Boolean(this.#serviceState?.slowDisks.length);
@@ -599,7 +613,7 @@ export class Client implements SessionClient {
 				hasTriedAll: selector.hasTriedAll,
 				retryAt: this.#retryAt,
 			},
-			Date.now(),
+			this.#environment.clock.time(),
 		);
 		const isSame = connection.state === last?.state && connection.description === last.description;
 		const details = ['roundTripMs', 'retryAt', 'isHeldBySkip'] as const;

@@ -1,9 +1,5 @@
-import type {Socket} from 'socket.io-client';
-import {noAnswer, notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
-import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
-import {filterFrames} from '../../common/sockets/frame-filter.ts';
-import {isValidProof} from '../../replication/index.ts';
-import {explainDialProblem} from '../advice.ts';
+import {noAnswer} from '../../common/sockets/address.ts';
+import {type Cancel, isValidProof, randomId} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {challengeHandshake, clusterIdOf} from '../protocol/authentication.ts';
 import {
@@ -30,19 +26,19 @@ import {
 	type Challenge,
 	type ClientToServer,
 	type Hello,
-	paths,
 	protocolVersion,
 	secretDiffers,
 	type Welcome,
 } from '../protocol/events.ts';
-import {newNonce} from '../protocol/nonce.ts';
 import {decodePeople} from '../protocol/presence-codec.ts';
 import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
-import {type ConnectionFailure, notRunning} from './connection-failure.ts';
+import type {Channel, ClientEnvironment} from './client-environment.ts';
+import type {ConnectionFailure} from './connection-failure.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
+import {systemClientEnvironment} from './system-client-environment.ts';
 
 /** Decoders for the events that a replica sends after its welcome. */
 const decoders = {
@@ -71,19 +67,9 @@ export type ServerEvent = {
 	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
 }[keyof Decoders];
 
-const dialFailureKinds: Readonly<Record<string, ConnectionFailure['kind']>> = {
-	[noAnswer]: 'noAnswer',
-	[otherCertificate]: 'otherCertificate',
-	[notEncrypted]: 'notEncrypted',
-};
-
-function dialFailureOf(error: unknown): ConnectionFailure {
-	if (causeOf(error)?.code === 'ECONNREFUSED') return notRunning;
-	const problem = describeDialError(error);
-	return {kind: dialFailureKinds[problem] ?? 'other', reason: explainDialProblem(problem)};
-}
-
 export type ReplicaConnectionOptions = {
+	/** Default: the system's. */
+	readonly environment?: ClientEnvironment;
 	readonly address: ReplicaAddress;
 	/**
 	 * The timeout for each step of the handshake: reaching the host, opening the connection, and each reply.
@@ -118,12 +104,6 @@ const requestOverheadBytes = 160;
 export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
 
 /**
- * The largest frame accepted from a replica. This exceeds what a replica ever queues for a client
- * (`hardBytes`).
- */
-const maxFrameBytes = 4_194_304;
-
-/**
  * A single connection to one replica. It never reconnects, and drops events that do not match their schema.
  */
 export class ReplicaConnection {
@@ -132,39 +112,38 @@ export class ReplicaConnection {
 	/** Number of valid events received. */
 	eventCount = 0;
 	readonly #options: ReplicaConnectionOptions;
-	readonly #socket: Socket<Record<string, (value: unknown) => void>, ClientToServer>;
+	readonly #environment: ClientEnvironment;
+	readonly #channel: Channel;
+	readonly #handlers = new Map<string, (value: unknown) => void>();
 	/**
 	 * The secret that the replica must prove it knows. Undefined with TLS, where the certificate authenticates
 	 * it.
 	 */
 	readonly #secret: Buffer | undefined;
-	readonly #nonce = newNonce();
-	/** The handshake timeout, cleared when the welcome arrives. */
-	#timer: NodeJS.Timeout | undefined;
+	readonly #nonce: string;
+	/** Cancels the handshake timeout. */
+	#cancelTimer: Cancel | undefined;
 	/** A welcome is ignored until the hello has been sent, because the replica may not be authenticated yet. */
 	#hasSentHello = false;
 	#state: 'dialing' | 'open' | 'closed' = 'dialing';
 
 	constructor(options: ReplicaConnectionOptions) {
 		this.#options = options;
+		this.#environment = options.environment ?? systemClientEnvironment;
+		this.#nonce = randomId(this.#environment);
 		this.id = options.address.id;
 		this.#secret = options.address.certificate === undefined ? options.secret : undefined;
 		const nonce = this.#secret && this.#nonce;
-		this.#socket = dial(options.address, {
-			path: paths.clients,
-			// Sending a nonce makes the replica prove in its challenge that it knows the cluster secret.
-			query: {version: protocolVersion, ...(nonce && {nonce})},
-			maxFrameBytes,
-			onReached: () => this.#restartTimer(),
-		});
-		filterFrames(this.#socket, () => this.fail('sent an invalid frame'));
+		this.#channel = this.#environment.dial(
+			options.address,
+			{version: protocolVersion, ...(nonce && {nonce})},
+			{
+				onProgress: () => this.#restartTimer(),
+				onEvent: (name, value) => this.#handlers.get(name)?.(value),
+				onClosed: ({reason, kind}) => this.fail(reason, kind),
+			},
+		);
 		this.#restartTimer();
-		this.#socket.io.on('open', () => this.#restartTimer());
-		this.#socket.on('connect_error', error => {
-			const {reason, kind} = dialFailureOf(error);
-			this.fail(reason, kind);
-		});
-		this.#socket.on('disconnect', () => this.fail('connection lost'));
 		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
 		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
 		this.#listen('refused', decodeRefused, reason => {
@@ -212,17 +191,17 @@ export class ReplicaConnection {
 	 */
 	emit<Name extends Exclude<keyof ClientToServer, 'hello'>>(
 		name: Name,
-		...values: Parameters<ClientToServer[Name]>
+		value: Parameters<ClientToServer[Name]>[0],
 	): boolean {
-		if (this.#state !== 'open' || !this.#socket.connected) return false;
-		this.#socket.emit(name, ...values);
+		if (this.#state !== 'open') return false;
+		this.#channel.send(name, value);
 		return true;
 	}
 
 	close(): void {
 		this.#state = 'closed';
-		clearTimeout(this.#timer);
-		this.#socket.disconnect();
+		this.#cancelTimer?.();
+		this.#channel.close();
 	}
 
 	/**
@@ -231,8 +210,11 @@ export class ReplicaConnection {
 	 */
 	#restartTimer(): void {
 		if (this.#state !== 'dialing') return;
-		clearTimeout(this.#timer);
-		this.#timer = setTimeout(() => this.fail(noAnswer, 'noAnswer'), this.#options.connectTimeoutMs);
+		this.#cancelTimer?.();
+		this.#cancelTimer = this.#environment.clock.schedule(
+			() => this.fail(noAnswer, 'noAnswer'),
+			this.#options.connectTimeoutMs,
+		);
 	}
 
 	#onChallenge(challenge: Challenge): void {
@@ -265,7 +247,7 @@ export class ReplicaConnection {
 		}
 
 		this.#hasSentHello = true;
-		this.#socket.emit('hello', hello(challenge));
+		this.#channel.send('hello', hello(challenge));
 	}
 
 	#onWelcome(welcome: Welcome): void {
@@ -277,12 +259,12 @@ export class ReplicaConnection {
 		}
 
 		this.#state = 'open';
-		clearTimeout(this.#timer);
+		this.#cancelTimer?.();
 		this.#options.onWelcome(welcome);
 	}
 
 	#listen<T>(name: string, decode: (value: unknown) => T | undefined, handle: (value: T) => void): void {
-		this.#socket.on(name, value => {
+		this.#handlers.set(name, value => {
 			if (this.#state === 'closed') return;
 			const decoded = decode(value);
 			if (decoded === undefined) return;

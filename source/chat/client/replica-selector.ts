@@ -1,11 +1,13 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
 import type {ServiceState, Welcome} from '../protocol/events.ts';
+import type {ClientEnvironment} from './client-environment.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
 import {type ConnectionFailure, isRefusal} from './connection-failure.ts';
 import {type Credentials, helloOf} from './credentials.ts';
 
 export type ReplicaSelectorOptions = {
+	readonly environment: ClientEnvironment;
 	/** Returns the configuration with the current replica list. */
 	readonly cluster: () => ClusterConfig;
 	readonly credentials: () => Credentials;
@@ -169,6 +171,7 @@ export class ReplicaSelector {
 		}
 
 		const connection: ReplicaConnection = new ReplicaConnection({
+			environment: this.#options.environment,
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
 			secret: this.#options.credentials().secret,
@@ -238,7 +241,7 @@ export class ReplicaSelector {
 		this.#requestedReplica = null;
 		const pauseMs = Math.min(maxRoundPauseMs, minRoundPauseMs * 2 ** this.#failedRounds);
 		this.#failedRounds++;
-		this.nextRoundAt = this.#now + Math.random() * pauseMs;
+		this.nextRoundAt = this.#now + this.#options.environment.random() * pauseMs;
 		if (this.connection === null) this.#options.onChange();
 		else this.#options.onNoBetterReplica();
 	}

@@ -1,3 +1,6 @@
+import type {Cancel, Clock} from '../../replication/index.ts';
+import {systemClock} from './system-clock.ts';
+
 /**
  * An external store with immutable snapshots: `getSnapshot` returns the same object until the listeners are
  * called. `getSnapshot` and `subscribe` are bound, as React's useSyncExternalStore requires.
@@ -8,7 +11,12 @@ export abstract class Store<Snapshot> {
 	#isStale = true;
 	#isNotifyQueued = false;
 	#notifiedAt = Number.NEGATIVE_INFINITY;
-	#timer: NodeJS.Timeout | undefined;
+	#cancelTimer: Cancel | undefined;
+	protected readonly clock: Clock;
+
+	constructor(clock = systemClock) {
+		this.clock = clock;
+	}
 
 	readonly getSnapshot = (): Snapshot => {
 		// Without listeners, snapshots are rebuilt lazily on read.
@@ -31,10 +39,9 @@ export abstract class Store<Snapshot> {
 	/** Notifies the listeners, throttled to once per `notifyIntervalMs`. Use it for data from the network. */
 	protected notifySoon(): void {
 		this.#isStale = true;
-		if (this.#listeners.size === 0 || this.#timer !== undefined || this.#isNotifyQueued) return;
-		const delayMs = Math.max(0, this.#notifiedAt + notifyIntervalMs - performance.now());
-		this.#timer = setTimeout(this.#notify, delayMs);
-		this.#timer.unref();
+		if (this.#listeners.size === 0 || this.#cancelTimer !== undefined || this.#isNotifyQueued) return;
+		const delayMs = Math.max(0, this.#notifiedAt + notifyIntervalMs - this.clock.now());
+		this.#cancelTimer = this.clock.schedule(this.#notify, delayMs);
 	}
 
 	/** Marks the snapshot as stale without notifying the listeners, for changes that are not worth a redraw. */
@@ -54,7 +61,7 @@ export abstract class Store<Snapshot> {
 		this.#stopTimer();
 		this.#isNotifyQueued = false;
 		if (!this.#isStale) return;
-		this.#notifiedAt = performance.now();
+		this.#notifiedAt = this.clock.now();
 		this.#rebuild();
 		for (const listener of this.#listeners) listener();
 	};
@@ -65,8 +72,8 @@ export abstract class Store<Snapshot> {
 	}
 
 	#stopTimer(): void {
-		clearTimeout(this.#timer);
-		this.#timer = undefined;
+		this.#cancelTimer?.();
+		this.#cancelTimer = undefined;
 	}
 }
 

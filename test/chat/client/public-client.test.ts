@@ -29,6 +29,6 @@ describe('the exported client', () => {
 
 		session.close();
 		expect(await session.submit('late')).toMatchObject({status: 'failed', reason: 'the session was closed'});
-		expect(await client.session('bot').submit('still open')).toMatchObject({status: 'ok'});
+		expect(await client.session('anna').submit('still open')).toMatchObject({status: 'ok'});
 	});
 });

@@ -1,0 +1,36 @@
+import type {Host} from '../../replication/index.ts';
+import type {ReplicaAddress} from '../cluster.ts';
+import type {ConnectionFailure} from './connection-failure.ts';
+
+/**
+ * Everything that a client needs from the outside world. The simulator passes its own, to run the same code
+ * deterministically from a seed.
+ */
+export type ClientEnvironment = Pick<Host, 'clock' | 'random' | 'randomBytes'> & {
+	/** Opens a connection to a replica's client endpoint. It does not call `listener` before it returns. */
+	dial(address: ReplicaAddress, query: DialQuery, listener: ChannelListener): Channel;
+};
+
+/** What a client tells a replica before the handshake. */
+export type DialQuery = {
+	/** The protocol version. */
+	readonly version: number;
+	/** Makes the replica prove in its challenge that it knows the cluster secret. */
+	readonly nonce?: string;
+};
+
+/** The client's end of a connection, which carries named JSON values in order and never reconnects. */
+export type Channel = {
+	/** Sends an event, or drops it if the connection is not open. */
+	send(name: string, value: unknown): void;
+	close(): void;
+};
+
+/** Receives what happens on a `Channel`. Calls after the channel has closed are ignored. */
+export type ChannelListener = {
+	/** Called after each step of opening the connection, such as reaching the host. */
+	onProgress(): void;
+	/** Called with each event from the replica. Neither argument has been validated. */
+	onEvent(name: string, value: unknown): void;
+	onClosed(failure: ConnectionFailure): void;
+};

@@ -1,0 +1,48 @@
+import {randomBytes} from 'node:crypto';
+import {noAnswer, notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
+import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
+import {filterFrames} from '../../common/sockets/frame-filter.ts';
+import {explainDialProblem} from '../advice.ts';
+import {paths} from '../protocol/events.ts';
+import type {ClientEnvironment} from './client-environment.ts';
+import {type ConnectionFailure, notRunning} from './connection-failure.ts';
+import {systemClock} from './system-clock.ts';
+
+/**
+ * The largest frame accepted from a replica. This exceeds what a replica ever queues for a client
+ * (`hardBytes`).
+ */
+const maxFrameBytes = 4_194_304;
+
+/** The production environment: the real clock and randomness, and socket.io. */
+export const systemClientEnvironment: ClientEnvironment = {
+	clock: systemClock,
+	random: () => Math.random(),
+	randomBytes,
+	dial(address, query, {onProgress, onEvent, onClosed}) {
+		const socket = dial(address, {path: paths.clients, query, maxFrameBytes, onReached: onProgress});
+		filterFrames(socket, () => onClosed({kind: 'other', reason: 'sent an invalid frame'}));
+		socket.io.on('open', onProgress);
+		socket.on('connect_error', error => onClosed(dialFailureOf(error)));
+		socket.on('disconnect', () => onClosed({kind: 'other', reason: 'connection lost'}));
+		socket.onAny(onEvent);
+		return {
+			send(name, value) {
+				if (socket.connected) socket.emit(name, value);
+			},
+			close: () => void socket.disconnect(),
+		};
+	},
+};
+
+const dialFailureKinds: Readonly<Record<string, ConnectionFailure['kind']>> = {
+	[noAnswer]: 'noAnswer',
+	[otherCertificate]: 'otherCertificate',
+	[notEncrypted]: 'notEncrypted',
+};
+
+function dialFailureOf(error: unknown): ConnectionFailure {
+	if (causeOf(error)?.code === 'ECONNREFUSED') return notRunning;
+	const problem = describeDialError(error);
+	return {kind: dialFailureKinds[problem] ?? 'other', reason: explainDialProblem(problem)};
+}
