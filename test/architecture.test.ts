@@ -240,7 +240,7 @@ describe('processes', () => {
 	test('are sent signals by few files', () => {
 		// Signal 0 only asks whether a process runs.
 		expect(users(/(?<![#\w.])process\.kill\((?!''|pid, 0\))/, 'source', 'cli')).toEqual([
-			'source/chat/server/monitoring/fault-commands.ts',
+			'source/chat/server/server.ts',
 			'source/demo/harness/test-cluster.ts',
 			'source/supervisor/stop-replicas.ts',
 			'cli/tui/terminal/terminal-session.tsx',

@@ -9,12 +9,16 @@ const intervalMs = 60_000;
 const maxLines = 50;
 const maxLinesPerNetwork = 5;
 
+type Timers = {schedule(run: () => void, ms: number): unknown};
+const systemTimers: Timers = {schedule: (run, ms) => setTimeout(run, ms).unref()};
+
 /**
  * Logs refused connections and fault commands by source network. Repeated lines are counted and summarized
  * once a minute, so that an attacker cannot flood the log.
  */
 export class AccessLog {
 	readonly #log: Logger;
+	readonly #timers: Timers;
 	readonly #onRefused: (network: string) => void;
 	/** How many times each line has been repeated in this interval. */
 	readonly #repetitions = new Map<string, number>();
@@ -24,8 +28,9 @@ export class AccessLog {
 	#others = 0;
 
 	/** `onRefused` is called at most once a minute for each network whose connections are refused. */
-	constructor(log: Logger, onRefused: (network: string) => void = () => {}) {
+	constructor(log: Logger, timers = systemTimers, onRefused: (network: string) => void = () => {}) {
 		this.#log = log;
+		this.#timers = timers;
 		this.#onRefused = onRefused;
 	}
 
@@ -45,7 +50,7 @@ export class AccessLog {
 	add(address: string, what: string, isAdministrator = false): boolean {
 		const network = networkOf(address);
 		const line = `${network}: ${what}`;
-		if (this.#repetitions.size === 0) setTimeout(() => this.#summarize(), intervalMs).unref();
+		if (this.#repetitions.size === 0) this.#timers.schedule(() => this.#summarize(), intervalMs);
 		const repetitions = this.#repetitions.get(line);
 		if (repetitions !== undefined) {
 			this.#repetitions.set(line, repetitions + 1);

@@ -60,6 +60,7 @@ class ObservedCluster {
 		if (!this.#reporters.has(run)) {
 			const reporter = new StatusReporter({
 				chat: run.chat,
+				clock: {now: run.chat.uptimeMs, time: run.chat.uptimeMs},
 				cluster: this.simulation.cluster,
 				hasFaultInjection: true,
 				clients: () => 0,

@@ -175,6 +175,7 @@ export class RunningChatReplica {
 		this.#status = new StatusReporter({
 			chat,
 			cluster,
+			clock: environment.clock,
 			hasFaultInjection: false,
 			clients: () => this.#clients.size,
 			log() {},

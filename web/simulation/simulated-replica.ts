@@ -5,6 +5,7 @@ import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {createRejection} from '../../source/chat/protocol/client-codec.ts';
 import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
+import {newNonce} from '../../source/chat/protocol/nonce.ts';
 import {type ChatReplica, startChatReplica} from '../../source/chat/server/chat-replica.ts';
 import {executeFaultCommand} from '../../source/chat/server/monitoring/fault-commands.ts';
 import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
@@ -27,6 +28,16 @@ type Cluster = {
 
 /** The playground has no process log. The monitor shows the events. */
 const log = () => {};
+
+/** Status reports and commands keep the viewer's time, even in slow motion. */
+const browserClock = {
+	now: () => performance.now(),
+	time: () => Date.now(),
+	schedule(run: () => void, ms: number) {
+		const timer = setTimeout(run, ms);
+		return () => clearTimeout(timer);
+	},
+};
 
 /**
  * One run of a production replica. It serves simulated clients and the monitor, as `ChatClients` serves real
@@ -59,6 +70,7 @@ export class SimulatedReplica {
 		this.messages = [...recovered];
 		this.status = new StatusReporter({
 			chat,
+			clock: browserClock,
 			cluster: config,
 			hasFaultInjection: true,
 			clients: () => cluster.clientsOf(id).length,
@@ -85,7 +97,7 @@ export class SimulatedReplica {
 	/** Submits a request. Returns the results that are already known; the rest arrive through `onApplied`. */
 	submit(request: ClientRequest, person: string): ReadonlyArray<RequestResult | Rejection> {
 		const visitor = {device: person, isTrusted: true, invitation: null};
-		const completed = completeRequest(request, visitor, this.chat.state, true);
+		const completed = completeRequest(request, visitor, this.chat.state, true, newNonce);
 		if (typeof completed === 'string') return [createRejection(request, 'refused', completed)];
 		const {results} = this.chat.submit([completed]);
 		this.status.counts.retriesAnswered += results.length;
@@ -98,6 +110,7 @@ export class SimulatedReplica {
 			this.chat.replica,
 			event => this.status.report([event]),
 			() => {},
+			browserClock,
 		);
 		// Kill the replica at once. A real one runs briefly to flush its report, but in slow motion it would be
 		// seen voting.

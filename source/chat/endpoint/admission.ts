@@ -72,6 +72,10 @@ export type AdmissionOptions = {
 	/** Returns false if this replica may be missing decisions that the cluster has made. */
 	readonly isUpToDate: () => boolean;
 	readonly chat: () => {readonly members: Members};
+	/** Returns 128 random bits in hex. */
+	readonly newSalt: () => string;
+	/** Default: Ed25519. The simulator passes a cheaper check. */
+	readonly isValidSignature?: typeof isValidSignature | undefined;
 };
 
 /** Authenticates connections, checks read access, and adds the verified sender and readers to requests. */
@@ -175,9 +179,9 @@ export class Admission {
 	}
 
 	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): VerifiedDevice | undefined {
-		const {id, identity} = this.#options;
+		const {id, identity, isValidSignature: isValid = isValidSignature} = this.#options;
 		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
-		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
+		return isValid(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
 	}
 
 	/** Returns the reason the visitor may not read the chat, or undefined if they may. */
@@ -191,7 +195,9 @@ export class Admission {
 		const {chat, isOpen} = this.#options;
 		if (visitor.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
 		if (request.type === 'openSession' && this.#reusesInvitation(visitor)) return 'invitationUsed';
-		return this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen);
+		return (
+			this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen, this.#options.newSalt)
+		);
 	}
 
 	/**

@@ -1,48 +1,19 @@
-import type {Server, Socket} from 'socket.io';
 import {networksOf} from '../../common/local-address.ts';
-import type {ClientToServer, ResultRow, ServerToClient} from '../protocol/events.ts';
+import type {ResultRow} from '../protocol/events.ts';
 import {chooseVersion} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Admission, Visitor} from './admission.ts';
-
-export type ClientServer = Server<ClientToServer, ServerToClient>;
-export type ClientSocket = Socket<ClientToServer, ServerToClient>;
-/** The engine.io connection underlying a socket.io socket. */
-export type EngineConnection = ClientSocket['conn'];
-
-/**
- * Limits on one connection's send queue. Above a soft limit the connection counts as slow and gets no
- * broadcast messages until the queue drains. It is closed above a hard limit, or if the queue makes no
- * progress for `stallMs`.
- */
-export type QueueLimits = {
-	readonly softPackets: number;
-	readonly softBytes: number;
-	readonly hardPackets: number;
-	readonly hardBytes: number;
-	readonly stallMs: number;
-};
+import type {ClientSocket, ConnectionUsage} from './client-network.ts';
 
 /** Answers questions about a connection's additional people from the current replicated state. */
 type People = Pick<Members, 'devicesOf'> & Pick<Admission, 'hasAccess'>;
 
-/** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */
-const bytesPerWeight = 32_768;
 /** Estimated memory used by one attached client. */
 const clientBytes = 600;
-/** Estimated memory overhead of each buffered chunk of a partially received packet. */
-const partBytes = 400;
 
-/** How long a connection may take to close gracefully before its socket is destroyed. */
-const closeTimeoutMs = 1000;
-
-/**
- * A connection from a client, monitor or administrator, with accounting for its send queue. The queue is
- * measured in engine.io: when the remote end stops reading, megabytes pile up there while the TCP socket
- * looks idle.
- */
-export class ClientConnection {
+/** The state of a connection from a client, monitor or administrator. */
+export class ClientConnection implements ConnectionUsage {
 	/** The authenticated visitor; null until the hello is accepted. */
 	visitor: Visitor | null = null;
 	readonly nonce: string;
@@ -58,9 +29,7 @@ export class ClientConnection {
 	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
 	protocolErrors = 0;
-	/** The fair-share path that this connection's resource use is charged to; see `shareOf`. */
 	sharePath: readonly string[];
-	/** Whether the connection may multiplex any number of people. */
 	isGateway = false;
 	/** Cancels this monitor's pending linearizable read, if any. */
 	cancelConfirm = () => {};
@@ -79,73 +48,34 @@ export class ClientConnection {
 	queuedResults: ResultRow[] = [];
 	/** Whether an administrative command from this connection is in progress. */
 	isExecutingCommand = false;
-	/** Whether the connection is closed or closing. Incoming events are then ignored. */
-	isClosed = false;
-	/** Reading is paused until this `performance.now()` time. Does not apply to trusted connections. */
 	pausedUntil = 0;
 
 	readonly socket: ClientSocket;
-	readonly #limits: QueueLimits;
-	/** Packets and bytes in engine.io's buffer, and bytes handed to the socket but not yet sent. */
-	#queuedPackets = 0;
-	#queuedBytes = 0;
-	#inFlightBytes = 0;
-	/**
-	 * Broadcast bytes queued in the current and the previous `advanceTime` interval. They do not count against
-	 * the connection quota yet: most receivers read them promptly, and otherwise every long message would evict
-	 * hundreds of connections.
-	 */
-	readonly #broadcastBytes = {recent: 0, earlier: 0};
-	/** How long the send queue has been non-empty without making progress. */
-	#stalledMs = 0;
-	#onDrained: (() => void) | undefined;
-	/** Upper bound on the memory held for a partially received packet. */
-	#partialBytes = 0;
-	#weight = 1;
 	readonly #onRefused: (reason: string) => void;
-	readonly #onResized: (weight: number) => void;
 	readonly #people: People;
 
-	/**
-	 * `onResized` is called whenever the connection's memory use changes its weight in the quota.
-	 */
-	constructor(
-		socket: ClientSocket,
-		nonce: string,
-		limits: QueueLimits,
-		onRefused: (reason: string) => void,
-		onResized: (weight: number) => void,
-		people: People,
-	) {
+	constructor(socket: ClientSocket, nonce: string, onRefused: (reason: string) => void, people: People) {
 		this.#people = people;
 		this.#onRefused = onRefused;
-		this.#onResized = onResized;
 		this.socket = socket;
 		this.nonce = nonce;
-		this.version = chooseVersion(socket.handshake.query.version);
-		this.address = socket.handshake.address;
+		this.version = chooseVersion(socket.query.version);
+		this.address = socket.address;
 		this.networks = networksOf(this.address);
 		this.sharePath = this.networks;
-		this.#limits = limits;
-		const {conn} = socket;
-		let lastBytes = 0;
-		conn.request.socket.on('data', ({length}: Buffer) => {
-			lastBytes = length + partBytes;
-			this.#partialBytes += lastBytes;
-			this.#resize();
-		});
-		// The last chunk may also contain the start of the next packet, so keep counting it.
-		conn.on('packet', () => {
-			this.#partialBytes = lastBytes;
-		});
-		conn.on('packetCreate', ({data, options}: {data?: unknown; options: {preEncoded?: boolean}}) =>
-			this.#onQueued(data, options.preEncoded === true),
-		);
-		conn.on('flush', () => this.#onFlushed());
-		conn.transport.on('drain', () => this.#onSent());
-		socket.on('disconnect', () => {
-			this.isClosed = true;
-		});
+	}
+
+	/** Whether the connection is closed or closing. Incoming events are then ignored. */
+	get isClosed(): boolean {
+		return this.socket.isClosed;
+	}
+
+	get isTrusted(): boolean {
+		return this.visitor?.isTrusted === true;
+	}
+
+	get stateBytes(): number {
+		return this.presenceBytes + clientBytes * this.sessionIds.size;
 	}
 
 	get network(): string {
@@ -190,13 +120,12 @@ export class ClientConnection {
 
 	/** Whether the send queue exceeds a soft limit. */
 	get isSlow(): boolean {
-		const {softBytes, softPackets} = this.#limits;
-		return this.#queuedBytes + this.#inFlightBytes > softBytes || this.#queuedPackets > softPackets;
+		return this.socket.isSlow;
 	}
 
 	/** Calls `callback` once, when the send queue next drains. A later call replaces the callback. */
 	whenDrained(callback: () => void): void {
-		this.#onDrained = callback;
+		this.socket.whenDrained(callback);
 	}
 
 	/** Sends the reason in a `refused` event, then closes the connection. */
@@ -204,17 +133,7 @@ export class ClientConnection {
 		if (this.isClosed) return;
 		this.#onRefused(reason);
 		this.socket.emit('refused', reason);
-		this.isClosed = true;
-		this.socket.disconnect(true);
-		void closeEngineConnection(this.socket.conn);
-	}
-
-	/**
-	 * Closes the connection immediately and discards its send queue. Used when the remote end stops reading.
-	 */
-	destroy(): void {
-		this.isClosed = true;
-		this.socket.conn.request.socket.destroy();
+		this.socket.close();
 	}
 
 	/**
@@ -223,64 +142,6 @@ export class ClientConnection {
 	 */
 	advanceTime(elapsedMs: number): void {
 		this.ageMs += elapsedMs;
-		this.#stalledMs = this.#queuedPackets > 0 ? this.#stalledMs + elapsedMs : 0;
-		if (this.#stalledMs > this.#limits.stallMs) this.destroy();
-		this.#broadcastBytes.earlier = this.#broadcastBytes.recent;
-		this.#broadcastBytes.recent = 0;
-		this.#resize();
+		this.socket.advanceTime(elapsedMs);
 	}
-
-	#resize(): void {
-		const {recent, earlier} = this.#broadcastBytes;
-		const unreadBytes = Math.max(0, this.#queuedBytes + this.#inFlightBytes - recent - earlier);
-		const bytes = unreadBytes + this.#partialBytes + this.presenceBytes + clientBytes * this.sessionIds.size;
-		const weight = 1 + Math.floor(bytes / bytesPerWeight);
-		if (weight === this.#weight || this.isClosed) return;
-		this.#weight = weight;
-		this.#onResized(weight);
-	}
-
-	#onQueued(data: unknown, isBroadcast: boolean): void {
-		const {length} = typeof data === 'string' ? data : '';
-		this.#queuedPackets++;
-		this.#queuedBytes += length;
-		if (isBroadcast) this.#broadcastBytes.recent += length;
-		const {hardBytes, hardPackets} = this.#limits;
-		if (this.#queuedBytes + this.#inFlightBytes > hardBytes || this.#queuedPackets > hardPackets)
-			this.destroy();
-		else this.#resize();
-	}
-
-	#onFlushed(): void {
-		this.#inFlightBytes = this.#queuedBytes;
-		this.#queuedBytes = 0;
-		this.#queuedPackets = 0;
-		this.#stalledMs = 0;
-	}
-
-	#onSent(): void {
-		this.#inFlightBytes = 0;
-		if (this.#queuedPackets === 0) {
-			this.#broadcastBytes.earlier = 0;
-			this.#broadcastBytes.recent = 0;
-		}
-
-		this.#resize();
-		if (this.#queuedPackets > 0 || this.#onDrained === undefined) return;
-		const callback = this.#onDrained;
-		this.#onDrained = undefined;
-		callback();
-	}
-}
-
-/** Waits for a connection to close and destroys it after `closeTimeoutMs`; `ws` alone would wait 30 s. */
-export function closeEngineConnection({request: {socket}}: EngineConnection): Promise<void> {
-	if (socket.destroyed) return Promise.resolve();
-	return new Promise(resolve => {
-		const timer = setTimeout(() => socket.destroy(), closeTimeoutMs);
-		socket.once('close', () => {
-			clearTimeout(timer);
-			resolve();
-		});
-	});
 }

@@ -1,11 +1,8 @@
-import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
 import {isRandomId} from '../../common/checks.ts';
-import type {ConnectionQuota} from '../../common/connection-quota.ts';
-import {createSocketServer} from '../../common/sockets/socket-server.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import type {ClusterIdentity} from '../../replication/index.ts';
-import {proofOf} from '../../replication/index.ts';
+import type {Cancel, ClusterIdentity, Host} from '../../replication/index.ts';
+import {proofOf, randomId} from '../../replication/index.ts';
 import {challengeHandshake} from '../protocol/authentication.ts';
 import {
 	createRejection,
@@ -34,28 +31,20 @@ import type {
 	ServiceState,
 	Status,
 } from '../protocol/events.ts';
-import {isOperatorCommand, paths, secretDiffers} from '../protocol/events.ts';
+import {isOperatorCommand, secretDiffers} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
-import {newNonce} from '../protocol/nonce.ts';
 import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
 import {decodeDeviceReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
 import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
-import {Admission, mayMultiplex} from './admission.ts';
-import {
-	ClientConnection,
-	type ClientServer,
-	type ClientSocket,
-	closeEngineConnection,
-	type EngineConnection,
-} from './client-connection.ts';
+import {Admission, type AdmissionOptions, mayMultiplex} from './admission.ts';
+import {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
-import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
 import {defaultEndpointLimits, type EndpointLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
-import {limitPackets, scheduleReads, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 import {PresenceExchange} from './presence-exchange.ts';
 import {ProfilePublisher} from './profile-publisher.ts';
 import {Publisher} from './publisher.ts';
@@ -96,12 +85,11 @@ export type EndpointOptions = {
 	readonly certificate?: string | undefined;
 	/** Whether fault commands are accepted. */
 	readonly hasFaultInjection: boolean;
-	/** The HTTP server to attach to. The endpoint handles only its own path, so the server can be shared. */
-	readonly httpServer: HttpServer;
-	/** The connection quota of `httpServer`. */
-	readonly quota: ConnectionQuota;
+	readonly host: Pick<Host, 'clock' | 'randomBytes'>;
+	readonly network: ClientNetwork;
+	readonly isValidSignature?: AdmissionOptions['isValidSignature'];
 	readonly handlers: EndpointHandlers;
-	readonly limits?: Partial<EndpointLimits>;
+	readonly limits?: Partial<EndpointLimits> | undefined;
 	readonly accessLog?: AccessLog;
 };
 
@@ -127,7 +115,7 @@ function createEventHandler<Event>(
 }
 
 /**
- * The socket.io server for clients, monitors and administrators. All input is untrusted: events are validated
+ * Serves clients, monitors and administrators. All input is untrusted: events are validated
  * by `../protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
  */
 export class ClientEndpoint {
@@ -135,11 +123,7 @@ export class ClientEndpoint {
 	readonly #handlers: EndpointHandlers;
 	readonly #limits: EndpointLimits;
 	readonly #admission: Admission;
-	readonly #server: ClientServer;
-	readonly #scheduler = new WorkScheduler();
-	readonly #connections = new Map<EngineConnection, ClientConnection>();
-	/** All open connections, including those that have not joined a namespace. */
-	readonly #engineConnections = new Set<EngineConnection>();
+	readonly #connections = new Set<ClientConnection>();
 	readonly #sessionRouter: SessionRouter;
 	readonly #subscriptions: SubscriberGroups;
 	readonly #logReader: LogReader;
@@ -215,7 +199,7 @@ export class ClientEndpoint {
 		},
 		onGone: (peer: ReplicaId): void => this.#presence.setPeer(peer, null),
 	};
-	readonly #sweepTimer: NodeJS.Timeout;
+	#cancelSweep: Cancel = () => {};
 	/** The members, and their count of removals, when the access of all connections was last checked. */
 	#checked: {readonly members: Members; readonly removalCount: number} | undefined;
 	#clients = 0;
@@ -225,47 +209,40 @@ export class ClientEndpoint {
 		this.#options = options;
 		this.#handlers = options.handlers;
 		this.#limits = {...defaultEndpointLimits, ...options.limits};
-		this.#admission = new Admission({...options, ...this.#handlers});
-		this.#server = createSocketServer(options.httpServer, {
-			path: paths.clients,
-			maxHttpBufferSize: this.#limits.packetBytes,
-			connectTimeout: this.#limits.helloTimeoutMs,
-			allowRequest: (request, decide) => {
-				const reason = this.#validateConnection(request);
-				decide(reason, reason === undefined);
-			},
-		});
+		const {host, network} = options;
+		const scheduler = new WorkScheduler(host.clock, () => network.dispatched());
+		this.#admission = new Admission({...options, ...this.#handlers, newSalt: () => randomId(host)});
 		this.#subscriptions = new SubscriberGroups({
-			server: this.#server,
+			network,
 			...this.#handlers,
-			scheduler: this.#scheduler,
+			scheduler,
 			limits: this.#limits,
 		});
 		this.#logReader = new LogReader({
 			...this.#handlers,
-			scheduler: this.#scheduler,
+			scheduler,
 			limits: this.#limits,
 			ownerOf: nick => this.#handlers.chat().members.ownerOf(nameKeyOf(nick)),
 		});
 		this.#presence = new PresenceExchange({
 			...options.handlers,
-			server: this.#server,
-			scheduler: this.#scheduler,
+			network,
+			scheduler,
 			limits: this.#limits,
+			clock: host.clock,
 			subscribers: () => this.#subscriptions.connections,
 		});
 		this.#profiles = new ProfilePublisher({
-			server: this.#server,
+			network,
 			isOpen: options.isOpen,
 			chat: this.#handlers.chat,
 			appliedSlot: () => this.#handlers.serviceState().appliedSlot,
 		});
 		this.readMarks = new ReadMarkExchange(options.handlers);
-		this.publisher = new Publisher({...this.#handlers, server: this.#server, connections: this.#connections});
+		this.publisher = new Publisher({...this.#handlers, network, connections: this.#connections});
 		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
-		this.#restrictEngine(options.httpServer);
-		this.#server.on('connection', socket => this.#onConnection(socket));
-		this.#sweepTimer = setInterval(() => this.#sweep(), this.#limits.sweepIntervalMs).unref();
+		network.listen(socket => this.#accept(socket), scheduler, this.#limits);
+		this.#scheduleSweep();
 	}
 
 	/** Number of connected clients, excluding monitors and administrators. */
@@ -284,90 +261,52 @@ export class ClientEndpoint {
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (this.#isClosed) return;
 		this.#enforceRemovals();
-		this.#profiles.publishRoster(this.#clients);
+		this.#profiles.publishRoster(this.#clients, this.#options.host.clock.now());
 		this.#subscriptions.publish(messages);
 	}
 
 	/** Closes all connections and refuses new ones. */
-	async close(): Promise<void> {
+	close(): Promise<void> {
 		this.#isClosed = true;
-		clearInterval(this.#sweepTimer);
-		await Promise.all(
-			Array.from(this.#engineConnections, conn => {
-				conn.close(true);
-				return closeEngineConnection(conn);
-			}),
-		);
+		this.#cancelSweep();
+		return this.#options.network.close();
 	}
 
-	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
-	#restrictEngine(httpServer: HttpServer): void {
-		const {engine} = this.#server;
-		scheduleHandshakes(httpServer, this.#scheduler);
-		engine.use(refuseUpgrade);
-		engine.on('connection', (conn: EngineConnection) => {
-			this.#engineConnections.add(conn);
-			limitPackets(conn, () => this.#connections.get(conn));
-			scheduleReads(conn, this.#scheduler, () => this.#connections.get(conn));
-			conn.once('close', () => {
-				this.#engineConnections.delete(conn);
-				void closeEngineConnection(conn);
-			});
-		});
-	}
-
-	#validateConnection(request: IncomingMessage): string | undefined {
-		if (this.#isClosed) return 'this replica is stopping';
-		// Browsers always send an Origin header, and our clients never do. Without this check, any web page could
-		// reach the cluster through a visitor's browser.
-		return request.headers.origin === undefined ? undefined : 'web pages may not connect';
-	}
-
-	#onConnection(socket: ClientSocket): void {
-		if (this.#isClosed || this.#connections.has(socket.conn)) {
-			socket.disconnect(true);
-			return;
-		}
-
-		// Drop the client-supplied `auth` object: it can be as large as a packet and lives as long as the
-		// connection.
-		socket.handshake.auth = {};
-		const {address} = socket.handshake;
+	#accept(socket: ClientSocket): SocketListener {
 		const onRefused = (reason: string) =>
 			this.#options.accessLog?.refuse(
-				address,
+				socket.address,
 				reason === secretDiffers ? describeDifferentSecret(this.#options.id) : reason,
 			);
-		const resize = (weight: number) => this.#options.quota.resize(socket.conn.request.socket, weight);
-		const connection = new ClientConnection(socket, newNonce(), this.#limits, onRefused, resize, {
+		const connection = new ClientConnection(socket, randomId(this.#options.host), onRefused, {
 			devicesOf: person => this.#handlers.chat().members.devicesOf(person),
 			hasAccess: visitor => this.#admission.hasAccess(visitor),
 		});
-		this.#connections.set(socket.conn, connection);
-		socket.on('disconnect', () => this.#onDisconnect(connection));
-		// This middleware handles every event and never calls `next`, so listeners see nothing.
-		socket.use(([event, payload]: readonly unknown[]) => this.#onEvent(connection, event, payload));
+		this.#connections.add(connection);
 		socket.emit('challenge', this.#challengeFor(connection));
+		return {
+			usage: connection,
+			onEvent: (event, payload) => this.#onEvent(connection, event, payload),
+			onLimit: reason => connection.refuse(reason),
+			onClose: () => this.#onDisconnect(connection),
+		};
 	}
 
 	#challengeFor({nonce, socket, version}: ClientConnection): Challenge {
 		const {id, identity, secret} = this.#options;
 		const challenge = {...identity, version, id, nonce};
-		const dialerNonce = socket.handshake.query.nonce;
+		const dialerNonce = socket.query.nonce;
 		if (!isRandomId(dialerNonce)) return challenge;
 		return {...challenge, proof: proofOf(secret, 'server', challengeHandshake(challenge, dialerNonce))};
 	}
 
 	#onDisconnect(connection: ClientConnection): void {
-		const {role, socket} = connection;
-		this.#connections.delete(socket.conn);
+		this.#connections.delete(connection);
 		this.#subscriptions.unsubscribe(connection);
 		this.#presence.loseClient(connection);
 		this.#sessionRouter.detach(connection);
 		connection.cancelConfirm();
-		if (role === 'client') this.#clients--;
-		// Close the transport too, so that a client cannot rejoin the namespace on the same connection.
-		socket.conn.close();
+		if (connection.role === 'client') this.#clients--;
 	}
 
 	#onEvent(connection: ClientConnection, event: unknown, payload: unknown): void {
@@ -411,17 +350,12 @@ export class ClientEndpoint {
 	#assignShare(connection: ClientConnection, isRepeated = false): void {
 		const {socket, visitor} = connection;
 		if (!visitor) return;
-		const {quota} = this.#options;
 		const {members} = this.#handlers.chat();
-		const tcp = socket.conn.request.socket;
 		connection.isGateway = mayMultiplex(visitor, members);
-		setMaxPacketBytes(socket.conn, connection.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
 		const sharePath = shareOf(visitor, connection, members);
 		// Fast path: the share rarely changes, and there may be thousands of connections.
-		if (isRepeated && sharePath[0] === connection.sharePath[0]) return;
-		connection.sharePath = sharePath;
-		if (visitor.isTrusted) quota.free(tcp);
-		else quota.assign(tcp, connection.sharePath, reason => connection.refuse(reason));
+		if (!isRepeated || sharePath[0] !== connection.sharePath[0]) connection.sharePath = sharePath;
+		socket.admit();
 	}
 
 	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {
@@ -497,7 +431,7 @@ export class ClientEndpoint {
 		const {members} = this.#handlers.chat();
 		if (members === this.#checked?.members && members.removalCount === this.#checked.removalCount) return;
 		this.#checked = {members, removalCount: members.removalCount};
-		for (const connection of this.#connections.values()) this.#checkAccess(connection);
+		for (const connection of this.#connections) this.#checkAccess(connection);
 	}
 
 	#checkAccess(connection: ClientConnection): void {
@@ -510,8 +444,13 @@ export class ClientEndpoint {
 		if (denied.length > 0) connection.socket.emit('peopleDenied', denied);
 	}
 
+	#scheduleSweep(): void {
+		this.#cancelSweep = this.#options.host.clock.schedule(() => this.#sweep(), this.#limits.sweepIntervalMs);
+	}
+
 	#sweep(): void {
-		for (const connection of this.#connections.values()) {
+		this.#scheduleSweep();
+		for (const connection of this.#connections) {
 			this.#assignShare(connection, true);
 			connection.advanceTime(this.#limits.sweepIntervalMs);
 			if (connection.role === null && connection.ageMs > this.#limits.helloTimeoutMs)
@@ -521,10 +460,11 @@ export class ClientEndpoint {
 		}
 
 		this.#subscriptions.retry();
+		const now = this.#options.host.clock.now();
 		// A client that saw a new nick in the presence list first would take its owner for somebody else.
-		if (this.#profiles.publishRoster(this.#clients)) this.#presence.publish();
-		this.#profiles.publishProfiles(this.#connections.values());
-		this.readMarks.publish(this.#connections.values());
-		this.publisher.sendChanges(this.#clients);
+		if (this.#profiles.publishRoster(this.#clients, now)) this.#presence.publish();
+		this.#profiles.publishProfiles(this.#connections);
+		this.readMarks.publish(this.#connections, now);
+		this.publisher.sendChanges(this.#clients, now);
 	}
 }

@@ -63,7 +63,7 @@ export function createReplicaHttpServer(
  * Schedules the handshakes of new connections fairly across networks. Sockets that close while queued are
  * skipped.
  */
-export function scheduleHandshakes(httpServer: Server, scheduler: WorkScheduler): void {
+export function scheduleHandshakes(httpServer: Server, scheduler: Pick<WorkScheduler, 'add'>): void {
 	const [accept] = httpServer.listeners('connection');
 	const deferredMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;
 	httpServer.off('connection', accept as () => void).prependListener('connection', (socket: Socket) => {

@@ -1,13 +1,9 @@
-import type {QueueLimits} from './client-connection.ts';
+import type {NetworkLimits} from './client-network.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
 /** Limits on the resources that client connections may consume. */
-export type EndpointLimits = QueueLimits &
+export type EndpointLimits = NetworkLimits &
 	SubscriptionLimits & {
-		/** Maximum size of a received packet. */
-		readonly packetBytes: number;
-		/** Time allowed between opening a connection and sending the hello. */
-		readonly helloTimeoutMs: number;
 		/** Number of invalid events after which the connection is closed. */
 		readonly protocolErrors: number;
 		/** Maximum number of clients attached to one connection. */

@@ -1,9 +1,13 @@
+import type {Socket} from 'socket.io';
 import * as ws from 'ws';
 import {UserError} from '../../common/errors.ts';
 import {networksOf} from '../../common/local-address.ts';
 import {maxPartsOf} from '../../common/sockets/socket-server.ts';
-import type {ClientConnection, EngineConnection} from './client-connection.ts';
+import type {ConnectionUsage, SocketListener} from './client-network.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
+
+/** The engine.io connection underlying a socket.io socket. */
+export type EngineConnection = Socket['conn'];
 
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;
@@ -51,18 +55,18 @@ export function checkWsInternals({Receiver, WebSocket} = ws as unknown as WsExpo
 
 /**
  * Makes a new connection reject oversized, binary or deeply nested packets before they are buffered or
- * parsed. `connectionOf` returns undefined until the connection has joined the namespace.
+ * parsed. `listenerOf` returns undefined until the connection has joined the namespace.
  */
-export function limitPackets(conn: EngineConnection, connectionOf: () => ClientConnection | undefined): void {
+export function limitPackets(conn: EngineConnection, listenerOf: () => SocketListener | undefined): void {
 	setMaxPacketBytes(conn, helloPacketBytes);
 	conn.on('packet', (packet: {type: string; data?: unknown}) => {
 		const {data = ''} = packet;
-		const isTrusted = connectionOf()?.visitor?.isTrusted === true;
+		const isTrusted = listenerOf()?.usage.isTrusted === true;
 		// The protocol uses neither binary packets nor additional namespaces.
 		if (typeof data === 'string' && !data.startsWith('0/') && (isTrusted || !isDeep(data))) return;
 		// engine.io keeps processing this packet object after the listener returns, so neutralize it.
 		packet.type = 'noop';
-		connectionOf()?.refuse('sent an invalid packet');
+		listenerOf()?.onLimit('sent an invalid packet');
 		conn.request.socket.destroy();
 	});
 }
@@ -73,28 +77,28 @@ export function limitPackets(conn: EngineConnection, connectionOf: () => ClientC
  */
 export function scheduleReads(
 	conn: EngineConnection,
-	scheduler: WorkScheduler,
-	connectionOf: () => ClientConnection | undefined,
+	scheduler: Pick<WorkScheduler, 'add'>,
+	usageOf: () => ConnectionUsage | undefined,
 ): void {
 	const receiver = receiverOf(conn);
 	const write = receiver._write.bind(receiver);
 	const networks = networksOf(conn.remoteAddress);
 	receiver._write = (data, encoding, onHandled) => {
-		const connection = connectionOf();
-		if (connection?.visitor?.isTrusted) {
+		const usage = usageOf();
+		if (usage?.isTrusted) {
 			// A connection never loses its trust, so remove the hook.
 			receiver._write = write;
 			write(data, encoding, onHandled);
 			return;
 		}
 
-		const pauseMs = (connection?.pausedUntil ?? 0) - performance.now();
+		const pauseMs = (usage?.pausedUntil ?? 0) - performance.now();
 		if (pauseMs > 0) {
 			setTimeout(() => receiver._write(data, encoding, onHandled), pauseMs).unref();
 			return;
 		}
 
-		scheduler.add(connection?.sharePath ?? networks, () => {
+		scheduler.add(usage?.sharePath ?? networks, () => {
 			const rest = data.subarray(turnBytes);
 			write(data.subarray(0, turnBytes), encoding, error => {
 				if (error || rest.length === 0) onHandled(error);

@@ -1,8 +1,10 @@
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {Clock} from '../../replication/index.ts';
 import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
 import {mayMultiplex} from './admission.ts';
-import type {ClientConnection, ClientServer} from './client-connection.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork} from './client-network.ts';
 import {type EndpointLimits, maxListCharactersPerMs} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
@@ -11,7 +13,8 @@ type PresenceExchangeOptions = {
 	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;
 	/** Returns the replicated state, which records who owns each nick. */
 	readonly chat: () => {readonly members: Members};
-	readonly server: ClientServer;
+	readonly network: Pick<ClientNetwork, 'publish'>;
+	readonly clock: Pick<Clock, 'now'>;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
 	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn'>;
 	/** Returns the connections that are subscribed to the chat. */
@@ -37,7 +40,7 @@ export class PresenceExchange {
 
 	constructor(options: PresenceExchangeOptions) {
 		this.#options = options;
-		this.#table = new PresenceTable(performance.now(), () => options.chat().members);
+		this.#table = new PresenceTable(options.clock.now(), () => options.chat().members);
 	}
 
 	setClient(connection: ClientConnection, people: readonly Presence[]): void {
@@ -48,18 +51,18 @@ export class PresenceExchange {
 	}
 
 	loseClient(connection: ClientConnection): void {
-		this.#table.loseClient(connection, performance.now());
+		this.#table.loseClient(connection, this.#options.clock.now());
 	}
 
 	/** Stores a peer's presence list. Null means that the connection to the peer was lost. */
 	setPeer(peer: ReplicaId, people: PeerPeople | null): void {
 		if (people) this.#table.setPeer(peer, people);
-		else this.#table.losePeer(peer, performance.now());
+		else this.#table.losePeer(peer, this.#options.clock.now());
 	}
 
 	/** Sends the presence lists that have changed. Call periodically. */
 	publish(): void {
-		const now = performance.now();
+		const now = this.#options.clock.now();
 		const {all, own} = this.#table.lists(now);
 		const ownText = JSON.stringify(own);
 		if (ownText !== this.#ownText) this.#options.sendToPeers('people', own);
@@ -75,12 +78,12 @@ export class PresenceExchange {
 		if (receivers.length === 0) return;
 		for (const connection of receivers) this.#received.set(connection, this.#all);
 		this.#pausedUntil = now + (allText.length * receivers.length) / maxListCharactersPerMs;
-		const {limits, server, scheduler} = this.#options;
+		const {limits, network, scheduler} = this.#options;
 		const list = this.#all;
 		const ids = receivers.map(({socket}) => socket.id);
 		while (ids.length > 0) {
 			const some = ids.splice(0, limits.connectionsPerTurn);
-			scheduler.addBroadcast(() => server.to(some).emit('people', list));
+			scheduler.addBroadcast(() => network.publish(some, 'people', list));
 		}
 	}
 }

@@ -2,11 +2,12 @@ import type {Slot} from '../../consensus/index.ts';
 import type {Profile, Roster} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
-import type {ClientConnection, ClientServer} from './client-connection.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork} from './client-network.ts';
 import {maxListCharactersPerMs} from './limits.ts';
 
 type ProfilePublisherOptions = {
-	readonly server: ClientServer;
+	readonly network: Pick<ClientNetwork, 'publish'>;
 	readonly isOpen: boolean;
 	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
 	readonly chat: () => {readonly members: Members};
@@ -65,8 +66,8 @@ export class ProfilePublisher {
 	 * Sends the roster if it has changed. Returns false if it is held back in order to limit the traffic to this
 	 * number of clients. `now` is in milliseconds on a monotonic clock.
 	 */
-	publishRoster(clients: number, now = performance.now()): boolean {
-		const {appliedSlot, chat, server} = this.#options;
+	publishRoster(clients: number, now: number): boolean {
+		const {appliedSlot, chat, network} = this.#options;
 		const {members} = chat();
 		if (isCurrent(this.#rosterVersion, members)) return true;
 		const isPaused = now < this.#pausedUntil;
@@ -76,7 +77,7 @@ export class ProfilePublisher {
 		this.#isHeldBack = isPaused && text !== this.#sentRoster;
 		if (this.#isHeldBack) return false;
 		if (text !== this.#sentRoster) {
-			server.to('clients').emit('roster', {...roster, slot: appliedSlot()});
+			network.publish(['clients'], 'roster', {...roster, slot: appliedSlot()});
 			this.#sentRoster = text;
 			this.#pausedUntil = now + (text.length * clients) / maxListCharactersPerMs;
 		}

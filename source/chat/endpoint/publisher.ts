@@ -1,9 +1,9 @@
-import type {BroadcastOperator} from 'socket.io';
-import type {KnownReplicas, ReplicaEvent, ServerToClient, ServiceState, Status} from '../protocol/events.ts';
+import type {KnownReplicas, ReplicaEvent, ServiceState, Status} from '../protocol/events.ts';
 import {noChange} from '../state/replica-list.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Rooms} from '../state/rooms.ts';
-import type {ClientConnection, ClientServer} from './client-connection.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork} from './client-network.ts';
 import {maxListCharactersPerMs} from './limits.ts';
 
 /** How many recent redactions to send on connect, since the client may still have the originals cached. */
@@ -11,8 +11,8 @@ const latestRedactions = 100;
 const maxRecentEvents = 100;
 
 type PublisherOptions = {
-	readonly server: ClientServer;
-	readonly connections: ReadonlyMap<unknown, ClientConnection>;
+	readonly network: Pick<ClientNetwork, 'publish' | 'isOccupied'>;
+	readonly connections: ReadonlySet<ClientConnection>;
 	/** Returns the replicated state. Do not keep its parts: applying a slot may replace them. */
 	readonly chat: () => Pick<ReplicatedState, 'redacted' | 'rooms'>;
 	readonly status: () => Status;
@@ -39,19 +39,19 @@ export class Publisher {
 	}
 
 	get hasMonitors(): boolean {
-		return this.#options.server.sockets.adapter.rooms.has('monitors');
+		return this.#options.network.isOccupied('monitors');
 	}
 
 	/** Sends the initial state to a connection that has just completed the handshake. */
 	greet({role, socket}: ClientConnection): void {
 		if (this.#replicas.places.length > 0) socket.emit('replicas', this.#replicas);
 		if (role === 'client') {
-			void socket.join('clients');
+			socket.join('clients');
 			const {redacted, rooms} = this.#options.chat();
 			socket.emit('rooms', rooms.state());
 			if (redacted.size > 0) socket.emit('redacted', [...redacted].slice(-latestRedactions));
 		} else if (role === 'monitor') {
-			void socket.join('monitors');
+			socket.join('monitors');
 			socket.emit('status', this.#options.status());
 			if (this.#recentEvents.length > 0) socket.emit('events', this.#recentEvents);
 		}
@@ -60,7 +60,7 @@ export class Publisher {
 	/** Announces the replicas' addresses to all current and future clients and monitors. */
 	sendReplicas(replicas: KnownReplicas): void {
 		this.#replicas = replicas;
-		this.#options.server.to(['clients', 'monitors']).emit('replicas', replicas);
+		this.#options.network.publish(['clients', 'monitors'], 'replicas', replicas);
 	}
 
 	/**
@@ -72,35 +72,36 @@ export class Publisher {
 		const {redacted} = this.#options.chat();
 		const sent = this.#sentRedactions ?? redacted.size;
 		this.#sentRedactions = redacted.size;
-		if (redacted.size > sent) this.#options.server.to('clients').emit('redacted', [...redacted].slice(sent));
+		if (redacted.size > sent)
+			this.#options.network.publish(['clients'], 'redacted', [...redacted].slice(sent));
 		if (hasServiceStateChanged(this.#sentState, state))
 			this.#sendServiceState(state, ['clients', 'monitors']);
 	}
 
 	/** Sends a status to the monitors. Slow monitors are skipped, since the next status supersedes this one. */
 	sendStatus(status: Status): void {
-		this.#responsiveMonitors().emit('status', status);
+		this.#options.network.publish(['monitors'], 'status', status, this.#slowMonitors());
 	}
 
 	/** Sends replica events to all monitors except slow ones. */
 	sendEvents(events: readonly ReplicaEvent[]): void {
 		if (events.length === 0) return;
 		this.#recentEvents = [...this.#recentEvents, ...events].slice(-maxRecentEvents);
-		this.#responsiveMonitors().emit('events', events);
+		this.#options.network.publish(['monitors'], 'events', events, this.#slowMonitors());
 	}
 
 	/**
 	 * Sends the service state to monitors if the log has grown, and room changes to clients. Call periodically,
 	 * with the number of connected clients and the time in milliseconds on a monotonic clock.
 	 */
-	sendChanges(clients: number, now = performance.now()): void {
+	sendChanges(clients: number, now: number): void {
 		if (this.#state && hasLogGrown(this.#sentState, this.#state))
 			this.#sendServiceState(this.#state, ['monitors']);
 		const {rooms} = this.#options.chat();
 		const isSent = rooms === this.#sentRooms && rooms.version === this.#sentVersion;
 		if (isSent || now < this.#pausedUntil) return;
 		const list = rooms.state();
-		this.#options.server.to('clients').emit('rooms', list);
+		this.#options.network.publish(['clients'], 'rooms', list);
 		this.#pausedUntil = now + (JSON.stringify(list).length * clients) / maxListCharactersPerMs;
 		this.#sentRooms = rooms;
 		this.#sentVersion = rooms.version;
@@ -108,18 +109,18 @@ export class Publisher {
 
 	#sendServiceState(state: ServiceState, rooms: string[]): void {
 		this.#sentState = state;
-		this.#options.server.to(rooms).emit('serviceState', state);
+		this.#options.network.publish(rooms, 'serviceState', state);
 	}
 
 	/**
-	 * Selects the monitors that are keeping up. socket.io's `volatile` flag is no substitute: it drops all but
+	 * Returns the socket ids of slow monitors. socket.io's `volatile` flag is no substitute: it drops all but
 	 * the first packet of a tick, and so would drop the events that accompany a status.
 	 */
-	#responsiveMonitors(): BroadcastOperator<ServerToClient, unknown> {
+	#slowMonitors(): string[] {
 		const slow: string[] = [];
-		for (const {isSlow, role, socket} of this.#options.connections.values())
+		for (const {isSlow, role, socket} of this.#options.connections)
 			if (role === 'monitor' && isSlow) slow.push(socket.id);
-		return this.#options.server.to('monitors').except(slow);
+		return slow;
 	}
 }
 

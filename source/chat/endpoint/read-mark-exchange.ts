@@ -74,7 +74,7 @@ export class ReadMarkExchange {
 	}
 
 	/** Sends and saves changed read marks. Call periodically; `now` is in milliseconds on a monotonic clock. */
-	publish(connections: Iterable<ClientConnection>, now = performance.now()): void {
+	publish(connections: Iterable<ClientConnection>, now: number): void {
 		for (const connection of connections) if (connection.role === 'client') this.send(connection);
 		if (this.#changed.size === 0 || this.#isPublishing || now - this.#publishedAt < publishIntervalMs) return;
 		this.#publishedAt = now;

@@ -1,5 +1,4 @@
 import {nameKeyOf} from '../protocol/names.ts';
-import {newNonce} from '../protocol/nonce.ts';
 import type {Members} from '../state/members.ts';
 import {createTarget, normalizeRequest} from '../state/requests.ts';
 import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} from '../state/types.ts';
@@ -13,7 +12,7 @@ export function completeRequest(
 	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation'> & {readonly isTrusted: boolean},
 	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf'>},
 	isOpen: boolean,
-	newSalt = newNonce,
+	newSalt: () => string,
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;

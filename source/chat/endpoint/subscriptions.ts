@@ -2,7 +2,8 @@ import {encodeMessagePage} from '../protocol/client-codec.ts';
 import type {MessageRange} from '../protocol/events.ts';
 import {isLoad, isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
-import type {ClientConnection, ClientServer} from './client-connection.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork} from './client-network.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
 export type SubscriptionLimits = {
@@ -27,8 +28,8 @@ export type ReadMessages = (
 ) => Promise<MessageRange>;
 
 export type SubscriptionsOptions = {
-	readonly server: ClientServer;
-	/** Name of the socket.io room for live subscribers. */
+	readonly network: Pick<ClientNetwork, 'publish'>;
+	/** Name of the room for live subscribers. */
 	readonly room: string;
 	/** The scheduler that page reads go through. */
 	readonly scheduler: Pick<WorkScheduler, 'add' | 'addBroadcast'>;
@@ -162,10 +163,8 @@ export class Subscriptions {
 			privateMessages.length === 0 && !hasLoads
 				? messages
 				: messages.filter(message => !isPrivate(message) && !isLoad(message));
-		this.#options.server
-			.to(this.#options.room)
-			.except(servedSeparately)
-			.emit('messages', encodeMessagePage({...range, messages: publicMessages}));
+		const page = encodeMessagePage({...range, messages: publicMessages});
+		this.#options.network.publish([this.#options.room], 'messages', page, servedSeparately);
 	}
 
 	#skipTo(position: number): void {
@@ -185,7 +184,7 @@ export class Subscriptions {
 		if (!subscriber.isLive) return;
 		subscriber.isLive = false;
 		subscriber.after = Math.max(subscriber.after, this.#publishedPosition!);
-		void subscriber.connection.socket.leave(this.#options.room);
+		subscriber.connection.socket.leave(this.#options.room);
 	}
 
 	/** Schedules a page for the subscriber, first waiting for its send queue to drain if it is slow. */
@@ -252,7 +251,7 @@ export class Subscriptions {
 		const isEmpty = end === subscriber.after;
 		subscriber.after = end;
 		subscriber.isLive = end >= this.#publishedPosition!;
-		if (subscriber.isLive) void connection.socket.join(this.#options.room);
+		if (subscriber.isLive) connection.socket.join(this.#options.room);
 		else if (isEmpty) {
 			this.#awaitingLog.add(subscriber);
 			return;

@@ -1,3 +1,4 @@
+import type {Clock} from '../../replication/index.ts';
 import {FairQueue} from './fair-queue.ts';
 import {isNewcomerShare} from './fair-share.ts';
 
@@ -20,6 +21,8 @@ type Work = {
  * CPU time, which leaves the rest for consensus and storage.
  */
 export class WorkScheduler {
+	readonly #clock: Clock;
+	readonly #dispatched: () => Promise<void>;
 	readonly #waiting = new FairQueue<Work>();
 	readonly #broadcasts: Work[] = [];
 	/** CPU time owed to queued client work before the next broadcast may run. */
@@ -32,7 +35,10 @@ export class WorkScheduler {
 	#excessMs = 0;
 	#changedAt = 0;
 
-	constructor(burstMs = defaultBurstMs) {
+	/** For `dispatched`, see `ClientNetwork`. */
+	constructor(clock: Clock, dispatched: () => Promise<void>, burstMs = defaultBurstMs) {
+		this.#clock = clock;
+		this.#dispatched = dispatched;
 		this.#burstMs = burstMs;
 	}
 
@@ -60,14 +66,14 @@ export class WorkScheduler {
 	#schedule(): void {
 		if (this.#isScheduled || this.#waiting.size + this.#broadcasts.length === 0) return;
 		this.#isScheduled = true;
-		const pauseMs = this.#pausedUntil - performance.now();
+		const pauseMs = this.#pausedUntil - this.#clock.now();
 		const work = () => void this.#work();
-		if (pauseMs < 1) setImmediate(work);
-		else setTimeout(work, pauseMs);
+		if (pauseMs < 1) this.#clock.defer(work);
+		else this.#clock.schedule(work, pauseMs);
 	}
 
 	async #work(): Promise<void> {
-		const start = performance.now();
+		const start = this.#clock.now();
 		this.#excessMs = Math.max(0, this.#excessMs - (start - this.#changedAt));
 		let deferredMs = 0;
 		let workedMs = 0;
@@ -76,10 +82,10 @@ export class WorkScheduler {
 			const next = broadcast ?? this.#waiting.take();
 			if (!next) break;
 			await next.run();
-			// socket.io dispatches a packet on the next tick; wait for that, so that it is charged to this turn.
-			await new Promise<void>(resolve => process.nextTick(resolve));
+			// Charge this turn for handling the events that it has parsed.
+			await this.#dispatched();
 			deferredMs += next.deferredMs;
-			const turnMs = performance.now() - start + deferredMs - workedMs;
+			const turnMs = this.#clock.now() - start + deferredMs - workedMs;
 			this.#owedMs = broadcast ? turnMs : this.#owedMs - turnMs;
 			workedMs += turnMs;
 		}
@@ -87,7 +93,7 @@ export class WorkScheduler {
 		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
 		const pauseMs = deferredMs + Math.min(workedMs, workMs);
 		this.#excessMs += pauseMs;
-		this.#changedAt = performance.now();
+		this.#changedAt = this.#clock.now();
 		this.#pausedUntil = this.#excessMs > this.#burstMs ? this.#changedAt + pauseMs : 0;
 		this.#isScheduled = false;
 		this.#schedule();

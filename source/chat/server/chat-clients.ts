@@ -1,54 +1,58 @@
-import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {AccessLog} from '../../common/access-log.ts';
-import type {ConnectionQuota} from '../../common/connection-quota.ts';
+import type {Host} from '../../replication/index.ts';
 import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
-import {ClientEndpoint} from '../endpoint/client-endpoint.ts';
-import type {PlainAnswer} from '../endpoint/http-server.ts';
+import {ClientEndpoint, type EndpointOptions} from '../endpoint/client-endpoint.ts';
 import {RequestIntake} from '../endpoint/request-intake.ts';
 import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
 import type {AdminRequest, CommandResult, DeviceReadMarks} from '../protocol/events.ts';
 import {isOperatorCommand} from '../protocol/events.ts';
 import type {ChatReplica} from './chat-replica.ts';
-import {localDirectory} from './listen.ts';
 import {executeFaultCommand} from './monitoring/fault-commands.ts';
 import type {HealthSnapshot} from './monitoring/metrics.ts';
-import {answerMonitoringRequest} from './monitoring/metrics.ts';
 import {StatusReporter} from './monitoring/status.ts';
 import type {ServerOptions} from './server-options.ts';
 
-/** The resources that `startServer` has opened before clients can be served. */
-type ServerParts = {
+type ChatClientsOptions = Pick<ServerOptions, 'cluster' | 'id' | 'hasFaultInjection' | 'log'> & {
+	/** The path of the data directory, if it is to be disclosed in the handshake. */
+	readonly localDirectory?: string | undefined;
+};
+
+/** The resources that must be open before clients can be served. */
+type ServerParts = Pick<EndpointOptions, 'network' | 'limits' | 'isValidSignature'> & {
 	readonly chat: ChatReplica;
 	readonly directory: ReplicaDirectory;
-	readonly httpServer: HttpServer;
-	readonly quota: ConnectionQuota;
+	readonly host: Host;
+	/** Crashes the process, for the fault command `kill`. */
+	readonly kill: () => void;
 	readonly accessLog: AccessLog;
 	/** The read marks saved by the previous run. */
 	readonly readMarks: DeviceReadMarks;
 };
 
 /**
- * Connects a replica to its clients, monitors and administrators, on the port that it shares with its peers.
+ * Connects a replica to its clients, monitors and administrators. The server and the simulator both use this
+ * class, each with its own host and network.
  */
 export class ChatClients {
-	readonly #options: ServerOptions;
+	readonly #options: ChatClientsOptions;
 	readonly #parts: ServerParts;
-	readonly #status: StatusReporter;
+	readonly status: StatusReporter;
 	readonly #intake: RequestIntake;
 	readonly #endpoint: ClientEndpoint;
 	/** The reason given for refusing new requests once the replica is about to stop. */
 	#shutdownReason: string | undefined;
 
-	constructor(options: ServerOptions, parts: ServerParts) {
+	constructor(options: ChatClientsOptions, parts: ServerParts) {
 		const {cluster, hasFaultInjection, log} = options;
 		const {chat} = parts;
 		this.#options = options;
 		this.#parts = parts;
-		this.#status = new StatusReporter({
+		this.status = new StatusReporter({
 			chat,
+			clock: parts.host.clock,
 			cluster,
 			hasFaultInjection,
 			log,
@@ -63,7 +67,7 @@ export class ChatClients {
 		chat.replica.peers.sideChannel = this.#endpoint.peerEvents;
 		this.#publishReplicas();
 		this.#subscribe();
-		this.#status.start();
+		this.status.start();
 	}
 
 	/** See `Server.quiesce`. */
@@ -73,12 +77,22 @@ export class ChatClients {
 
 	/** Tells the monitors that connections from this network are being refused. */
 	onNetworkRefused(network: string): void {
-		this.#status.report([{type: 'connectionRefused', view: this.#parts.chat.replica.core.view, network}]);
+		this.status.report([{type: 'connectionRefused', view: this.#parts.chat.replica.core.view, network}]);
 	}
 
-	/** Answers a request for metrics or health; undefined for any other path. */
-	answerHttp(request: IncomingMessage): PlainAnswer | undefined {
-		return answerMonitoringRequest(request, this.#parts.directory.secret, () => this.#health());
+	/** Returns the facts behind the metrics and health probes. */
+	health(): HealthSnapshot {
+		const {cluster, id} = this.#options;
+		const {replica} = this.#parts.chat;
+		return {
+			status: this.status.status(),
+			diagnosis: this.status.diagnosis(),
+			shutdownReason: this.#shutdownReason,
+			lag: this.status.lag,
+			latency: replica.latency,
+			clockDifferenceMs: replica.clusterClock.differenceMs,
+			certificate: addressOf(cluster, id)!.certificate,
+		};
 	}
 
 	#subscribe(): void {
@@ -96,7 +110,7 @@ export class ChatClients {
 			wakeInMs: () => (this.#intake.isWaiting ? 0 : Number.POSITIVE_INFINITY),
 			onWake: () => {
 				this.#intake.submitSoon();
-				this.#endpoint.publisher.setServiceState(this.#status.serviceState());
+				this.#endpoint.publisher.setServiceState(this.status.serviceState());
 			},
 			close: () => this.#endpoint.close(),
 		});
@@ -113,7 +127,7 @@ export class ChatClients {
 	}
 
 	#createIntake(): RequestIntake {
-		const {accessLog, chat} = this.#parts;
+		const {accessLog, chat, host} = this.#parts;
 		const {replica, state} = chat;
 		return new RequestIntake({
 			cluster: this.#options.cluster,
@@ -123,9 +137,9 @@ export class ChatClients {
 			appliedSlot: () => state.appliedSlot,
 			members: () => state.members,
 			refusalReason: isStranger => this.#refusalReason(isStranger),
-			schedule: work => setImmediate(replica.guard(work)),
+			schedule: work => host.clock.defer(replica.guard(work)),
 			onAnswered: results => {
-				this.#status.counts.retriesAnswered += results.length;
+				this.status.counts.retriesAnswered += results.length;
 				// Queue the results behind pending log writes, so that they do not overtake the messages they refer
 				// to.
 				replica.machine.storage.append('', state.end, () => this.#endpoint.sendResults(results));
@@ -133,24 +147,30 @@ export class ChatClients {
 			onRejected: rejections => this.#endpoint.sendResults(rejections),
 			onLimited: (address, nick, reason) => {
 				if (accessLog.add(address, `${nick} ${clientLimitReasons[reason]}`))
-					this.#status.report([{type: 'clientLimited', view: replica.core.view, nick, reason}]);
+					this.status.report([{type: 'clientLimited', view: replica.core.view, nick, reason}]);
 			},
-			now: () => performance.now(),
+			now: () => host.clock.now(),
 		});
 	}
 
 	#createEndpoint(): ClientEndpoint {
-		const {cluster, hasFaultInjection, id} = this.#options;
-		const {accessLog, chat, directory, httpServer, quota} = this.#parts;
+		const {cluster, hasFaultInjection, id, localDirectory} = this.#options;
+		const {accessLog, chat, directory, host, network, limits, isValidSignature} = this.#parts;
 		const {replica, state} = chat;
 		const files = replica.machine.storage;
 		return new ClientEndpoint({
 			id,
 			hasFaultInjection,
 			accessLog,
-			httpServer,
-			quota,
-			identity: {cluster: directory.clusterId, rules: rulesHash(cluster), ...localDirectory(this.#options)},
+			host,
+			network,
+			limits,
+			isValidSignature,
+			identity: {
+				cluster: directory.clusterId,
+				rules: rulesHash(cluster),
+				...(localDirectory && {directory: localDirectory}),
+			},
 			secret: directory.secret,
 			isOpen: cluster.open,
 			certificate: addressOf(cluster, id)!.certificate,
@@ -163,17 +183,17 @@ export class ChatClients {
 				lastEditOf: position => state.references.editsOf(position)?.at(-1),
 				readSlot: slot => files.chatLog.readSlot(slot),
 				lastPosition: () => state.position,
-				hash: slot => this.#status.hashAt(slot),
+				hash: slot => this.status.hashAt(slot),
 				confirm: done => replica.read(() => done(state.appliedSlot)),
 				executeCommand: command => this.#execute(command),
 				readDenial: (device, invitation) =>
 					state.members.readDenial(device, invitation, replica.clusterClock.now()),
 				isUpToDate: () => chat.voters.isUpToDate,
 				sendToPeers: (event, data) => replica.peers.sendEvent(event, data),
-				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks),
+				saveReadMarks: marks => saveReadMarks(directory.readMarks, marks, host.disk),
 				chat: () => state,
-				serviceState: () => this.#status.serviceState(),
-				status: () => this.#status.status(),
+				serviceState: () => this.status.serviceState(),
+				status: () => this.status.status(),
 				onError: error => replica.fail(error),
 			},
 		});
@@ -185,22 +205,9 @@ export class ChatClients {
 		return this.#shutdownReason ?? voters.refusalReason ?? diskSpace.refusalReason(isStranger);
 	}
 
-	#health(): HealthSnapshot {
-		const {cluster, id} = this.#options;
-		const {replica} = this.#parts.chat;
-		return {
-			status: this.#status.status(),
-			diagnosis: this.#status.diagnosis(),
-			shutdownReason: this.#shutdownReason,
-			lag: this.#status.lag,
-			latency: replica.latency,
-			clockDifferenceMs: replica.clusterClock.differenceMs,
-			certificate: addressOf(cluster, id)!.certificate,
-		};
-	}
-
 	#execute(command: AdminRequest): Promise<CommandResult> {
-		const {commands, replica, voters} = this.#parts.chat;
+		const {chat, host, kill} = this.#parts;
+		const {commands, replica, voters} = chat;
 		if (command.kind === 'listMembers') return commands.listMembers();
 		if (isOperatorCommand(command)) return Promise.resolve(commands.execute(command));
 		const {refusalReason} = voters;
@@ -209,6 +216,6 @@ export class ChatClients {
 				ok: false,
 				reason: `founding the cluster needs the next slots; ${refusalReason}`,
 			});
-		return executeFaultCommand(command, replica, event => this.#status.report([event]));
+		return executeFaultCommand(command, replica, event => this.status.report([event]), kill, host.clock);
 	}
 }

@@ -74,4 +74,4 @@ function listenError(error: unknown, id: ReplicaId, bind: string, port: number):
  * Returns the data directory's absolute path for the handshake, but only if all replicas bind to loopback.
  */
 export const localDirectory = ({cluster, dataDirectory}: Pick<ServerOptions, 'cluster' | 'dataDirectory'>) =>
-	cluster.replicas.every(({bind}) => isLoopback(bind)) ? {directory: resolve(dataDirectory)} : {};
+	cluster.replicas.every(({bind}) => isLoopback(bind)) ? resolve(dataDirectory) : undefined;

@@ -3,7 +3,12 @@ import {AccessLog} from '../../common/access-log.ts';
 import {UserError} from '../../common/errors.ts';
 import {isSystemError, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {createSystemEnvironment, ensureDataDirectory, systemSleptMs} from '../../replication/index.ts';
+import {
+	createSystemEnvironment,
+	ensureDataDirectory,
+	systemHost,
+	systemSleptMs,
+} from '../../replication/index.ts';
 import {addressOf} from '../cluster.ts';
 import {serverCertificate} from '../directory/certificate.ts';
 import {ensureFounded} from '../directory/founding.ts';
@@ -15,10 +20,12 @@ import {openReplicaDirectory} from '../directory/replica-directory.ts';
 import {chooseConnectionLimits} from '../endpoint/connection-limits.ts';
 import {createReplicaHttpServer} from '../endpoint/http-server.ts';
 import {checkWsInternals} from '../endpoint/packet-limits.ts';
+import {SocketClientNetwork} from '../endpoint/socket-client-network.ts';
 import {ChatClients} from './chat-clients.ts';
 import type {RunningChat} from './chat-replica.ts';
 import {startChatReplica} from './chat-replica.ts';
-import {checkAddressBeforeFirstStart, listen} from './listen.ts';
+import {checkAddressBeforeFirstStart, listen, localDirectory} from './listen.ts';
+import {answerMonitoringRequest} from './monitoring/metrics.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** A running chat replica on real files and sockets, serving clients. */
@@ -53,9 +60,12 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	// Peers and clients share one port. It opens only after recovery, so `clients` is set before these
 	// callbacks run.
 	let clients: ChatClients | undefined;
-	const accessLog = new AccessLog(log, network => clients?.onNetworkRefused(network));
-	const {httpServer, quota} = createReplicaHttpServer(connectionLimits, certificate, accessLog, request =>
-		clients?.answerHttp(request),
+	const accessLog = new AccessLog(log, systemHost.clock, network => clients?.onNetworkRefused(network));
+	const {httpServer, quota} = createReplicaHttpServer(
+		connectionLimits,
+		certificate,
+		accessLog,
+		request => clients && answerMonitoringRequest(request, directory.secret, () => clients!.health()),
 	);
 	const system = await createSystemEnvironment({
 		httpServer,
@@ -73,7 +83,7 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 		log,
 		onLocked: path => writeProcessFile(path, {acceptsFaults: options.hasFaultInjection}),
 	});
-	const readMarks = await loadReadMarks(directory.readMarks).catch(async (error: unknown) => {
+	const readMarks = await loadReadMarks(directory.readMarks, system.disk).catch(async (error: unknown) => {
 		await directory.unlock();
 		throw error;
 	});
@@ -98,7 +108,18 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	}
 
 	replica.faults.setLoss(options.loss);
-	clients = new ChatClients(options, {chat, directory, httpServer, quota, accessLog, readMarks});
+	clients = new ChatClients(
+		{...options, localDirectory: localDirectory(options)},
+		{
+			chat,
+			directory,
+			host: system,
+			network: new SocketClientNetwork(httpServer, quota),
+			accessLog,
+			readMarks,
+			kill: () => process.kill(process.pid, 'SIGKILL'),
+		},
+	);
 	// Accept errors such as EMFILE are not fatal; the client will retry.
 	httpServer.on('error', error => log(`cannot accept a connection: ${error.message}`, 'warn'));
 	rememberReplicas(replica, dataDirectory, directory.clusterId);

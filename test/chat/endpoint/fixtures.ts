@@ -9,6 +9,7 @@ import {
 	type EndpointOptions,
 } from '../../../source/chat/endpoint/client-endpoint.ts';
 import {createReplicaHttpServer} from '../../../source/chat/endpoint/http-server.ts';
+import {SocketClientNetwork} from '../../../source/chat/endpoint/socket-client-network.ts';
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
 import type {
@@ -30,6 +31,7 @@ import type {
 	SubmittedRequest,
 } from '../../../source/chat/state/types.ts';
 import type {ClusterIdentity} from '../../../source/replication/index.ts';
+import {systemHost} from '../../../source/replication/index.ts';
 import {proofOf} from '../../../source/replication/wire/authentication.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
@@ -106,8 +108,8 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 		secret,
 		isOpen: true,
 		hasFaultInjection: true,
-		httpServer,
-		quota,
+		host: systemHost,
+		network: new SocketClientNetwork(httpServer, quota),
 		...options,
 		limits: {sweepIntervalMs: 20, ...options.limits},
 		handlers: {

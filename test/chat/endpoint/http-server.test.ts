@@ -4,6 +4,7 @@ import {expect, test} from '@jest/globals';
 import {createReplicaHttpServer, scheduleHandshakes} from '../../../source/chat/endpoint/http-server.ts';
 import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
 import {networksOf} from '../../../source/common/local-address.ts';
+import {systemHost} from '../../../source/replication/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 
 async function start(count: number, scheduler?: WorkScheduler) {
@@ -70,7 +71,7 @@ test.each([
 });
 
 test('schedules handshakes fairly across networks', async () => {
-	const scheduler = new WorkScheduler();
+	const scheduler = new WorkScheduler(systemHost.clock, async () => {});
 	const {dial} = await start(1000, scheduler);
 	const answered: string[] = [];
 	const ask = async (localAddress: string) => {

@@ -7,10 +7,10 @@ import {personOf} from '../../support/person-of.ts';
 test('a list of renamed people that is held back is not rebuilt for every message', () => {
 	const members = new Members();
 	const lists: Array<ReadonlyArray<string | null>> = [];
-	const emit = (_event: string, {people}: RenamedPeople) => lists.push(people.map(({nick}) => nick));
-	const server = {to: () => ({emit})} as never;
 	const publisher = new ProfilePublisher({
-		server,
+		network: {
+			publish: (_rooms, _event, roster) => lists.push((roster as RenamedPeople).people.map(({nick}) => nick)),
+		},
 		isOpen: true,
 		chat: () => ({members}),
 		appliedSlot: () => 1,

@@ -1,19 +1,17 @@
 import {expect, test} from '@jest/globals';
-import type {ClientServer} from '../../../source/chat/endpoint/client-connection.ts';
 import {Publisher} from '../../../source/chat/endpoint/publisher.ts';
 import {type Room, Rooms} from '../../../source/chat/state/rooms.ts';
 import {statusOf} from '../client/fake-replica.ts';
 
 test('throttles a long room list for many clients, but eventually sends the latest one', () => {
 	const sent: Array<readonly Room[]> = [];
-	const server = {to: () => ({emit: (_event: string, list: readonly Room[]) => sent.push(list)})};
 	const list = Array.from({length: 500}, (_, index) => {
 		return {name: `#r${index}`, topic: 'x'.repeat(400), topicBy: 'eve', topicAt: 1};
 	});
 	const rooms = new Rooms(list);
 	const publisher = new Publisher({
-		server: server as unknown as ClientServer,
-		connections: new Map(),
+		network: {publish: (_rooms, _event, list) => sent.push(list as readonly Room[]), isOccupied: () => true},
+		connections: new Set(),
 		chat: () => ({rooms, redacted: new Map()}),
 		status: () => statusOf(0),
 	});

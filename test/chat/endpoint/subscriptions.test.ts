@@ -1,7 +1,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ClientConnection, ClientServer} from '../../../source/chat/endpoint/client-connection.ts';
+import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
 import {SubscriberGroups} from '../../../source/chat/endpoint/subscriber-groups.ts';
 import {Subscriptions} from '../../../source/chat/endpoint/subscriptions.ts';
 import {decodeMessagePage} from '../../../source/chat/protocol/client-codec.ts';
@@ -118,14 +118,10 @@ class LogSimulation {
 		this.written = isWaiting ? Math.max(start, last - 2) : last;
 		this.published = this.written;
 		this.#subscriptions = new SubscriberGroups({
-			server: {
-				to: (room: string) => ({
-					except: (ids: readonly string[]) => ({
-						emit: (_: string, rows: EncodedMessagePage) =>
-							this.#broadcast(room, decodeMessagePage(rows)!, ids),
-					}),
-				}),
-			} as unknown as ClientServer,
+			network: {
+				publish: ([room], _event, rows, except = []) =>
+					this.#broadcast(room!, decodeMessagePage(rows)!, except),
+			},
 			scheduler: {
 				add: (_path, run) => void (this.queuedReads ? this.queuedReads.push(run) : run()),
 				addBroadcast: run => void this.queuedBroadcasts.push(run),
@@ -351,7 +347,7 @@ test('Subscriptions answers the latest request of a subscriber', async () => {
 test('Subscriptions sends nothing beyond a gap in the log', async () => {
 	const received: MessagePage[] = [];
 	const subscriptions = new Subscriptions({
-		server: {} as unknown as ClientServer,
+		network: {publish() {}},
 		room: 'chat',
 		scheduler: {add: (_path, run) => void run(), addBroadcast: () => {}},
 		lastPosition: () => 9,

@@ -1,7 +1,15 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {afterEach, expect, jest, test} from '@jest/globals';
+import {createReplicaHttpServer} from '../../../source/chat/endpoint/http-server.ts';
+import {SocketClientNetwork} from '../../../source/chat/endpoint/socket-client-network.ts';
 import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
+import {systemHost} from '../../../source/replication/index.ts';
 import {pollUntil} from '../../support/wait.ts';
+
+const {httpServer, quota} = createReplicaHttpServer({untrusted: 1, total: 1});
+const network = new SocketClientNetwork(httpServer, quota);
+const createScheduler = (burstMs?: number) =>
+	new WorkScheduler(systemHost.clock, () => network.dispatched(), burstMs);
 
 const spin = (ms: number) => {
 	for (const end = performance.now() + ms; performance.now() < end; );
@@ -21,7 +29,7 @@ afterEach(() => {
 
 test('gives short tasks as much time as a broadcast took', async () => {
 	const advance = simulateClock();
-	const scheduler = new WorkScheduler();
+	const scheduler = createScheduler();
 	let order = '';
 	const work = (name: string, ms: number) => () => {
 		advance(ms);
@@ -34,7 +42,7 @@ test('gives short tasks as much time as a broadcast took', async () => {
 });
 
 test('leaves half of the time for other work, in slices of a few milliseconds', async () => {
-	const scheduler = new WorkScheduler(0);
+	const scheduler = createScheduler(0);
 	const start = performance.now();
 	let done = 0;
 	for (let count = 0; count < 50; count++)
@@ -55,7 +63,7 @@ test('leaves half of the time for other work, in slices of a few milliseconds', 
 test('does not throttle a burst after an idle period', async () => {
 	const advance = simulateClock();
 	const pause = jest.spyOn(globalThis, 'setTimeout');
-	const scheduler = new WorkScheduler(100);
+	const scheduler = createScheduler(100);
 	const work = async (count: number) => {
 		for (let left = count; left > 1; left--) scheduler.add(['10.0.0.1'], () => advance(2));
 		await new Promise<void>(done => scheduler.add(['10.0.0.1'], done));
@@ -67,7 +75,7 @@ test('does not throttle a burst after an idle period', async () => {
 });
 
 test('accounts for deferred work', async () => {
-	const scheduler = new WorkScheduler();
+	const scheduler = createScheduler();
 	let done = 0;
 	for (let count = 0; count < 20; count++) scheduler.add(['10.0.0.1'], () => done++, 1);
 	await nextTurn();
@@ -76,7 +84,7 @@ test('accounts for deferred work', async () => {
 });
 
 test('accounts for work that a packet triggers on the next tick', async () => {
-	const scheduler = new WorkScheduler();
+	const scheduler = createScheduler();
 	let done = 0;
 	const work = () => {
 		spin(2);
@@ -90,7 +98,7 @@ test('accounts for work that a packet triggers on the next tick', async () => {
 });
 
 test("starts no other work until the previous task's promise resolves", async () => {
-	const scheduler = new WorkScheduler();
+	const scheduler = createScheduler();
 	const page = Promise.withResolvers<void>();
 	const other = Promise.withResolvers<void>();
 	let isPageRead = false;
@@ -107,7 +115,7 @@ test("starts no other work until the previous task's promise resolves", async ()
 
 test('does not let newcomers from many networks delay regulars or broadcasts', async () => {
 	simulateClock();
-	const scheduler = new WorkScheduler();
+	const scheduler = createScheduler();
 	let strangers = 0;
 	let isDone = false;
 	const addStranger = (network: string) => {

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import {newNonce} from '../../../source/chat/protocol/nonce.ts';
 import {linkValidForMs} from '../../../source/chat/state/invitation-table.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -41,7 +42,7 @@ class Chat {
 
 	complete(device: string, request: ClientRequest, {word, hasSecret = false}: Rights = {}): Request {
 		const visitor = {device: idOf(device), invitation: word ? idOf(word) : null, isTrusted: hasSecret};
-		return completeRequest(request, visitor, this.state, this.#isOpen) as Request;
+		return completeRequest(request, visitor, this.state, this.#isOpen, newNonce) as Request;
 	}
 
 	/** Returns the denial of a change, or undefined if it was made. */

@@ -176,7 +176,7 @@ export class ChatHost extends ReplicaHost {
 		const sendRequest = (session: Session) => {
 			const request = session.request!;
 			const visitor = {device: session.id, isTrusted: true, invitation: null};
-			const completed = completeRequest(request, visitor, chat.state, true);
+			const completed = completeRequest(request, visitor, chat.state, true, () => randomId(environment));
 			if (typeof completed === 'string') throw new Error(`a request was refused: ${completed}`);
 			const poll = chat.replica.guard(() => {
 				session.onSent(this.id);

@@ -1,5 +1,6 @@
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
+import type {Clock} from '../../../replication/index.ts';
 import type {CommandResult, FaultEvent, FaultRequest} from '../../protocol/events.ts';
 import type {RunningChat} from '../chat-replica.ts';
 
@@ -13,7 +14,10 @@ const healPollMs = 10;
 /** Delay before a `kill` takes effect, so that its event can reach the monitors. */
 const killReportMs = 50;
 
-const sleep = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+type Timers = Pick<Clock, 'now' | 'schedule'>;
+
+const sleep = (clock: Timers, ms: number): Promise<void> =>
+	new Promise(resolve => clock.schedule(resolve, ms));
 
 /**
  * Executes an administrator's fault command on this replica and reports who issued it. Resolves once it has
@@ -23,13 +27,14 @@ export async function executeFaultCommand(
 	command: FaultRequest,
 	replica: FaultTarget,
 	report: (event: FaultEvent) => void,
-	kill: () => void = () => process.kill(process.pid, 'SIGKILL'),
+	kill: () => void,
+	clock: Timers,
 ): Promise<CommandResult> {
 	const reported = {view: Math.max(0, replica.core.view), by: command.by};
 	switch (command.kind) {
 		case 'kill':
 			report({...reported, type: 'faultInjected', fault: command.kind});
-			await sleep(killReportMs);
+			await sleep(clock, killReportMs);
 			kill();
 			return {ok: true};
 		case 'isolate':
@@ -40,7 +45,7 @@ export async function executeFaultCommand(
 			const hole = replica.core.proposer.skippedSlot;
 			replica.heal();
 			report({...reported, type: 'faultInjected', fault: command.kind});
-			return waitForSlot(hole, replica);
+			return waitForSlot(hole, replica, clock);
 		}
 		case 'loss':
 			replica.faults.setLoss(command.probability);
@@ -57,16 +62,16 @@ export async function executeFaultCommand(
 /**
  * Waits until the deliberately skipped slot `hole` has been delivered. A `hole` of 0 means none was skipped.
  */
-async function waitForSlot(hole: Slot, replica: FaultTarget): Promise<CommandResult> {
+async function waitForSlot(hole: Slot, replica: FaultTarget, clock: Timers): Promise<CommandResult> {
 	const {learner} = replica.core;
-	const deadline = performance.now() + healTimeoutMs;
+	const deadline = clock.now() + healTimeoutMs;
 	while (learner.deliveredSlot < hole) {
-		if (performance.now() > deadline)
+		if (clock.now() > deadline)
 			return {
 				ok: false,
 				reason: `the faults were cleared, but slot ${hole} is still a hole: no majority filled it`,
 			};
-		await sleep(healPollMs);
+		await sleep(clock, healPollMs);
 	}
 
 	return {ok: true};

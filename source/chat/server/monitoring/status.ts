@@ -2,6 +2,7 @@ import {countOf} from '../../../common/count-of.ts';
 import type {Logger} from '../../../common/logger.ts';
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
+import type {Clock} from '../../../replication/index.ts';
 import type {ClusterConfig} from '../../cluster.ts';
 import {type Diagnosis, diagnose, type ReplicaFacts} from '../../protocol/diagnosis.ts';
 import {describeOutage} from '../../protocol/diagnosis-text.ts';
@@ -14,6 +15,7 @@ import {isNoOp, slotSummaryOf} from './slot-summary.ts';
 
 type StatusSources = {
 	readonly chat: ChatReplica;
+	readonly clock: Pick<Clock, 'now' | 'time'>;
 	readonly cluster: ClusterConfig;
 	readonly hasFaultInjection: boolean;
 	/** Returns the number of connected clients. */
@@ -42,7 +44,7 @@ const isNew = (ownSlot: Slot): boolean => ownSlot <= 1;
 export class StatusReporter {
 	/** Counters since the process started. */
 	readonly counts = {retriesAnswered: 0, viewsEntered: 0, noOps: 0};
-	readonly #eventThrottle = new EventThrottle(() => performance.now());
+	readonly #eventThrottle = new EventThrottle(() => this.#sources.clock.now());
 	/**
 	 * Tracks catch-up after a start; null once complete. `leaderSlot` is the target, or null until a leader is
 	 * found.
@@ -105,7 +107,7 @@ export class StatusReporter {
 		this.counts.viewsEntered += events.filter(({type}) => type === 'viewEntered').length;
 		const {chat, log, sendEvents} = this.#sources;
 		const {id} = chat.replica.core.options;
-		const at = Date.now();
+		const at = this.#sources.clock.time();
 		const reported = this.#eventThrottle.filter(events.filter(event => this.#isNews(event)));
 		if (reported.length === 0) return;
 		for (const event of reported)
@@ -157,13 +159,13 @@ export class StatusReporter {
 	/** Milliseconds until the monitors need the next status. */
 	get #dueInMs(): number {
 		if (!this.#sources.hasMonitors()) return Number.POSITIVE_INFINITY;
-		return this.#publishedAtMs + maxStatusIntervalMs - performance.now();
+		return this.#publishedAtMs + maxStatusIntervalMs - this.#sources.clock.now();
 	}
 
 	#onWake(): void {
 		this.#reportRecovery();
 		const {appliedSlot} = this.#sources.chat.state;
-		const now = performance.now();
+		const now = this.#sources.clock.now();
 		const hasProgress = appliedSlot !== this.#appliedSlot;
 		// Monitors compare replicas, so report the first progress after an idle period immediately.
 		const isFirst = hasProgress && now - this.#appliedAtMs >= statusIntervalMs;
@@ -268,7 +270,7 @@ export class StatusReporter {
 			...serviceState,
 			...core.status(),
 			id: core.options.id,
-			now: Date.now(),
+			now: this.#sources.clock.time(),
 			messages: position,
 			hash: chat.hash,
 			hashSlot: chat.appliedSlot,
@@ -286,7 +288,7 @@ export class StatusReporter {
 
 	/** Sends the current status to the monitors, if there are any. */
 	#publish(): void {
-		this.#publishedAtMs = performance.now();
+		this.#publishedAtMs = this.#sources.clock.now();
 		if (this.#sources.hasMonitors()) this.#sources.sendStatus(this.status());
 	}
 

@@ -5,6 +5,7 @@ import type {ChatReplica} from '../../../../source/chat/server/chat-replica.ts';
 import {StatusReporter} from '../../../../source/chat/server/monitoring/status.ts';
 import type {Request} from '../../../../source/chat/state/types.ts';
 import type {Heartbeat} from '../../../../source/consensus/index.ts';
+import {systemHost} from '../../../../source/replication/index.ts';
 import type {ReplicaObserver} from '../../../../source/replication/replica/running-replica.ts';
 import {startCluster} from '../test-cluster.ts';
 
@@ -50,6 +51,7 @@ function createReporter(hasMonitors = true) {
 			uptimeMs: () => 0,
 		} as unknown as ChatReplica,
 		cluster: {...defaults, f: 1, open: true, replicas: []},
+		clock: systemHost.clock,
 		hasFaultInjection: true,
 		clients: () => 0,
 		log: (line, level = 'info') => logged.push(`${level} ${line}`),

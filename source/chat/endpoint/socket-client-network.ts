@@ -1,0 +1,121 @@
+import type {Server as HttpServer, IncomingMessage} from 'node:http';
+import type {Server} from 'socket.io';
+import type {ConnectionQuota} from '../../common/connection-quota.ts';
+import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import {paths, type ServerToClient} from '../protocol/events.ts';
+import type {
+	ClientNetwork,
+	ClientSocket,
+	NetworkLimits,
+	PayloadOf,
+	SocketListener,
+} from './client-network.ts';
+import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
+import {closeEngineConnection, MeteredSocket} from './metered-socket.ts';
+import {type EngineConnection, limitPackets, scheduleReads} from './packet-limits.ts';
+import type {WorkScheduler} from './work-scheduler.ts';
+
+/** The real `ClientNetwork`: a socket.io server that handles only its own path of a shared HTTP server. */
+export class SocketClientNetwork implements ClientNetwork {
+	readonly #httpServer: HttpServer;
+	readonly #quota: ConnectionQuota;
+	#server: Server | undefined;
+	/** All open connections, including those that have not joined the namespace. */
+	readonly #engineConnections = new Set<EngineConnection>();
+	/** The listeners of the connections that are in the namespace. */
+	readonly #listeners = new Map<EngineConnection, SocketListener>();
+	#isClosed = false;
+
+	/** `quota` is the connection quota of `httpServer`. */
+	constructor(httpServer: HttpServer, quota: ConnectionQuota) {
+		this.#httpServer = httpServer;
+		this.#quota = quota;
+	}
+
+	listen(
+		accept: (socket: ClientSocket) => SocketListener,
+		scheduler: Pick<WorkScheduler, 'add'>,
+		limits: NetworkLimits,
+	): void {
+		this.#server = createSocketServer(this.#httpServer, {
+			path: paths.clients,
+			maxHttpBufferSize: limits.packetBytes,
+			connectTimeout: limits.helloTimeoutMs,
+			allowRequest: (request, decide) => {
+				const reason = this.#validateConnection(request);
+				decide(reason, reason === undefined);
+			},
+		});
+		this.#restrictEngine(this.#server, scheduler);
+		this.#server.on('connection', socket => {
+			if (this.#isClosed || this.#listeners.has(socket.conn)) {
+				socket.disconnect(true);
+				return;
+			}
+
+			// Drop the client-supplied `auth` object: it can be as large as a packet and lives as long as the
+			// connection.
+			socket.handshake.auth = {};
+			const metered = new MeteredSocket(socket, this.#quota, limits);
+			const listener = accept(metered);
+			this.#listeners.set(socket.conn, listener);
+			socket.on('disconnect', () => this.#listeners.delete(socket.conn));
+			metered.start(listener);
+		});
+	}
+
+	publish<Event extends keyof ServerToClient>(
+		rooms: readonly string[],
+		event: Event,
+		data: PayloadOf<Event>,
+		except: readonly string[] = [],
+	): void {
+		// Given no rooms, socket.io would send to every socket, authenticated or not.
+		if (rooms.length === 0) return;
+		this.#server
+			?.to([...rooms])
+			.except([...except])
+			.emit<string>(event, data);
+	}
+
+	isOccupied(room: string): boolean {
+		return this.#server?.sockets.adapter.rooms.has(room) ?? false;
+	}
+
+	dispatched(): Promise<void> {
+		// socket.io dispatches a packet on the next tick.
+		return new Promise(resolve => process.nextTick(resolve));
+	}
+
+	async close(): Promise<void> {
+		this.#isClosed = true;
+		await Promise.all(
+			Array.from(this.#engineConnections, conn => {
+				conn.close(true);
+				return closeEngineConnection(conn);
+			}),
+		);
+	}
+
+	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
+	#restrictEngine({engine}: Server, scheduler: Pick<WorkScheduler, 'add'>): void {
+		scheduleHandshakes(this.#httpServer, scheduler);
+		engine.use(refuseUpgrade);
+		engine.on('connection', (conn: EngineConnection) => {
+			this.#engineConnections.add(conn);
+			limitPackets(conn, () => this.#listeners.get(conn));
+			scheduleReads(conn, scheduler, () => this.#listeners.get(conn)?.usage);
+			conn.once('close', () => {
+				this.#engineConnections.delete(conn);
+				void closeEngineConnection(conn);
+			});
+		});
+	}
+
+	#validateConnection(request: IncomingMessage): string | undefined {
+		if (this.#isClosed) return 'this replica is stopping';
+		// Browsers always send an Origin header, and our clients never do. Without this check, any web page could
+		// reach the cluster through a visitor's browser.
+		return request.headers.origin === undefined ? undefined : 'web pages may not connect';
+	}
+}
