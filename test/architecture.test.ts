@@ -292,6 +292,7 @@ describe('the screen', () => {
 		'source/chat/protocol/diagnosis.ts',
 		'source/chat/protocol/event-text.ts',
 		'source/chat/protocol/events.ts',
+		'source/chat/protocol/limits.ts',
 		'source/chat/protocol/target-validation.ts',
 	];
 

@@ -4,6 +4,7 @@ import {describe, expect, test} from '@jest/globals';
 import {commands} from '../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
 import {tunables} from '../source/chat/cluster.ts';
+import {clientEvents, serverEvents} from '../source/chat/protocol/schemas.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {commandsMatching, slashNames} from '../source/screen/slash-commands.ts';
@@ -147,9 +148,7 @@ describe('messages', () => {
 	});
 
 	test('docs/protocol.md names every event of the wire protocol', () => {
-		const events = [
-			...matchesOf(/^\t(\w+): \(\w+: .*\) => void;$/gm, textOf('source/chat/protocol/events.ts')),
-		];
+		const events = Object.keys({...clientEvents, ...serverEvents});
 		events.push(...matchesOf(/^ \* {3}(\w+) +\w+ -> /gm, textOf('source/replication/wire/peer-events.ts')));
 		expect(events).toEqual(expect.arrayContaining(['submit', 'storageLost']));
 		const protocol = textOf('docs/protocol.md');

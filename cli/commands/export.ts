@@ -1,7 +1,7 @@
 import {once} from 'node:events';
 import {type ReadPart, readParts} from '../../source/chat/client/log-reads.ts';
 import {confirmedLength} from '../../source/chat/monitor/monitor-report.ts';
-import {roomPattern} from '../../source/chat/protocol/events.ts';
+import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {annotatedText} from '../../source/chat/state/amendments.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';

@@ -1,5 +1,5 @@
 import {describeDevice} from '../../source/chat/client/describe-devices.ts';
-import type {MemberList, OpenInvitation} from '../../source/chat/protocol/member-list.ts';
+import type {MemberList, OpenInvitation} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import {maxAwayLength} from '../../source/chat/protocol/events.ts';
-import {decodeRangeRequest} from '../../source/chat/protocol/reading-codec.ts';
+import {decodeRangeRequest} from '../../source/chat/protocol/client-codec.ts';
+import {maxAwayLength} from '../../source/chat/protocol/limits.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';

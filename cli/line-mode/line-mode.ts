@@ -9,12 +9,8 @@ import {readMentions} from '../../source/chat/client/mentions.ts';
 import {nicksOf} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {
-	maxTextBytes,
-	type Presence,
-	type Profile,
-	type ReadRequest,
-} from '../../source/chat/protocol/events.ts';
+import type {Presence, Profile, ReadRequest} from '../../source/chat/protocol/events.ts';
+import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
 import {
 	isPrivate,

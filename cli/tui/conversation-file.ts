@@ -3,7 +3,7 @@ import {dirname} from 'node:path';
 import * as v from 'valibot';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
-import {roomPattern} from '../../source/chat/protocol/events.ts';
+import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';

@@ -1,5 +1,5 @@
 import {UserError} from '../common/errors.ts';
-import {nickRule} from './protocol/events.ts';
+import {nickRule} from './protocol/limits.ts';
 import {validateNick} from './protocol/nick-validation.ts';
 
 /** The type of a command-line value. `parse` returns undefined if the text is not a valid value. */

@@ -1,7 +1,8 @@
 import {hash} from 'node:crypto';
 import type {ReplicaId} from '../consensus/index.ts';
 import {defaultSettings} from '../replication/index.ts';
-import {type KnownReplicas, maxTextBytes, nickPattern, sessionIdPattern} from './protocol/events.ts';
+import type {KnownReplicas} from './protocol/events.ts';
+import {maxTextBytes, nickPattern, sessionIdPattern} from './protocol/limits.ts';
 
 /** A replica's address. Clients and peers connect to `host`; the replica listens on `bind`. */
 export type ReplicaAddress = {

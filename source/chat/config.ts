@@ -20,7 +20,7 @@ import {
 	tunables,
 	wildcardAddresses,
 } from './cluster.ts';
-import {nickPattern, nickRule} from './protocol/events.ts';
+import {nickPattern, nickRule} from './protocol/limits.ts';
 import {isWord} from './protocol/nonce.ts';
 
 /** The environment variable that allows cluster.json to override the constants, for tests. */

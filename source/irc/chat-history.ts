@@ -1,5 +1,5 @@
 import {findFirst, type ReadPart, readMatching} from '../chat/client/log-reads.ts';
-import {roomPattern} from '../chat/protocol/events.ts';
+import {roomPattern} from '../chat/protocol/limits.ts';
 import {privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {UserError} from '../common/errors.ts';

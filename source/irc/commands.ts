@@ -1,5 +1,6 @@
 import type {SubmitResult} from '../chat/client/session.ts';
-import {maxAwayLength, type Presence, roomPattern} from '../chat/protocol/events.ts';
+import type {Presence} from '../chat/protocol/events.ts';
+import {maxAwayLength, roomPattern} from '../chat/protocol/limits.ts';
 import {mainRoom, type Room, targetOf, toRoomName} from '../chat/state/rooms.ts';
 import type {Denial, Destination} from '../chat/state/types.ts';
 import {safeLine} from '../common/safe-text.ts';

@@ -1,5 +1,5 @@
 import type {ReadRequest} from '../chat/protocol/events.ts';
-import {maxSearchLength, roomPattern} from '../chat/protocol/events.ts';
+import {maxSearchLength, roomPattern} from '../chat/protocol/limits.ts';
 import {isLoad, loadRoom, privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {searchable, searchWords} from '../common/searchable.ts';

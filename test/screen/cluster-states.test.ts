@@ -1,7 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
-import {decodeStatus, maxCount} from '../../source/chat/protocol/client-codec.ts';
+import {serverDecoders} from '../../source/chat/protocol/client-codec.ts';
+import {maxCount} from '../../source/chat/protocol/limits.ts';
 import {hasQuorum} from '../../source/screen/cluster-view.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import type {ScreenView} from '../../source/screen/screen-size.ts';
@@ -141,7 +142,7 @@ const arbitraryStatus = fc
 			views: fc.array(count, {maxLength: 40}),
 		}),
 	})
-	.map(change => decodeStatus(statusOf(0, change)));
+	.map(change => serverDecoders.status(statusOf(0, change)));
 
 test('arbitrary numbers in a replica status do not crash the TUI', () => {
 	fc.assert(

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {renderScreen} from '../../cli/tui/components/render-screen.tsx';
-import {maxTextBytes} from '../../source/chat/protocol/events.ts';
+import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {parseInline} from '../../source/chat/text/markdown.ts';
 import {withoutHiddenLinks} from '../../source/screen/message-text/hidden-links.ts';
 import {splitMessage} from '../../source/screen/message-text/outgoing.ts';

@@ -1,7 +1,7 @@
 import {isDeepStrictEqual} from 'node:util';
+import {clientDecoders} from '../protocol/client-codec.ts';
 import type {Presence, ReadMarks} from '../protocol/events.ts';
-import {decodePresence, maxPeoplePerClient} from '../protocol/presence-codec.ts';
-import {decodeReadMarks, maxReadMarks} from '../protocol/read-marks-codec.ts';
+import {maxPeoplePerClient, maxReadMarks} from '../protocol/limits.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /** The minimum time between updates, since a gateway's presence list can change many times per second. */
@@ -55,6 +55,6 @@ class Announcement<Item> {
 }
 
 export const announcePresence = () =>
-	new Announcement<Presence>('presence', decodePresence, maxPeoplePerClient);
+	new Announcement<Presence>('presence', clientDecoders.presence, maxPeoplePerClient);
 export const announceReadMarks = () =>
-	new Announcement<ReadMarks[number]>('readMarks', decodeReadMarks, maxReadMarks);
+	new Announcement<ReadMarks[number]>('readMarks', clientDecoders.readMarks, maxReadMarks);

@@ -2,25 +2,7 @@ import {noAnswer} from '../../common/sockets/address.ts';
 import {type Cancel, isValidProof, randomId} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {challengeHandshake, clusterIdOf} from '../protocol/authentication.ts';
-import {
-	decodeChallenge,
-	decodeCommandResult,
-	decodeConfirmResponse,
-	decodeEvents,
-	decodeHashResponse,
-	decodeMessagePage,
-	decodePeopleDenied,
-	decodeProfile,
-	decodeRedactions,
-	decodeRefused,
-	decodeReplicas,
-	decodeResults,
-	decodeRooms,
-	decodeRoster,
-	decodeServiceState,
-	decodeStatus,
-	decodeWelcome,
-} from '../protocol/client-codec.ts';
+import {serverDecoders} from '../protocol/client-codec.ts';
 import {describeDenial, describeDifferentSecret, isDenial} from '../protocol/event-text.ts';
 import {
 	type Challenge,
@@ -30,9 +12,6 @@ import {
 	secretDiffers,
 	type Welcome,
 } from '../protocol/events.ts';
-import {decodePeople} from '../protocol/presence-codec.ts';
-import {decodeReadMarks} from '../protocol/read-marks-codec.ts';
-import {decodeReadAnswer} from '../protocol/reading-codec.ts';
 import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import type {Channel, ClientEnvironment} from './client-environment.ts';
@@ -40,26 +19,13 @@ import type {ConnectionFailure} from './connection-failure.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 import {systemClientEnvironment} from './system-client-environment.ts';
 
-/** Decoders for the events that a replica sends after its welcome. */
-const decoders = {
-	results: decodeResults,
-	messages: decodeMessagePage,
-	read: decodeReadAnswer,
-	people: decodePeople,
-	serviceState: decodeServiceState,
-	peopleDenied: decodePeopleDenied,
-	profile: decodeProfile,
-	roster: decodeRoster,
-	readMarks: decodeReadMarks,
-	rooms: decodeRooms,
-	redacted: decodeRedactions,
-	replicas: decodeReplicas,
-	status: decodeStatus,
-	events: decodeEvents,
-	hash: decodeHashResponse,
-	confirmed: decodeConfirmResponse,
-	commandResult: decodeCommandResult,
-};
+/** `decoders` is for the events that a replica sends after its welcome. */
+const {
+	challenge: decodeChallenge,
+	welcome: decodeWelcome,
+	refused: decodeRefused,
+	...decoders
+} = serverDecoders;
 type Decoders = typeof decoders;
 
 /** A validated and decoded event from a replica. */

@@ -1,11 +1,11 @@
 import {UserError} from '../../common/errors.ts';
+import {clientDecoders} from '../protocol/client-codec.ts';
 import {
 	type MessageRange,
 	maxConcurrentReads,
 	type NumberedRead,
 	type ReadRequest,
 } from '../protocol/events.ts';
-import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ReplicaConnection} from './connection.ts';
 
@@ -64,7 +64,7 @@ export class LogReads {
 		if (this.#isClosed || before <= after + 1) return Promise.resolve(emptyRange(after));
 		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
 		const numbered = {...request, id: this.#nextId++};
-		if (!decodeNumberedRead(JSON.parse(JSON.stringify(numbered))))
+		if (!clientDecoders.read(JSON.parse(JSON.stringify(numbered))))
 			return Promise.reject(new TypeError(`invalid read request: ${JSON.stringify(request)}`));
 		const result = Promise.withResolvers<MessageRange>();
 		this.#waiting.push({request: numbered, result, state: 'unsent'});

@@ -1,7 +1,7 @@
 import {closeSync, mkdirSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/regular-file.ts';
-import {decodeReplicas} from '../protocol/client-codec.ts';
+import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 
 /**
@@ -36,7 +36,7 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
  */
 export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
-		return decodeReplicas(JSON.parse(readAndClose(openRegularSync(path))));
+		return serverDecoders.replicas(JSON.parse(readAndClose(openRegularSync(path))));
 	} catch (error) {
 		return ignoreUnlessSpecial(error);
 	}

@@ -1,7 +1,7 @@
 import {ignoreUnlessSpecial} from '../../common/regular-file.ts';
 import {type Disk, decodeChecksummed, encodeChecksummed, writeAtomically} from '../../replication/index.ts';
+import {decodeDeviceReadMarks} from '../protocol/client-codec.ts';
 import type {DeviceReadMarks} from '../protocol/events.ts';
-import {decodeDeviceReadMarks} from '../protocol/read-marks-codec.ts';
 
 /** Loads the saved read marks. They are not critical, so an unreadable file is treated as empty. */
 export async function loadReadMarks(path: string, disk: Disk): Promise<DeviceReadMarks> {

@@ -5,37 +5,31 @@ import type {Cancel, ClusterIdentity, Host} from '../../replication/index.ts';
 import {proofOf, randomId} from '../../replication/index.ts';
 import {challengeHandshake} from '../protocol/authentication.ts';
 import {
+	clientDecoders,
 	createRejection,
-	decodeAttachSessions,
-	decodeConfirmRequest,
-	decodeDetachSessions,
-	decodeFaultCommand,
-	decodeHashRequest,
-	decodeHello,
+	decodeDeviceReadMarks,
 	decodeOtherHello,
+	decodePeerPeople,
 	decodeRequests,
-	decodeSubscribe,
 	type EndpointHello,
 	encodeResult,
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
 import {describeDifferentSecret} from '../protocol/event-text.ts';
-import type {
-	AdminRequest,
-	Challenge,
-	CommandResult,
-	DeviceReadMarks,
-	HashResponse,
-	Rejection,
-	ServiceState,
-	Status,
+import {
+	type AdminRequest,
+	type Challenge,
+	type CommandResult,
+	type DeviceReadMarks,
+	type HashResponse,
+	isOperatorCommand,
+	type Rejection,
+	type ServiceState,
+	type Status,
+	secretDiffers,
 } from '../protocol/events.ts';
-import {isOperatorCommand, secretDiffers} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
-import {decodePeerPeople, decodePresence} from '../protocol/presence-codec.ts';
-import {decodeDeviceReadMarks, decodeReadMarks} from '../protocol/read-marks-codec.ts';
-import {decodeNumberedRead} from '../protocol/reading-codec.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
@@ -136,17 +130,21 @@ export class ClientEndpoint {
 		Object.entries({
 			hello: createEventHandler(
 				[null],
-				value => decodeHello(value) ?? decodeOtherHello(value),
+				value => clientDecoders.hello(value) ?? decodeOtherHello(value),
 				(connection, hello) => this.#onHello(connection, hello),
 			),
-			attachSessions: createEventHandler(['client'], decodeAttachSessions, (connection, sessions) => {
-				const owner = this.#sessionRouter.attach(connection, sessions);
-				if (!owner) return;
-				this.#profiles.send(connection, owner);
-				// A gateway that was disconnected has missed the moment at which its user lost access.
-				if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);
-			}),
-			detachSessions: createEventHandler(['client'], decodeDetachSessions, (connection, indexes) =>
+			attachSessions: createEventHandler(
+				['client'],
+				clientDecoders.attachSessions,
+				(connection, sessions) => {
+					const owner = this.#sessionRouter.attach(connection, sessions);
+					if (!owner) return;
+					this.#profiles.send(connection, owner);
+					// A gateway that was disconnected has missed the moment at which its user lost access.
+					if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);
+				},
+			),
+			detachSessions: createEventHandler(['client'], clientDecoders.detachSessions, (connection, indexes) =>
 				this.#sessionRouter.detach(connection, indexes),
 			),
 			submit: createEventHandler(
@@ -154,30 +152,34 @@ export class ClientEndpoint {
 				(rows, {sessionIds}) => decodeRequests(rows, sessionIds),
 				(connection, requests) => this.#onSubmit(connection, requests),
 			),
-			subscribe: createEventHandler(['client'], decodeSubscribe, (connection, {after, hasLoads}) =>
+			subscribe: createEventHandler(['client'], clientDecoders.subscribe, (connection, {after, hasLoads}) =>
 				this.#subscriptions.subscribe(connection, after, hasLoads),
 			),
-			read: createEventHandler(['client'], decodeNumberedRead, (connection, request) => {
+			read: createEventHandler(['client'], clientDecoders.read, (connection, request) => {
 				void this.#logReader.answer(connection, request);
 			}),
-			presence: createEventHandler(['client'], decodePresence, (connection, people) =>
+			presence: createEventHandler(['client'], clientDecoders.presence, (connection, people) =>
 				this.#presence.setClient(connection, people),
 			),
-			readMarks: createEventHandler(['client'], decodeReadMarks, ({visitor}, marks) =>
+			readMarks: createEventHandler(['client'], clientDecoders.readMarks, ({visitor}, marks) =>
 				this.readMarks.addFromClient(visitor!, marks),
 			),
-			hash: createEventHandler(allRoles, decodeHashRequest, ({socket}, {slot}) => {
+			hash: createEventHandler(allRoles, clientDecoders.hash, ({socket}, {slot}) => {
 				socket.emit('hash', this.#handlers.hash(slot));
 			}),
-			confirm: createEventHandler(['monitor'], decodeConfirmRequest, (connection, {round}) => {
+			confirm: createEventHandler(['monitor'], clientDecoders.confirm, (connection, {round}) => {
 				connection.cancelConfirm();
 				connection.cancelConfirm = this.#handlers.confirm(slot =>
 					connection.socket.emit('confirmed', {round, slot}),
 				);
 			}),
-			faultCommand: createEventHandler([null, ...allRoles], decodeFaultCommand, (connection, command) => {
-				void this.#onFaultCommand(connection, command);
-			}),
+			faultCommand: createEventHandler(
+				[null, ...allRoles],
+				clientDecoders.faultCommand,
+				(connection, command) => {
+					void this.#onFaultCommand(connection, command);
+				},
+			),
 		}),
 	);
 	/**

@@ -1,6 +1,6 @@
 import {isDeepStrictEqual} from 'node:util';
 import type {DeviceReadMarks, ReadMarks} from '../protocol/events.ts';
-import {maxReaders, maxReadMarks} from '../protocol/read-marks-codec.ts';
+import {maxReaders, maxReadMarks} from '../protocol/limits.ts';
 import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';

@@ -1,23 +1,11 @@
 import * as v from 'valibot';
 import {type ClientSnapshot, ClientStore} from '../client/client-store.ts';
 import {indexOfPosition, isMessage, isOmission, isUnloaded} from '../client/message-history.ts';
-import {
-	count,
-	createDecoder,
-	decodeEvents,
-	decodeMessagePage,
-	decodeRedactions,
-	decodeRooms,
-	decodeServiceState,
-	decodeStatus,
-	encodeMessagePage,
-	id,
-	maxCount,
-	reason,
-	replicaIdsSchema,
-} from '../protocol/client-codec.ts';
+import {decodeMessagePage, encodeMessagePage} from '../protocol/client-codec.ts';
 import type {MessagePage, ReplicaEvent} from '../protocol/events.ts';
-import {decodePeople} from '../protocol/presence-codec.ts';
+import {maxCount} from '../protocol/limits.ts';
+import {count, createDecoder, id, ids, reason} from '../protocol/schema-parts.ts';
+import {serverEvents} from '../protocol/schemas.ts';
 import {isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {keptEvents, type MonitorSnapshot, MonitorStore} from './monitor-store.ts';
@@ -105,13 +93,7 @@ export class RecordingEncoder {
 	}
 }
 
-/** Wraps one of the wire decoders as a schema. */
-const decodedBy = <T>(decode: (value: unknown) => T | undefined) =>
-	v.pipe(
-		v.unknown(),
-		v.transform(decode),
-		v.custom<T>(value => value !== undefined),
-	);
+const page = v.pipe(v.unknown(), v.transform(decodeMessagePage), v.custom<MessagePage>(Boolean));
 /** A time or duration in milliseconds. */
 const time = v.pipe(v.number(), v.minValue(0), v.maxValue(maxCount));
 /** A string that is sanitized for display. */
@@ -133,11 +115,11 @@ const replica = v.object({
 	address: text,
 	state: v.picklist(['unknown', 'up', 'electing', 'behind', 'down']),
 	sinceMs: time,
-	status: v.nullable(decodedBy(decodeStatus)),
+	status: v.nullable(serverEvents.status),
 	lastSeenAt: v.nullable(time),
 	roundTripMs: v.nullable(time),
 	isConnected: v.boolean(),
-	reachedBy: replicaIdsSchema,
+	reachedBy: ids,
 	description: text,
 	killedBy: v.nullable(text),
 	isStarting: v.boolean(),
@@ -148,7 +130,7 @@ const agreement = v.object({
 	state: v.picklist(['identical', 'diverged', 'unknown']),
 	comparedAt: v.nullable(count),
 	hashes: v.array(v.object({id, hash: text})),
-	leftOut: replicaIdsSchema,
+	leftOut: ids,
 	description: text,
 });
 const tone = v.picklist(['plain', 'accent', 'good', 'warn', 'bad']);
@@ -167,17 +149,17 @@ const change = v.partial(
 		recording: v.literal(format),
 		connection,
 		demo,
-		serviceState: decodedBy(decodeServiceState),
-		people: decodedBy(decodePeople),
-		rooms: decodedBy(decodeRooms),
-		redacted: decodedBy(decodeRedactions),
-		messages: decodedBy(decodeMessagePage),
+		serviceState: serverEvents.serviceState,
+		people: serverEvents.people,
+		rooms: serverEvents.rooms,
+		redacted: serverEvents.redacted,
+		messages: page,
 		/** New versions of earlier messages. */
-		revised: decodedBy(decodeMessagePage),
+		revised: page,
 		replicas: v.pipe(v.array(replica), v.minLength(1), v.maxLength(100)),
 		agreement,
 		throughput: v.object({perSecond: count, history: v.pipe(v.array(count), v.maxLength(60))}),
-		events: decodedBy(decodeEvents),
+		events: serverEvents.events,
 	}),
 );
 const decodeLine = createDecoder(v.strictTuple([count, change]));

@@ -1,5 +1,5 @@
 import {rememberLast} from '../../common/remember-last.ts';
-import {nickPattern, nickRule} from './events.ts';
+import {nickPattern, nickRule} from './limits.ts';
 
 /** Returns the reason why a nick is invalid, or undefined if it is valid. */
 export const validateNick = rememberLast((nick: string): string | undefined => {

@@ -1,7 +1,5 @@
 import type {Presence} from './events.ts';
-
-/** The maximum number of rooms listed in one user's presence. */
-export const maxRoomsPerPerson = 50;
+import {maxRoomsPerPerson} from './limits.ts';
 
 /** The comparator that sorts presence lists by nick. */
 export const byNick = (one: Presence, other: Presence): number => (one.nick < other.nick ? -1 : 1);

@@ -3,9 +3,8 @@ import {rememberLast} from '../../common/remember-last.ts';
 import {mainRoom, toRoomName} from '../state/rooms.ts';
 import {emojiNames, type Target} from '../state/types.ts';
 import {describeDenial} from './event-text.ts';
-import {nickPattern, roomPattern} from './events.ts';
+import {maxTopicBytes, nickPattern, roomPattern} from './limits.ts';
 
-export const maxTopicBytes = 400;
 export const emojiRule = `a reaction is one of: ${emojiNames.join(' ')}`;
 
 const isRoomName = rememberLast(

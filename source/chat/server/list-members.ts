@@ -1,4 +1,4 @@
-import type {MemberList} from '../protocol/member-list.ts';
+import type {MemberList} from '../protocol/events.ts';
 import {invitationDenial} from '../state/invitation-table.ts';
 import type {Members} from '../state/members.ts';
 

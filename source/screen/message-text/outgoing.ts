@@ -1,4 +1,4 @@
-import {maxTextBytes} from '../../chat/protocol/events.ts';
+import {maxTextBytes} from '../../chat/protocol/limits.ts';
 import {parseLines} from '../../chat/text/markdown.ts';
 import {graphemesOf} from '../text-rows.ts';
 

@@ -1,5 +1,5 @@
 import {nick as nickType} from '../../chat/argument-types.ts';
-import {maxAwayLength} from '../../chat/protocol/events.ts';
+import {maxAwayLength} from '../../chat/protocol/limits.ts';
 import {programName} from '../../common/program-name.ts';
 import {connectionText, isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';

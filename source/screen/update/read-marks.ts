@@ -1,4 +1,5 @@
-import {type ReadMarks, roomPattern} from '../../chat/protocol/events.ts';
+import type {ReadMarks} from '../../chat/protocol/events.ts';
+import {roomPattern} from '../../chat/protocol/limits.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';

@@ -1,10 +1,10 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {PresenceTable} from '../../../source/chat/endpoint/presence-table.ts';
+import {decodePeerPeople, serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
-import {decodePeerPeople, decodePeople} from '../../../source/chat/protocol/presence-codec.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {connectClient, connectMonitor, secret, startEndpoint} from './fixtures.ts';
@@ -99,7 +99,7 @@ describe('PresenceTable', () => {
 
 		const {own, all} = table.lists(1);
 		expect(decodePeerPeople(own)).toEqual(own);
-		expect(decodePeople(all)).toEqual(all);
+		expect(serverDecoders.people(all)).toEqual(all);
 	});
 
 	test('merges the rooms of several connections, and shows away only if all are away', () => {

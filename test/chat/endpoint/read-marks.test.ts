@@ -4,7 +4,7 @@ import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
 import type {DeviceReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
-import {maxReaders} from '../../../source/chat/protocol/read-marks-codec.ts';
+import {maxReaders} from '../../../source/chat/protocol/limits.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {connectClient, startEndpoint} from './fixtures.ts';
 

@@ -1,13 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import * as wire from '../../../source/chat/protocol/client-codec.ts';
-import {type IndexedResult, type MessagePage, maxTextBytes} from '../../../source/chat/protocol/events.ts';
-import {
-	decodePeerPeople,
-	decodePeople,
-	decodePresence,
-} from '../../../source/chat/protocol/presence-codec.ts';
-import {decodeDeviceReadMarks, decodeReadMarks} from '../../../source/chat/protocol/read-marks-codec.ts';
+import type {IndexedResult, MessagePage} from '../../../source/chat/protocol/events.ts';
+import {maxCount, maxTextBytes} from '../../../source/chat/protocol/limits.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
 import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
@@ -15,7 +10,7 @@ import {hostile} from '../../common/hostile-text.ts';
 
 const client = fc.stringMatching(/^[0-9a-f]{32}$/);
 const digest = fc.stringMatching(/^[0-9a-f]{64}$/);
-const count = fc.maxSafeNat().map(value => Math.min(value, wire.maxCount));
+const count = fc.maxSafeNat().map(value => Math.min(value, maxCount));
 const number = count.map(value => Math.max(value, 1));
 const view = fc.oneof(count, fc.constant(-1));
 const id = fc.nat({max: 8});
@@ -126,7 +121,7 @@ const events: Record<
 	[decode: (value: unknown) => unknown, valid: fc.Arbitrary<unknown>, encode?: (decoded: unknown) => unknown]
 > = {
 	hello: [
-		wire.decodeHello,
+		wire.clientDecoders.hello,
 		fc.oneof(
 			fc.record({
 				role: fc.constantFrom('client', 'monitor'),
@@ -140,7 +135,7 @@ const events: Record<
 		),
 	],
 	attachSessions: [
-		wire.decodeAttachSessions,
+		wire.clientDecoders.attachSessions,
 		fc.record({secrets: fc.array(fc.string({minLength: 16, maxLength: 128}), {maxLength: 5})}),
 	],
 	submit: [
@@ -161,22 +156,22 @@ const events: Record<
 		),
 		encodeRequests,
 	],
-	subscribe: [wire.decodeSubscribe, fc.record({after: count})],
-	hashRequest: [wire.decodeHashRequest, fc.record({slot: count})],
+	subscribe: [wire.clientDecoders.subscribe, fc.record({after: count})],
+	hashRequest: [wire.clientDecoders.hash, fc.record({slot: count})],
 	faultCommand: [
-		wire.decodeFaultCommand,
+		wire.clientDecoders.faultCommand,
 		fc.oneof(
 			fc.record({by: nick, kind: fc.constantFrom('kill', 'isolate', 'heal')}),
 			fc.record({by: nick, kind: fc.constant('skip'), slot: fc.option(number)}),
 			fc.record({by: nick, kind: fc.constant('loss'), probability: fc.double({min: 0, max: 1, noNaN: true})}),
 		),
 	],
-	challenge: [wire.decodeChallenge, fc.record({...identity, version, id, nonce})],
+	challenge: [wire.serverDecoders.challenge, fc.record({...identity, version, id, nonce})],
 	welcome: [
-		wire.decodeWelcome,
+		wire.serverDecoders.welcome,
 		fc.record({id, proof: fc.option(digest), serviceState, hasFaultInjection: fc.boolean()}),
 	],
-	refused: [wire.decodeRefused, reason],
+	refused: [wire.serverDecoders.refused, reason],
 	results: [
 		wire.decodeResults,
 		fc.array(
@@ -222,28 +217,28 @@ const events: Record<
 			})),
 		encodeMessages,
 	],
-	presence: [decodePresence, people],
-	people: [decodePeople, fc.record({people, isComplete: fc.boolean()})],
-	peerPeople: [decodePeerPeople, fc.record({connected: people, lost: people})],
-	serviceState: [wire.decodeServiceState, serviceState],
-	readMarks: [decodeReadMarks, readMarks],
+	presence: [wire.clientDecoders.presence, people],
+	people: [wire.serverDecoders.people, fc.record({people, isComplete: fc.boolean()})],
+	peerPeople: [wire.decodePeerPeople, fc.record({connected: people, lost: people})],
+	serviceState: [wire.serverDecoders.serviceState, serviceState],
+	readMarks: [wire.clientDecoders.readMarks, readMarks],
 	peopleReadMarks: [
-		decodeDeviceReadMarks,
+		wire.decodeDeviceReadMarks,
 		fc.array(fc.tuple(fc.constantFrom('0'.repeat(32), 'ab'.repeat(16)), readMarks), {maxLength: 5}),
 	],
-	detachSessions: [wire.decodeDetachSessions, fc.array(count, {maxLength: 5})],
+	detachSessions: [wire.clientDecoders.detachSessions, fc.array(count, {maxLength: 5})],
 	redacted: [
-		wire.decodeRedactions,
+		wire.serverDecoders.redacted,
 		fc.array(fc.tuple(fc.integer({min: 1, max: 99}), fc.constantFrom('ann', 'Bob-7'))),
 	],
 	rooms: [
-		wire.decodeRooms,
+		wire.serverDecoders.rooms,
 		fc.array(
 			fc.record({name: fc.constantFrom('#ops', '#main'), topic: text, topicBy: reason, topicAt: count}),
 		),
 	],
 	status: [
-		wire.decodeStatus,
+		wire.serverDecoders.status,
 		fc.record({
 			...selfReport,
 			isSuspecting: fc.boolean(),
@@ -274,14 +269,14 @@ const events: Record<
 			counts: fc.record({retriesAnswered: count, viewsEntered: count, noOps: count}),
 		}),
 	],
-	events: [wire.decodeEvents, fc.array(replicaEvent, {maxLength: 5})],
+	events: [wire.serverDecoders.events, fc.array(replicaEvent, {maxLength: 5})],
 	hashResponse: [
-		wire.decodeHashResponse,
+		wire.serverDecoders.hash,
 		fc.record({slot: count, hash: fc.option(digest), appliedSlot: count, position: count}),
 	],
-	confirmResponse: [wire.decodeConfirmResponse, fc.record({round: count, slot: count})],
+	confirmResponse: [wire.serverDecoders.confirmed, fc.record({round: count, slot: count})],
 	commandResult: [
-		wire.decodeCommandResult,
+		wire.serverDecoders.commandResult,
 		fc.oneof(
 			fc.record({ok: fc.constant(true), slot: number}, {requiredKeys: ['ok']}),
 			fc.record({ok: fc.constant(false), reason, slot: number}, {requiredKeys: ['ok', 'reason']}),
@@ -439,9 +434,9 @@ test('rejects rows of the wrong length, and rows of clients that are not attache
 });
 
 test('rejects fault commands without a valid nick', () => {
-	expect(wire.decodeFaultCommand({kind: 'kill', by: 'ta'})).toEqual({kind: 'kill', by: 'ta'});
+	expect(wire.clientDecoders.faultCommand({kind: 'kill', by: 'ta'})).toEqual({kind: 'kill', by: 'ta'});
 	for (const by of [undefined, '', 'two words', 'a'.repeat(17), '\u001b[31m'])
-		expect(wire.decodeFaultCommand({kind: 'kill', by})).toBeUndefined();
+		expect(wire.clientDecoders.faultCommand({kind: 'kill', by})).toBeUndefined();
 });
 
 test('rejects messages that are out of order or outside the range of the page', () => {
@@ -472,8 +467,8 @@ test('rejects messages that are out of order or outside the range of the page', 
 test('stops at the first invalid item of a list', () => {
 	let secondItemReads = 0;
 	const invalidItems = Object.defineProperty([0, 0], 1, {get: () => secondItemReads++});
-	expect(wire.decodeAttachSessions({secrets: invalidItems})).toBeUndefined();
-	expect(wire.decodeEvents(invalidItems)).toBeUndefined();
+	expect(wire.clientDecoders.attachSessions({secrets: invalidItems})).toBeUndefined();
+	expect(wire.serverDecoders.events(invalidItems)).toBeUndefined();
 	expect(wire.decodeRequests(invalidItems, attached)).toBeUndefined();
 	expect(secondItemReads).toBe(0);
 });
@@ -481,7 +476,9 @@ test('stops at the first invalid item of a list', () => {
 test('the presence of a user in too many rooms is truncated to the first rooms', () => {
 	const rooms = Array.from({length: 51}, (_, index) => `#${index}`);
 	const people = [{nick: 'ann', rooms, away: null}];
-	expect(decodePresence(people)).toEqual([{nick: 'ann', rooms: rooms.slice(0, 50), away: null}]);
+	expect(wire.clientDecoders.presence(people)).toEqual([
+		{nick: 'ann', rooms: rooms.slice(0, 50), away: null},
+	]);
 });
 
 test('names with letters from a newer Unicode version do not invalidate a list', () => {
@@ -489,12 +486,12 @@ test('names with letters from a newer Unicode version do not invalidate a list',
 	const later = '\u0378';
 	const [ann, eve] = ['ann', later].map(nick => ({nick, rooms: ['#main', `#${later}`], away: null}));
 	const people = [ann, eve];
-	expect(decodePeerPeople({connected: people, lost: []})).toEqual({connected: people, lost: []});
-	expect(decodePeople({people, isComplete: true})).toEqual({people, isComplete: true});
+	expect(wire.decodePeerPeople({connected: people, lost: []})).toEqual({connected: people, lost: []});
+	expect(wire.serverDecoders.people({people, isComplete: true})).toEqual({people, isComplete: true});
 	// A replica drops names with unknown letters sent by its own clients, as it cannot check for lookalikes.
-	expect(decodePresence(people)).toEqual([{nick: 'ann', rooms: ['#main'], away: null}]);
+	expect(wire.clientDecoders.presence(people)).toEqual([{nick: 'ann', rooms: ['#main'], away: null}]);
 	const room = {name: `#${later}`, topic: '', topicBy: '', topicAt: 0};
-	expect(wire.decodeRooms([room])).toEqual([room]);
+	expect(wire.serverDecoders.rooms([room])).toEqual([room]);
 });
 
 describe('validateRequest', () => {
@@ -551,9 +548,9 @@ test('a malicious replica cannot inject terminal escapes or out-of-range numbers
 	const client = '0'.repeat(32);
 	const decodeRow = (...row: readonly unknown[]) =>
 		wire.decodeMessagePage({after: 0, end: 1, isLive: true, messages: [row]})?.messages.length;
-	expect(
-		decodeRow(1, 1, client, 1, client, 'bob', 'x'.repeat(maxTextBytes), wire.maxCount, {room: '#ops'}),
-	).toBe(1);
+	expect(decodeRow(1, 1, client, 1, client, 'bob', 'x'.repeat(maxTextBytes), maxCount, {room: '#ops'})).toBe(
+		1,
+	);
 	const lies = [
 		[1, 1, client, 1, client, 'bob', 'in a room', 1, {room: '#\u001b]0;owned\u0007'}],
 		[1, 1, client, 1, client, 'bob', 'x'.repeat(maxTextBytes + 1), 1],
@@ -563,12 +560,12 @@ test('a malicious replica cannot inject terminal escapes or out-of-range numbers
 	];
 	for (const row of lies) expect([row, decodeRow(...row)]).toEqual([row, undefined]);
 	const long = 'x'.repeat(1001);
-	expect(wire.decodeRefused(long)).toBeUndefined();
+	expect(wire.serverDecoders.refused(long)).toBeUndefined();
 	expect(wire.decodeResults([[0, 1, 1, 'refused', long]])).toBeUndefined();
 	for (const [, text, shown] of hostile) {
 		const line = shown.replaceAll('\n', '⏎');
-		expect(wire.decodeRefused(text)).toBe(line);
-		expect(wire.decodeCommandResult({ok: false, reason: text})).toEqual({ok: false, reason: line});
+		expect(wire.serverDecoders.refused(text)).toBe(line);
+		expect(wire.serverDecoders.commandResult({ok: false, reason: text})).toEqual({ok: false, reason: line});
 		expect(wire.decodeResults([[0, 1, 1, 'refused', text]])).toMatchObject([{reason: line}]);
 	}
 });

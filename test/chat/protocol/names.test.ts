@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import unhomoglyph from 'unhomoglyph';
-import {nickPattern} from '../../../source/chat/protocol/events.ts';
+import {nickPattern} from '../../../source/chat/protocol/limits.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {validateNick} from '../../../source/chat/protocol/nick-validation.ts';
 import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';

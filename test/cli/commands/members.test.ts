@@ -1,7 +1,7 @@
 import {mkdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import type {MemberList} from '../../../source/chat/protocol/member-list.ts';
+import type {MemberList} from '../../../source/chat/protocol/events.ts';
 import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 

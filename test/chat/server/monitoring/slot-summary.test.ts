@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {decodeStatus} from '../../../../source/chat/protocol/client-codec.ts';
+import {serverDecoders} from '../../../../source/chat/protocol/client-codec.ts';
 import {slotSummaryOf} from '../../../../source/chat/server/monitoring/slot-summary.ts';
 import type {ChatJournalEntry} from '../../../../source/chat/state/types.ts';
 import {noOp, type Slot} from '../../../../source/consensus/index.ts';
@@ -46,12 +46,12 @@ test('marks slots that a snapshot covers, and returns at most 128 slots', () => 
 test('can be decoded from a status, and invalid summaries are refused', () => {
 	const slotStates = statesOf([accepted(0, 1), decided(1), accepted(3, 3)]);
 	const status = statusOf(1, {slotStates});
-	expect(decodeStatus(JSON.parse(JSON.stringify(status)))).toEqual(status);
+	expect(serverDecoders.status(JSON.parse(JSON.stringify(status)))).toEqual(status);
 	for (const wrong of [
 		{...slotStates, states: 'X'},
 		{...slotStates, from: 0},
 		{...slotStates, views: [-2]},
 		{...slotStates, states: 'E'.repeat(1001)},
 	])
-		expect(decodeStatus({...status, slotStates: wrong})).toBeUndefined();
+		expect(serverDecoders.status({...status, slotStates: wrong})).toBeUndefined();
 });

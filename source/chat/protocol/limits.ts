@@ -1,0 +1,34 @@
+/** The maximum length of a message text, in UTF-8 bytes. */
+export const maxTextBytes = 4096;
+export const nickPattern =
+	/^(?=.*[\p{L}\p{N}])(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,16}$/u;
+/** Describes `nickPattern` for error messages. The pattern also excludes invisible characters. */
+export const nickRule = '1 to 16 letters, digits, _ or -';
+/** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
+export const maxSearchLength = 100;
+/** The maximum length of an away message, in UTF-16 code units. */
+export const maxAwayLength = 200;
+export const roomPattern = /^#(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,31}$/u;
+/**
+ * A lenient pattern for nicks, rooms and conversations that a replica has already validated. The strict
+ * patterns would be unsafe here, because Node versions disagree on which characters are letters.
+ */
+export const checkedNamePattern = /^[#@]?[\w\u00a1-\ud7ff\ue000-\u{10ffff}-]{1,31}$/u;
+/** The format of a session id; see `sessionIdOf`. */
+export const sessionIdPattern = /^[0-9a-f]{32}$/;
+export const userNamePattern = /^[\w.-]{1,16}$/;
+/** The maximum length of an IRC real name, in UTF-16 code units. */
+export const maxRealNameLength = 100;
+export const maxTopicBytes = 400;
+/** The maximum number of rooms listed in one user's presence. */
+export const maxRoomsPerPerson = 50;
+/** The maximum number of users on one connection. Only gateways have more than one. */
+export const maxPeoplePerClient = 1000;
+/** The maximum number of read marks per user. Those with the highest positions are kept. */
+export const maxReadMarks = 50;
+/** The maximum number of devices whose read marks are kept, chosen so that all marks fit in one packet. */
+export const maxReaders = 1000;
+/** How many slots on either side of a slot its `SlotReport` covers. */
+export const slotsAround = 250;
+/** The upper bound for slots, positions and timestamps, low enough that arithmetic on them stays exact. */
+export const maxCount = 2 ** 50;
