@@ -4,10 +4,9 @@ import {describeConnection} from '../../source/chat/client/connection-state.ts';
 import {diagnoseCluster, healthOf} from '../../source/chat/monitor/cluster-health.ts';
 import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {Outage, Warning} from '../../source/chat/protocol/diagnosis.ts';
-import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
+import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {noFaults} from './fault-kinds.ts';
-import type {RunningChatReplica} from './running-chat-replica.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation, type SimulationOptions} from './simulation.ts';
 import {msPerUnit, tickMs} from './world.ts';
@@ -21,11 +20,11 @@ class ObservedCluster {
 	readonly monitor: MonitorStore;
 	/** The lines of all replicas' logs. */
 	readonly log: string[] = [];
-	readonly #reporters = new Map<RunningChatReplica, StatusReporter>();
 
 	constructor(options: SimulationOptions = {}) {
 		const faults = {...noFaults, messageDelay: [2, 2], controlDelay: [2, 2], writeDelay: [1, 1]} as const;
 		this.simulation = new Simulation(1, 3, faults, {...timeouts, skipHoldTicks: 1200, ...options});
+		this.simulation.onLogLine = (id, line, level) => this.log.push(`${level} r${id} ${line}`);
 		this.monitor = new MonitorStore(this.simulation.cluster.replicas, 0);
 	}
 
@@ -56,24 +55,7 @@ class ObservedCluster {
 
 	replica(id: ReplicaId): StatusReporter | undefined {
 		const run = this.simulation.machines[id]!.currentRun;
-		if (!run?.isStarted) return undefined;
-		if (!this.#reporters.has(run)) {
-			const reporter = new StatusReporter({
-				chat: run.chat,
-				clock: {now: run.chat.uptimeMs, time: run.chat.uptimeMs},
-				cluster: this.simulation.cluster,
-				hasFaultInjection: true,
-				clients: () => 0,
-				log: (line, level = 'info') => this.log.push(`${level} r${id} ${line}`),
-				hasMonitors: () => false,
-				sendEvents() {},
-				sendStatus() {},
-			});
-			this.#reporters.set(run, reporter);
-			reporter.start();
-		}
-
-		return this.#reporters.get(run);
+		return run?.isStarted ? run.status : undefined;
 	}
 
 	get health() {

@@ -7,6 +7,8 @@ import {Random} from '../../source/simulation/random.ts';
 import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 
 export const dataDirectory = '/data';
+/** The secret of every simulated cluster. */
+export const clusterSecret = Buffer.alloc(32, 1);
 const maxFounders = 9;
 const storageIdBytes = 16;
 
@@ -16,14 +18,12 @@ const storageIdBytes = 16;
 export const storageIdOf = (id: ReplicaId, number: number): string =>
 	`${id}${String(number).padStart(4, '0')}`.padStart(2 * storageIdBytes, '0');
 
-/**
- * The files that `createCluster` writes for the replicas 0 to `founders` - 1. The secret is always the same.
- */
+/** The files that `createCluster` writes for the replicas 0 to `founders` - 1. */
 async function createFiles(founders: number): Promise<Image> {
 	const ids = Array.from({length: founders}, (_, id) => id);
 	const storageIds = ids.map(id => Buffer.from(storageIdOf(id, 0), 'hex'));
 	const randomBytes = (length: number) =>
-		length === storageIdBytes ? storageIds.shift()! : Buffer.alloc(length, 1);
+		length === storageIdBytes ? storageIds.shift()! : Buffer.alloc(length, clusterSecret);
 	const disk = new SimulatedDisk(new Random(0), new Map());
 	await createCluster({...systemHost, disk, randomBytes}, dataDirectory, ids);
 	return disk.contents();

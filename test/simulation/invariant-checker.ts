@@ -83,6 +83,8 @@ export class InvariantChecker {
 	readonly messageTexts: string[] = [''];
 	/** The number of requests acknowledged to clients. */
 	acknowledgedCount = 0;
+	/** Whether clients report their requests. If not, only consensus, logs and states are checked. */
+	readonly checksClients: boolean;
 	/** The voters of each epoch. */
 	readonly #configurations: Configuration[];
 	/**
@@ -132,7 +134,8 @@ export class InvariantChecker {
 	readonly #logEnds = [0];
 	#highestAcknowledged = 0;
 
-	constructor(first: Configuration) {
+	constructor(first: Configuration, checksClients = true) {
+		this.checksClients = checksClients;
 		this.#configurations = [first];
 		for (const {id, storageId} of first.voters) this.onStorageChanged(id, storageId);
 	}
@@ -312,7 +315,7 @@ export class InvariantChecker {
 		this.agreement(slot, text);
 		if (this.decided.has(slot)) return;
 		this.decidedByAMajority(slot, text);
-		this.validity(slot, value);
+		if (this.checksClients) this.validity(slot, value);
 		this.decided.set(slot, text);
 		for (const request of value.requests) {
 			if (request.type !== 'openSession' || !request.opener) continue;
@@ -338,17 +341,22 @@ export class InvariantChecker {
 		return this.#submissions.get(text)!.findLast(({request}) => request.client === client)!;
 	}
 
-	/** Checks a chat message the first time that any replica applies it. */
-	#onMessage(message: ChatMessage) {
+	#checkMessage(message: ChatMessage) {
 		const {slot, position, text} = message;
 		this.exactlyOnce(position, text);
 		const {request, acknowledgedBefore} = this.#submissionOf(message);
 		this.sessionOrder(slot, request);
 		this.realTimeOrder(position, text, acknowledgedBefore);
-		this.messageTexts[position] = text;
 		this.#positions.set(text, position);
 		this.authorsAreTrue(message, request);
 		this.referencesAreAllowed(message);
+	}
+
+	/** Checks a chat message the first time that any replica applies it. */
+	#onMessage(message: ChatMessage) {
+		const {position, text} = message;
+		if (this.checksClients) this.#checkMessage(message);
+		this.messageTexts[position] = text;
 		this.#messages.set(position, message);
 		this.notAppliedMeansNever(text);
 		const reference = message.target?.reference;
@@ -429,7 +437,8 @@ export class InvariantChecker {
 	 * was acknowledged before the reference was submitted is known, whichever replica receives the reference.
 	 */
 	declinedForAReason({request: {client, session, target}, acknowledgedBefore}: Submission, denial: Denial) {
-		const {position} = target!.reference!;
+		if (!target?.reference) return;
+		const {position} = target.reference;
 		const original = this.#messages.get(position);
 		if (!original || position > acknowledgedBefore) return;
 		const person = this.#personOf(client, session);

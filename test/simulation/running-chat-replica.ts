@@ -6,8 +6,8 @@ import {createRejection} from '../../source/chat/protocol/client-codec.ts';
 import type {Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
-import {type ChatReplica, type RunningChat, startChatReplica} from '../../source/chat/server/chat-replica.ts';
-import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
+import type {ChatReplica, ChatReplicaOptions, RunningChat} from '../../source/chat/server/chat-replica.ts';
+import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import type {ChatInput, ClientRequest, Request, RequestResult} from '../../source/chat/state/types.ts';
 import {
@@ -49,7 +49,6 @@ export class RunningChatReplica {
 	readonly #machine: ReplicaMachine;
 	readonly #process: SimulatedProcess;
 	#chat: ChatReplica | undefined;
-	/** Supplies the service state for clients. It is never started, because there are no monitors. */
 	#status: StatusReporter | undefined;
 	/** The clients that have sent requests to this run, and receive its results, by session id. */
 	readonly #clients = new Map<string, SimulatedClient>();
@@ -86,6 +85,10 @@ export class RunningChatReplica {
 
 	get chat(): ChatReplica {
 		return this.#chat!;
+	}
+
+	get status(): StatusReporter {
+		return this.#status!;
 	}
 
 	/** The whole chat log. */
@@ -154,7 +157,7 @@ export class RunningChatReplica {
 
 	async #start(skipSlots: readonly Slot[]): Promise<RunningChat> {
 		const simulation = this.#simulation;
-		const {checker, cluster} = simulation;
+		const {checker, clientNetwork, cluster, endpointLimits} = simulation;
 		const {disk, id, storageId} = this.#machine;
 		const {environment} = this.#process;
 		disk.onSynced = (path, content) => this.#onSynced(path, content);
@@ -163,26 +166,22 @@ export class RunningChatReplica {
 		};
 		const host = {...environment, randomBytes: () => Buffer.from(storageId, 'hex')};
 		const directory = await openReplicaDirectory({dataDirectory, id, host});
-		const chat = await startChatReplica(environment, directory, {
+		const options: ChatReplicaOptions = {
 			cluster,
 			id,
 			skipSlots,
 			listener: this.#createListener(),
 			traceCore: this.#createTracer(await this.#readCachedSlot()),
-			log: line => this.#onLogLine(line),
-		});
+			log: (line, level = 'info') => this.#onLogLine(line, level),
+		};
+		const {chat, clients} = await clientNetwork.startServer(
+			this.#process,
+			directory,
+			options,
+			endpointLimits,
+		);
 		this.#chat = chat;
-		this.#status = new StatusReporter({
-			chat,
-			cluster,
-			clock: environment.clock,
-			hasFaultInjection: false,
-			clients: () => this.#clients.size,
-			log() {},
-			hasMonitors: () => false,
-			sendEvents() {},
-			sendStatus() {},
-		});
+		this.#status = clients.status;
 		this.#recoveredSlot = chat.state.appliedSlot;
 		checker.statesAreEqual(id, chat.state.state());
 		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
@@ -208,8 +207,8 @@ export class RunningChatReplica {
 		return undefined;
 	}
 
-	#onLogLine(line: string): void {
-		this.#simulation.onLogLine(this.#machine.id, line);
+	#onLogLine(line: string, level: string): void {
+		this.#simulation.onLogLine(this.#machine.id, line, level);
 		if (line.includes('torn write')) this.#simulation.cover('a torn write was discarded');
 		else if (/damaged|differs|cannot be used/.test(line))
 			this.#simulation.checker.noFalseAlarm(this.#machine.id, line);

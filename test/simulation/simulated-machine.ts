@@ -1,10 +1,7 @@
 import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
 import {hostOf} from './faulty-links.ts';
-import {msPerUnit, tickMs, type World} from './world.ts';
-
-/** Wall-clock time at the start of a simulation, in Unix milliseconds. */
-const startTimeMs = 1_790_000_000_000;
+import {tickMs, type World} from './world.ts';
 
 /**
  * Options for a crash. In a power cut only synced data is sure to survive, and `damage` may corrupt even
@@ -50,13 +47,14 @@ export class SimulatedMachine {
 
 	/** Creates a process. Its syncs take no time until `slowDownSyncs` is called. */
 	spawn(): SimulatedProcess {
-		const {eventQueue, faults, network, random} = this.#world;
+		const {clientNetwork, faults, network, random} = this.#world;
+		clientNetwork.onBoot(this.id);
 		this.process = new SimulatedProcess({
 			network,
 			host: hostOf(this.id),
 			disk: this.disk,
 			random,
-			time: () => startTimeMs + eventQueue.now * msPerUnit + this.clockSkewMs,
+			time: () => this.#world.timeMs + this.clockSkewMs,
 			clockRate: 1 + faults.drift * (2 * random.next() - 1),
 			timerLatenessMs: () => (this.#world.faults.drift > 0 ? random.below(tickMs) : 0),
 		});
@@ -76,6 +74,7 @@ export class SimulatedMachine {
 
 	crash({isNoticed = true, isPowerCut = false, damage}: Crash = {}): void {
 		this.process?.kill(isNoticed);
+		if (this.process) this.#world.clientNetwork.onCrash(this.id, isNoticed);
 		this.process = undefined;
 		this.isDiskStalled = false;
 		this.#syncs.clear();

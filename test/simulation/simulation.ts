@@ -1,5 +1,6 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {defaults} from '../../source/chat/cluster.ts';
+import type {EndpointLimits} from '../../source/chat/endpoint/limits.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../source/chat/state/log-version.ts';
 import type {ClientRequest} from '../../source/chat/state/types.ts';
@@ -40,6 +41,11 @@ export type SimulationOptions = Partial<Settings> & {
 	readonly sessions?: number;
 	/** The replicas from 0 to `founders` - 1 start with a vote; the others join. Default: all. */
 	readonly founders?: number;
+	/** Whether anyone may read and write without an invitation. Default: true. */
+	readonly open?: boolean;
+	readonly endpointLimits?: Partial<EndpointLimits>;
+	/** See `InvariantChecker.checksClients`. Default: true. */
+	readonly checksClients?: boolean;
 };
 
 /** A small segment size, so that a journal spans many segments. */
@@ -50,12 +56,13 @@ const segmentBytes = 2048;
  */
 export class Simulation extends World {
 	/** Called with every line that a replica logs. */
-	onLogLine: (id: ReplicaId, line: string) => void = () => {};
+	onLogLine: (id: ReplicaId, line: string, level: string) => void = () => {};
 	readonly checker: InvariantChecker;
 	readonly replicas: number;
 	readonly founders: number;
 	readonly options: Settings;
 	readonly cluster: ClusterConfig;
+	readonly endpointLimits: Partial<EndpointLimits>;
 	readonly machines: readonly ReplicaMachine[];
 	readonly clients: SimulatedClient[] = [];
 	readonly coverageTracker = new CoverageTracker(this);
@@ -79,7 +86,15 @@ export class Simulation extends World {
 		options: SimulationOptions = {},
 	) {
 		super(seed, replicas, faults);
-		const {sessions = 100, founders = replicas, ...settings} = options;
+		const {
+			sessions = 100,
+			founders = replicas,
+			open = true,
+			endpointLimits = {},
+			checksClients = true,
+			...settings
+		} = options;
+		this.endpointLimits = endpointLimits;
 		this.replicas = replicas;
 		this.founders = founders;
 		this.options = {...defaultSettings, ...settings};
@@ -90,11 +105,11 @@ export class Simulation extends World {
 			checkpointBytes: faults.checkpointBytes,
 			f: (replicas - 1) / 2,
 			replicas: this.ids.map(id => ({id, host: hostOf(id), port: 1, bind: hostOf(id)})),
-			open: true,
+			open,
 		};
 		const voters = this.ids.slice(0, founders).map(id => ({id, storageId: storageIdOf(id, 0)}));
 		const next = {epoch: 0, voters};
-		this.checker = new InvariantChecker(next);
+		this.checker = new InvariantChecker(next, checksClients);
 		this.checker.decided.set(1, encodeValue({at: 0, requests: [createVersionRequest()], next}));
 		this.machines = this.ids.map(id => new ReplicaMachine(this, id));
 		this.links.onArrival = (from, to, packet) =>

@@ -2,6 +2,7 @@ import {setImmediate as nextTurn} from 'node:timers/promises';
 import {EventQueue, unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
+import {SimulatedClientNetwork} from './client-network/simulated-client-network.ts';
 import type {FaultProfile} from './fault-kinds.ts';
 import {FaultyLinks} from './faulty-links.ts';
 import {Trace} from './trace.ts';
@@ -11,6 +12,8 @@ import {Trace} from './trace.ts';
  */
 export const msPerUnit = 5;
 export const tickMs = unitsPerTick * msPerUnit;
+/** Wall-clock time at the start of a simulation, in Unix milliseconds. */
+const startTimeMs = 1_790_000_000_000;
 
 /** The time, randomness and network of one simulation, whichever application runs in it. */
 export class World {
@@ -21,6 +24,7 @@ export class World {
 	readonly ids: readonly number[];
 	readonly links: FaultyLinks;
 	readonly network: SimulatedNetwork;
+	readonly clientNetwork = new SimulatedClientNetwork(this);
 	faults: FaultProfile;
 	/** The number of packets and requests that have reached a process, plus the number of sudden faults. */
 	eventCount = 0;
@@ -39,6 +43,11 @@ export class World {
 			after: (ms: number, run: () => void) => eventQueue.schedule(Math.ceil(ms / msPerUnit), run),
 		};
 		this.network = new SimulatedNetwork(timeline, this.links);
+	}
+
+	/** The true wall-clock time, in Unix milliseconds. */
+	get timeMs(): number {
+		return startTimeMs + this.eventQueue.now * msPerUnit;
 	}
 
 	/** Simulated time in ticks, for the trace. */
