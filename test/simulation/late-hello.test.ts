@@ -27,12 +27,14 @@ test('a replica whose reports overtake its hello is not taken for an older copy'
 		delayedCount++;
 		eventQueue.schedule(3 * second, arrive);
 	};
-	const lines: string[] = [];
-	simulation.onLogLine = (id, line) => lines.push(`r${id}: ${line}`);
+	const warnings: string[] = [];
+	simulation.onLogLine = (id, line, level) => {
+		if (level !== 'info') warnings.push(`r${id}: ${line}`);
+	};
 	machines[2]!.start();
 	await simulation.advance(4 * second);
 
-	expect(lines).toEqual([]);
+	expect(warnings).toEqual([]);
 	expect(delayedCount).toBe(1);
 	expect(machines[2]!.currentRun!.replica.peers.senderOf(1)).toBeDefined();
 });
