@@ -8,8 +8,8 @@ import {
 	type EndpointHandlers,
 	type EndpointOptions,
 } from '../../../source/chat/endpoint/client-endpoint.ts';
-import {createReplicaHttpServer} from '../../../source/chat/endpoint/http-server.ts';
-import {SocketClientNetwork} from '../../../source/chat/endpoint/socket-client-network.ts';
+import {createReplicaHttpServer} from '../../../source/chat/endpoint/sockets/http-server.ts';
+import {SocketClientNetwork} from '../../../source/chat/endpoint/sockets/socket-client-network.ts';
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
 import type {

@@ -1,7 +1,7 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
 import {afterEach, expect, jest, test} from '@jest/globals';
-import {createReplicaHttpServer} from '../../../source/chat/endpoint/http-server.ts';
-import {SocketClientNetwork} from '../../../source/chat/endpoint/socket-client-network.ts';
+import {createReplicaHttpServer} from '../../../source/chat/endpoint/sockets/http-server.ts';
+import {SocketClientNetwork} from '../../../source/chat/endpoint/sockets/socket-client-network.ts';
 import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
 import {systemHost} from '../../../source/replication/index.ts';
 import {pollUntil} from '../../support/wait.ts';

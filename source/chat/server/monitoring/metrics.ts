@@ -3,7 +3,7 @@ import type {IncomingMessage} from 'node:http';
 import {isLoopback} from '../../../common/local-address.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {Durations, ReplicaLatency} from '../../../replication/index.ts';
-import type {PlainAnswer} from '../../endpoint/http-server.ts';
+import type {PlainAnswer} from '../../endpoint/sockets/http-server.ts';
 import {isMetricsToken} from '../../protocol/authentication.ts';
 import type {Diagnosis} from '../../protocol/diagnosis.ts';
 import {describeOutage, describeWarning} from '../../protocol/diagnosis-text.ts';

@@ -1,19 +1,19 @@
 import type {Server as HttpServer, IncomingMessage} from 'node:http';
 import type {Server} from 'socket.io';
-import type {ConnectionQuota} from '../../common/connection-quota.ts';
-import {createSocketServer} from '../../common/sockets/socket-server.ts';
-import {paths, type ServerToClient} from '../protocol/events.ts';
+import type {ConnectionQuota} from '../../../common/connection-quota.ts';
+import {createSocketServer} from '../../../common/sockets/socket-server.ts';
+import {paths, type ServerToClient} from '../../protocol/events.ts';
 import type {
 	ClientNetwork,
 	ClientSocket,
 	NetworkLimits,
 	PayloadOf,
 	SocketListener,
-} from './client-network.ts';
+} from '../client-network.ts';
+import type {WorkScheduler} from '../work-scheduler.ts';
 import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
 import {closeEngineConnection, MeteredSocket} from './metered-socket.ts';
 import {type EngineConnection, limitPackets, scheduleReads} from './packet-limits.ts';
-import type {WorkScheduler} from './work-scheduler.ts';
 
 /** The real `ClientNetwork`: a socket.io server that handles only its own path of a shared HTTP server. */
 export class SocketClientNetwork implements ClientNetwork {

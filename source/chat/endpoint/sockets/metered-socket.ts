@@ -1,7 +1,7 @@
 import type {Socket} from 'socket.io';
-import type {ConnectionQuota} from '../../common/connection-quota.ts';
-import type {ServerToClient} from '../protocol/events.ts';
-import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from './client-network.ts';
+import type {ConnectionQuota} from '../../../common/connection-quota.ts';
+import type {ServerToClient} from '../../protocol/events.ts';
+import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
 import {type EngineConnection, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 
 /** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */

@@ -1,11 +1,11 @@
 import {createServer, type IncomingMessage, type RequestListener, type Server} from 'node:http';
 import {createServer as createEncryptedServer, Server as EncryptedServer} from 'node:https';
 import type {Socket} from 'node:net';
-import type {AccessLog} from '../../common/access-log.ts';
-import {ConnectionQuota} from '../../common/connection-quota.ts';
-import {networksOf} from '../../common/local-address.ts';
+import type {AccessLog} from '../../../common/access-log.ts';
+import {ConnectionQuota} from '../../../common/connection-quota.ts';
+import {networksOf} from '../../../common/local-address.ts';
+import type {WorkScheduler} from '../work-scheduler.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
-import type {WorkScheduler} from './work-scheduler.ts';
 
 const timeouts = {headersTimeout: 5000, requestTimeout: 10_000, connectionsCheckingInterval: 1000};
 

@@ -1,6 +1,6 @@
-import {UserError} from '../../common/errors.ts';
-import type {Logger} from '../../common/logger.ts';
-import type {ClusterConfig} from '../cluster.ts';
+import {UserError} from '../../../common/errors.ts';
+import type {Logger} from '../../../common/logger.ts';
+import type {ClusterConfig} from '../../cluster.ts';
 
 /**
  * File descriptors reserved for storage, peers and Node itself: about twice what a cluster of seven needs.

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import * as ws from 'ws';
-import {checkWsInternals} from '../../../source/chat/endpoint/packet-limits.ts';
+import {checkWsInternals} from '../../../../source/chat/endpoint/sockets/packet-limits.ts';
 
 const installed = ws as unknown as NonNullable<Parameters<typeof checkWsInternals>[0]>;
 

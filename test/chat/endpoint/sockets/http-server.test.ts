@@ -1,11 +1,14 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, type Socket} from 'node:net';
 import {expect, test} from '@jest/globals';
-import {createReplicaHttpServer, scheduleHandshakes} from '../../../source/chat/endpoint/http-server.ts';
-import {WorkScheduler} from '../../../source/chat/endpoint/work-scheduler.ts';
-import {networksOf} from '../../../source/common/local-address.ts';
-import {systemHost} from '../../../source/replication/index.ts';
-import {onCleanup} from '../../support/cleanup.ts';
+import {
+	createReplicaHttpServer,
+	scheduleHandshakes,
+} from '../../../../source/chat/endpoint/sockets/http-server.ts';
+import {WorkScheduler} from '../../../../source/chat/endpoint/work-scheduler.ts';
+import {networksOf} from '../../../../source/common/local-address.ts';
+import {systemHost} from '../../../../source/replication/index.ts';
+import {onCleanup} from '../../../support/cleanup.ts';
 
 async function start(count: number, scheduler?: WorkScheduler) {
 	const {httpServer, quota} = createReplicaHttpServer({untrusted: count, total: 1000});
