@@ -196,6 +196,38 @@ test('replicas take time, randomness and files from their environment, so that t
 	]);
 });
 
+test('clients and endpoints reach the system only through adapters, so that the simulator can run them', () => {
+	const globals =
+		/(?<![.#])\b(?:Date|Math\.random|performance|process|crypto|set(?:Timeout|Interval|Immediate)|AbortSignal\.timeout)\b|\bnewWord\(\)/;
+	const importedNames = /^import \{[^}]*\b(?:random(?:Bytes|Int|UUID)|newNonce|systemHost|systemDisk)\b/m;
+	const modules =
+		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!address|key-pin)/;
+	const parts = [
+		'client',
+		'endpoint',
+		'directory/read-marks-file.ts',
+		'server/chat-clients.ts',
+		'server/monitoring',
+	];
+	const users = within(...parts.map(name => `source/chat/${name}`))
+		.filter(path => !path.startsWith('source/chat/endpoint/sockets/'))
+		.filter(
+			path =>
+				globals.test(codeOf(path)) ||
+				importedNames.test(codeOf(path)) ||
+				importsOf(path).some(name => modules.test(name)),
+		);
+	expect(users).toEqual([
+		// Only the nonce of an administrator's handshake comes from the system.
+		'source/chat/client/credentials.ts',
+		// These implement the real environment.
+		'source/chat/client/system-client-environment.ts',
+		'source/chat/client/system-clock.ts',
+		// This file answers HTTP requests.
+		'source/chat/server/monitoring/metrics.ts',
+	]);
+});
+
 /** Matches the APIs and keywords that would make a step nondeterministic or asynchronous. */
 const nondeterministic =
 	/\b(?:Date|Math\.random|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|console|globalThis|Intl|localeCompare|async|await|Promise)\b/g;

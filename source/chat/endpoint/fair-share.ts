@@ -1,6 +1,5 @@
 import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
-import type {ClientConnection} from './client-connection.ts';
 
 export type Standings = Pick<Members, 'isMember' | 'isRegular'>;
 
@@ -17,7 +16,7 @@ const regularsPrefix = 'regulars of ';
  */
 export function shareOf(
 	{device, isBehindGateway, isTrusted, person}: Visitor,
-	{networks}: Pick<ClientConnection, 'networks'>,
+	{networks}: {readonly networks: readonly string[]},
 	members: Standings,
 ): readonly string[] {
 	if (isTrusted || members.isMember(person)) return [person, device];
