@@ -1207,7 +1207,7 @@ const clientMutants: readonly Mutant[] = [
 			'a sent message can be withdrawn after a disconnection',
 			'test chat/client/client does not withdraw a sent message while it is disconnected',
 			'if (this.#messageAttempts > 0) return false;',
-			'if (this.sentAt !== null) return false;',
+			"if (this.#messageAttempts > 0 && this.#sessionClient.store.getSnapshot().connection.state === 'online') return false;",
 		],
 		[
 			'a retry gets a new sequence number',
@@ -1284,7 +1284,7 @@ const clientMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/client/client.ts', [
 		'a request is not retried after a busy result',
 		'test chat/client/client retries a request on the same connection',
-		'this.#retryBusyRequests();',
+		'this.#requests.retryBusyRequests();',
 	]),
 ];
 

@@ -10,7 +10,7 @@ export type ReplicaSelectorOptions = {
 	readonly environment: ClientEnvironment;
 	/** Returns the configuration with the current replica list. */
 	readonly cluster: () => ClusterConfig;
-	readonly credentials: () => Credentials;
+	readonly credentials: Credentials;
 	readonly via: ReplicaId;
 	/** Called for each new connection. Unanswered requests must be resent on it. */
 	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
@@ -174,8 +174,8 @@ export class ReplicaSelector {
 			environment: this.#options.environment,
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
-			secret: this.#options.credentials().secret,
-			hello: challenge => helloOf('client', this.#options.credentials(), challenge, address.certificate),
+			secret: this.#options.credentials.secret,
+			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
 			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
 			onWelcome: welcome => this.#onWelcome(connection, welcome),
 			// Events need no filtering by connection: all others are closed on their welcome or when they are

@@ -1,7 +1,8 @@
-import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {assert, type ReplicaId, type Slot} from '../../consensus/index.ts';
 import {validateRequest} from '../protocol/client-codec.ts';
 import {describeDenial, isDenial} from '../protocol/event-text.ts';
 import type {IndexedResult} from '../protocol/events.ts';
+import {validateNick} from '../protocol/nick-validation.ts';
 import {sessionIdOf} from '../protocol/nonce.ts';
 import {resultIdOf} from '../state/requests.ts';
 import type {
@@ -61,18 +62,27 @@ export type SessionClient = {
 	readonly store: ClientStore;
 };
 
-type QueuedMessage = {
-	/** The message text, or null if this entry only opens the session as `nick` or makes a `change`. */
-	readonly text: string | null;
-	readonly change?: AdminChange | DeviceChange;
-	readonly nick?: string;
-	/** Set if `nick` becomes the person's nick. */
-	readonly isRename?: true;
-	readonly target?: Destination | undefined;
+/** What a user has asked of a session. Each operation takes as many requests as it needs, possibly none. */
+type Operation = MessageOperation | ControlOperation;
+
+type MessageOperation = {
+	readonly type: 'message';
+	readonly text: string;
+	readonly target: Destination | undefined;
+	/** The message's key in the store, if it is tracked there. */
+	readonly key: number | undefined;
 	readonly onResult: (result: SubmitResult) => void;
-	/** The message's key in the store, or 0 if it is untracked. */
-	readonly key: number;
 };
+
+type ControlOperation = {readonly onDone: (failure: OpenFailure | undefined) => void} & (
+	| {readonly type: 'open'; readonly nick: string | undefined}
+	| {readonly type: 'rename'; readonly nick: string}
+	| {readonly type: 'change'; readonly change: AdminChange | DeviceChange}
+);
+
+/** Returns the nick that an operation asks for, if it does not simply use the session's. */
+const requestedNick = (operation: Operation): string | undefined =>
+	operation.type === 'open' || operation.type === 'rename' ? operation.nick : undefined;
 
 /**
  * A client session, whose sequence numbers make retries idempotent (Raft dissertation, section 6.3). One
@@ -84,12 +94,6 @@ type QueuedMessage = {
  * resumes after that session's last applied sequence number; all of its messages must have completed first.
  */
 export class Session {
-	/** The session's index on the current connection, or null if it is not attached. Set by the client. */
-	sessionIndex: number | null = null;
-	/** When the request was first sent to the current replica, on the client's clock. Set by the client. */
-	sentAt: number | null = null;
-	/** When to retry the request after a `busy` result, on the client's clock. Set by the client. */
-	busyUntil: number | null = null;
 	readonly credentials: Credentials | undefined;
 	#nick: string;
 	/** The nick originally requested, while `#nick` is a fallback being tried in its place. */
@@ -99,10 +103,10 @@ export class Session {
 	readonly #claimsName: boolean;
 	readonly #onRenamed: SessionOptions['onRenamed'];
 	readonly #sessionClient: SessionClient;
-	/** The queued messages, starting at `#nextIndex`. */
-	#queue: QueuedMessage[] = [];
+	/** The queued operations, starting at `#nextIndex`. */
+	#queue: Operation[] = [];
 	#nextIndex = 0;
-	#current: QueuedMessage | null = null;
+	#current: Operation | null = null;
 	/** The request in flight: the current message, or the session opening that precedes it. */
 	#request: ClientRequest | null = null;
 	#requestAttempts = 0;
@@ -155,7 +159,7 @@ export class Session {
 	 * only if the client will write, because the cluster keeps a limited number of sessions.
 	 */
 	open(nick?: string): Promise<OpenFailure | undefined> {
-		return this.#enqueueSessionless(nick === undefined ? {} : {nick});
+		return new Promise(onDone => this.#enqueue({type: 'open', nick, onDone}));
 	}
 
 	/**
@@ -163,7 +167,7 @@ export class Session {
 	 * Resolves like `open`.
 	 */
 	rename(nick: string): Promise<OpenFailure | undefined> {
-		return this.#enqueueSessionless({nick, isRename: true});
+		return new Promise(onDone => this.#enqueue({type: 'rename', nick, onDone}));
 	}
 
 	/**
@@ -180,16 +184,7 @@ export class Session {
 
 	/** Makes an administrative change, or changes the person's devices; see `Client.administer`. */
 	change(change: AdminChange | DeviceChange): Promise<OpenFailure | undefined> {
-		return this.#enqueueSessionless({change});
-	}
-
-	#enqueueSessionless(
-		entry: Pick<QueuedMessage, 'nick' | 'change' | 'isRename'>,
-	): Promise<OpenFailure | undefined> {
-		return new Promise(resolve => {
-			const onResult = (result: SubmitResult) => resolve(result.status === 'ok' ? undefined : result);
-			this.#enqueue({...entry, text: null, onResult, key: 0});
-		});
+		return new Promise(onDone => this.#enqueue({type: 'change', change, onDone}));
 	}
 
 	/**
@@ -199,7 +194,7 @@ export class Session {
 	submit(text: string, target?: Destination): Promise<SubmitResult> {
 		return new Promise(onResult => {
 			const key = this.#sessionClient.store.addPending(this.id, this.nick, text, target);
-			this.#enqueue({text, onResult, key, target: this.#withRecipient(target)});
+			this.#enqueue({type: 'message', text, onResult, key, target: this.#withRecipient(target)});
 		});
 	}
 
@@ -225,7 +220,7 @@ export class Session {
 
 	/** Submits a message without tracking it in the store. `onResult` is called once, asynchronously. */
 	submitUntracked(text: string, onResult: (result: SubmitResult) => void, target?: Destination): void {
-		this.#enqueue({text, onResult, key: 0, target: this.#withRecipient(target)});
+		this.#enqueue({type: 'message', text, onResult, key: undefined, target: this.#withRecipient(target)});
 	}
 
 	/** Adds to a private message the id of the person whom its conversation is with, if that is known. */
@@ -238,20 +233,20 @@ export class Session {
 
 	#forgetRecipient(): void {
 		const user = this.#sessionClient.personOf?.(this);
-		const room = this.#current?.target?.room;
+		const room = this.#current?.type === 'message' && this.#current.target?.room;
 		if (user && room) this.#sessionClient.store.correspondents.forget(user, room);
 	}
 
 	/** Withdraws a message that has not been sent yet. Returns whether it was withdrawn. */
 	withdraw(key: number): boolean {
-		const result = {sequence: null, retries: 0, status: 'failed', reason: 'withdrawn'} as const;
-		if (this.#current?.key === key) {
+		const result = {...unsent, reason: 'withdrawn'} as const;
+		if (keyOf(this.#current) === key) {
 			if (this.#messageAttempts > 0) return false;
 			this.#complete(result);
 			return true;
 		}
 
-		const index = this.#queue.findIndex((message, at) => at >= this.#nextIndex && message.key === key);
+		const index = this.#queue.findIndex((message, at) => at >= this.#nextIndex && keyOf(message) === key);
 		if (index === -1) return false;
 		const [message] = this.#queue.splice(index, 1);
 		this.#deliver(message!, result);
@@ -270,7 +265,7 @@ export class Session {
 	get hasPendingMessage(): boolean {
 		if (this.#current === null) return false;
 		const isWaiting = this.#nextIndex < this.#queue.length;
-		return this.#current.text !== null || isWaiting || this.#current.change !== undefined;
+		return this.#current.type === 'message' || this.#current.type === 'change' || isWaiting;
 	}
 
 	get busyCount(): number {
@@ -281,10 +276,10 @@ export class Session {
 	onSent(replica: ReplicaId): boolean {
 		if (this.#requestAttempts++ === 0)
 			this.#requestedAfter = Math.max(this.#lastSlot, this.#sessionClient.store.appliedSlot);
-		if (this.#current !== null && this.#request?.type === 'message') {
+		if (this.#request?.type === 'message') {
 			this.#messageAttempts++;
-			if (this.#current.key > 0)
-				this.#sessionClient.store.markSent(this.#current.key, this.#request, replica);
+			const key = keyOf(this.#current);
+			if (key !== undefined) this.#sessionClient.store.markSent(key, this.#request, replica);
 		}
 
 		return this.#requestAttempts > 1;
@@ -298,14 +293,14 @@ export class Session {
 			// Match the nonce, because a late result of an earlier opening may refer to an expired session.
 			if (request.type === 'message' || result.nonce !== request.nonce) return;
 			if (request.type === 'openSession') this.#onOpened(request.nick, result.session, result.sequence);
-			else this.#complete(openedResult);
+			else this.#completeControl();
 			return;
 		}
 
 		if (result.status === 'denied') {
 			const {denial, nonce} = result;
 			if (request.type === 'message' || nonce !== request.nonce) return;
-			if (denial === 'nameTaken' && this.#onRenamed && this.#current!.nick === undefined) {
+			if (denial === 'nameTaken' && this.#onRenamed && requestedNick(this.#current!) === undefined) {
 				this.#takenNick ??= this.#nick;
 				this.#nick = similarNick(this.#nick);
 				this.#startRequest();
@@ -373,7 +368,7 @@ export class Session {
 	onAccessLost(reason: string): void {
 		// Count them first, because a callback may submit another message.
 		for (let left = 1 + this.#queue.length - this.#nextIndex; left > 0; left--) {
-			if (this.#current === null || this.#current.text === null) return;
+			if (this.#current?.type !== 'message') return;
 			const attempt = this.#attemptInfo();
 			this.#session = 0;
 			this.#complete({...attempt, status: attempt.sequence === null ? 'failed' : 'unknown', reason});
@@ -403,56 +398,56 @@ export class Session {
 		}
 	}
 
-	#enqueue(message: QueuedMessage): void {
-		const {nick = this.nick, text, key, target} = message;
-		// Validate nick and text now, using placeholders for the session and sequence number.
-		const error =
-			this.#endReason ??
-			validateRequest({
-				type: 'message',
-				client: this.id,
-				session: 1,
-				sequence: 1,
-				nick,
-				text: text ?? '-',
-				target,
-			});
-		if (error !== undefined) {
-			if (key > 0) this.#sessionClient.store.complete(key, {state: 'failed', reason: error});
-			const result: SubmitResult = {sequence: null, retries: 0, status: 'failed', reason: error};
-			queueMicrotask(() => message.onResult(result));
-			return;
-		}
-
-		if (this.#current !== null) {
-			this.#queue.push(message);
-			return;
-		}
-
-		this.#current = message;
-		// If an opening is in flight, the message is sent when it completes.
-		if (this.#request === null) this.#startRequest();
+	#enqueue(operation: Operation): void {
+		const reason = this.#endReason ?? this.#validate(operation);
+		if (reason !== undefined) {
+			const result = {...unsent, reason};
+			this.#record(operation, result);
+			queueMicrotask(() => notify(operation, result));
+		} else if (this.#current === null) {
+			this.#current = operation;
+			this.#startRequest();
+		} else this.#queue.push(operation);
 	}
 
-	/** Sends the current message, opening the session first if necessary. */
+	/** Returns why a replica would refuse the operation, or undefined. */
+	#validate(operation: Operation): string | undefined {
+		if (operation.type !== 'message') return validateNick(requestedNick(operation) ?? this.#nick);
+		const {text, target} = operation;
+		// The session and the sequence number are placeholders.
+		return validateRequest({
+			type: 'message',
+			client: this.id,
+			session: 1,
+			sequence: 1,
+			nick: this.#nick,
+			text,
+			target,
+		});
+	}
+
+	/** Sends the next request of the current operation, opening the session first if necessary. */
 	#startRequest(): void {
-		const {nick = this.nick, text, target, change, isRename} = this.#current!;
+		const operation = this.#current!;
+		const nick = requestedNick(operation) ?? this.#nick;
+		const isRename = operation.type === 'rename';
 		const client = this.id;
 		this.#requestAttempts = 0;
 		this.#messageAttempts = 0;
 		this.#busyCount = 0;
-		if (change) {
+		if (operation.type === 'change') {
 			// Applying an administrative change closes the session, so it must be reopened afterwards.
 			this.#session = 0;
-			this.#request = {...change, client, nonce: this.#sessionClient.newNonce(), nick};
+			this.#request = {...operation.change, client, nonce: this.#sessionClient.newNonce(), nick};
 		} else if (this.#session === 0 || this.#sessionNick !== nick || isRename) {
 			const nonce = this.#sessionClient.newNonce();
 			const request = {type: 'openSession', client, nonce, nick, claimsName: this.#claimsName} as const;
 			this.#request = isRename ? {...request, intent: 'rename'} : request;
-		} else if (text === null) {
-			this.#complete(openedResult);
+		} else if (operation.type === 'open') {
+			this.#completeControl();
 			return;
 		} else {
+			const {text, target} = operation;
 			const sequence = this.#sequence + 1;
 			this.#request = {type: 'message', client, session: this.#session, sequence, nick, text, target};
 		}
@@ -498,46 +493,58 @@ export class Session {
 		this.#sessionNick = nick;
 		this.#sequence = sequence;
 		// Without a requested name, keep `#nick`: it may have been adopted while the session was opening.
-		const wanted = this.#current!.nick ?? this.#nick;
+		const wanted = requestedNick(this.#current!) ?? this.#nick;
 		const [isChanged, takenNick] = [wanted !== this.#nick, this.#takenNick];
 		this.#takenNick = null;
 		this.#nick = wanted;
 		if (isChanged || takenNick !== null) this.#onRenamed?.(wanted, takenNick);
-		if (this.#current!.isRename) this.#complete(openedResult);
+		if (this.#current!.type === 'rename') this.#completeControl();
 		else this.#startRequest();
 	}
 
+	/** Ends the current operation with a message's result or a failure. */
 	#complete(result: SubmitResult): void {
-		const message = this.#current;
-		const next = this.#queue[this.#nextIndex];
-		this.#request = null;
-		if (message === null) return;
-		this.#current = null;
-		this.#messageAttempts = 0;
-		if (next !== undefined) {
-			this.#current = next;
-			this.#nextIndex++;
-			if (this.#nextIndex === this.#queue.length) {
-				this.#queue = [];
-				this.#nextIndex = 0;
-			}
-
-			this.#startRequest();
-		}
-
-		this.#deliver(message, result);
+		this.#deliver(this.#advance(), result);
 	}
 
-	#deliver({key, onResult}: QueuedMessage, result: SubmitResult): void {
-		if (key > 0) {
-			const {store} = this.#sessionClient;
-			if (result.status === 'ok')
-				store.complete(key, {state: 'decided', position: result.position, slot: result.slot});
-			else
-				store.complete(key, {state: 'failed', reason: result.reason, isUnknown: result.status === 'unknown'});
+	/** Ends the current operation, which is not a message, with success. */
+	#completeControl(): void {
+		const operation = this.#advance();
+		assert(operation.type !== 'message', 'a message succeeds only with a position');
+		operation.onDone(undefined);
+	}
+
+	/** Starts the next operation, and returns the one that was current. */
+	#advance(): Operation {
+		const operation = this.#current;
+		assert(operation !== null, 'an operation completes only once');
+		this.#request = null;
+		this.#messageAttempts = 0;
+		this.#current = this.#queue[this.#nextIndex] ?? null;
+		if (this.#current === null) return operation;
+		if (++this.#nextIndex === this.#queue.length) {
+			this.#queue = [];
+			this.#nextIndex = 0;
 		}
 
-		onResult(result);
+		this.#startRequest();
+		return operation;
+	}
+
+	#deliver(operation: Operation, result: SubmitResult): void {
+		this.#record(operation, result);
+		notify(operation, result);
+	}
+
+	/** Shows the result of a tracked message in the store. */
+	#record(operation: Operation, result: SubmitResult): void {
+		const key = keyOf(operation);
+		if (key === undefined) return;
+		const {store} = this.#sessionClient;
+		if (result.status === 'ok')
+			store.complete(key, {state: 'decided', position: result.position, slot: result.slot});
+		else
+			store.complete(key, {state: 'failed', reason: result.reason, isUnknown: result.status === 'unknown'});
 	}
 
 	#attemptInfo(): {sequence: number | null; retries: number} {
@@ -547,11 +554,19 @@ export class Session {
 	}
 }
 
-/**
- * The result of opening a session or making an administrative change, neither of which has a message
- * position.
- */
-const openedResult: SubmitResult = {status: 'ok', sequence: null, retries: 0, position: 0, slot: 0};
+/** The part of a result that all operations share if they fail before they are sent. */
+const unsent = {sequence: null, retries: 0, status: 'failed'} as const;
+
+const keyOf = (operation: Operation | null): number | undefined =>
+	operation?.type === 'message' ? operation.key : undefined;
+
+function notify(operation: Operation, result: SubmitResult): void {
+	if (operation.type === 'message') operation.onResult(result);
+	else {
+		assert(result.status !== 'ok', 'only a message has a position');
+		operation.onDone(result);
+	}
+}
 
 /** Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… */
 function similarNick(nick: string): string {

@@ -749,7 +749,7 @@ describe('Client', () => {
 		const results = ['one', 'two'].map(text => session.submit(text));
 		await until('the first is in the log', () => chat.messages.length === 1);
 		await r0.stop();
-		await until('the client has lost its connection', () => session.sentAt === null);
+		await until('the client has lost its connection', () => client.clusterId === undefined);
 		const isWithdrawn = session.withdraw(client.store.getSnapshot().pending[0]!.key);
 		delete r0.behavior.submit;
 		await r0.start();

@@ -1,0 +1,246 @@
+import type {ReplicaId} from '../../consensus/index.ts';
+import {type ClusterConfig, withReplicas} from '../cluster.ts';
+import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../protocol/events.ts';
+import type {ClientEnvironment} from './client-environment.ts';
+import type {ClientOptions} from './client-options.ts';
+import type {ClientStore, ConnectionStatus} from './client-store.ts';
+import type {ReplicaConnection, ServerEvent} from './connection.ts';
+import {describeConnection, isStalled} from './connection-state.ts';
+import type {Credentials} from './credentials.ts';
+import {ReplicaSelector} from './replica-selector.ts';
+import type {RequestsInFlight} from './requests-in-flight.ts';
+import {RoundTrip} from './round-trip.ts';
+import type {Ticker} from './ticker.ts';
+
+const probeIntervalMs = 1000;
+/** How long a hole, a lag or a missing leader must persist before it is reported. */
+const minReportedMs = 300;
+
+type FailoverOptions = Pick<ClientOptions, 'cluster' | 'via' | 'onReplicas' | 'onConnectionStatus'> & {
+	readonly environment: ClientEnvironment;
+	readonly ticker: Ticker;
+	readonly credentials: Credentials;
+	/** Milliseconds without an event after which a probed replica counts as silent. */
+	readonly silenceMs: number;
+	readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
+	readonly requests: Pick<RequestsInFlight, 'hasOverdueRequest' | 'resendAll' | 'onDisconnected'>;
+	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
+	/** Called with the events that are not about the state of the cluster. */
+	readonly onServerEvent: (event: ServerEvent) => void;
+	readonly onAccessLost: (reason: string) => void;
+};
+
+/**
+ * Judges the connected replica, and has the selector look for another one if it is silent, slow or without a
+ * quorum. The verdict is the client's `ConnectionStatus`.
+ */
+export class Failover {
+	readonly #options: FailoverOptions;
+	readonly #ticker: Ticker;
+	readonly #selector: ReplicaSelector;
+	#cluster: ClusterConfig;
+	/** The slot of the last known change to the replica list. */
+	#replicasSlot = 0;
+	#seenEventCount = 0;
+	#lastSeenAt = 0;
+	#serviceState: ServiceState | null = null;
+	/** When the replica's current stall began, in the ticker's time; null if it is not stalled. */
+	#stalledSince: number | null = null;
+	/** The outstanding hash request, which serves as a liveness probe and measures the round-trip time. */
+	#probe: {readonly slot: number; readonly at: number} | null = null;
+	#probedAt = Number.NEGATIVE_INFINITY;
+	#roundTrip = new RoundTrip();
+	#isSilent = false;
+	#wasReached = false;
+	#status: ConnectionStatus | null = null;
+	/**
+	 * When the next round of connection attempts starts, in the ticker's time. `#retryAt` is the same in Unix
+	 * time.
+	 */
+	#nextRoundAt: number | null = null;
+	#retryAt: number | null = null;
+
+	constructor(options: FailoverOptions) {
+		this.#options = options;
+		this.#ticker = options.ticker;
+		this.#cluster = options.cluster;
+		this.#selector = new ReplicaSelector({
+			environment: options.environment,
+			cluster: () => this.#cluster,
+			credentials: options.credentials,
+			via: options.via ?? 0,
+			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
+			onDisconnected: () => this.#onDisconnected(),
+			onServerEvent: event => this.#onServerEvent(event),
+			onChange: () => this.#updateStatus(),
+			onNoBetterReplica: () => this.#onNoBetterReplica(),
+		});
+	}
+
+	/** The cluster configuration, with the current replica list. */
+	get cluster(): ClusterConfig {
+		return this.#cluster;
+	}
+
+	get connection(): ReplicaConnection | null {
+		return this.#selector.connection;
+	}
+
+	/** The state of the connection, or null before `start`. */
+	get status(): ConnectionStatus | null {
+		return this.#status;
+	}
+
+	get wasReached(): boolean {
+		return this.#wasReached;
+	}
+
+	/** Whether the replica is healthy, and has answered every probe from before this tick. */
+	get isQuiet(): boolean {
+		return this.#status?.state === 'online' && (this.#probe === null || this.#probedAt === this.#ticker.now);
+	}
+
+	start(): void {
+		this.#selector.start();
+	}
+
+	switchTo(id?: ReplicaId): void {
+		this.#selector.switchTo(id);
+		this.#ticker.wake();
+	}
+
+	tick(): void {
+		this.#selector.tick(this.#ticker.now);
+		if (this.connection !== null) this.#checkConnection(this.connection);
+		this.#updateStatus();
+	}
+
+	close(): void {
+		this.#selector.close();
+		this.#options.requests.onDisconnected();
+	}
+
+	#onConnected(connection: ReplicaConnection, welcome: Welcome): void {
+		this.#wasReached = true;
+		this.#seenEventCount = 0;
+		this.#isSilent = false;
+		this.#lastSeenAt = this.#ticker.now;
+		this.#probe = null;
+		this.#probedAt = Number.NEGATIVE_INFINITY;
+		this.#roundTrip = new RoundTrip();
+		this.#onServiceState(welcome.serviceState, welcome.hasFaultInjection);
+		this.#options.onConnected(connection, welcome);
+		this.#sendProbe(connection);
+		this.#updateStatus();
+	}
+
+	#onDisconnected(): void {
+		this.#ticker.wake();
+		this.#options.requests.onDisconnected();
+		this.#probe = null;
+		this.#isSilent = false;
+	}
+
+	#onNoBetterReplica(): void {
+		if (this.#options.requests.hasOverdueRequest()) this.#options.requests.resendAll();
+		this.#updateStatus();
+	}
+
+	#onServerEvent(event: ServerEvent): void {
+		if (event.name === 'serviceState') this.#onServiceState(event.data);
+		else if (event.name === 'replicas') this.#onReplicas(event.data);
+		else if (event.name === 'hash') this.#onProbeAnswered(event.data);
+		else this.#options.onServerEvent(event);
+	}
+
+	#onReplicas(known: KnownReplicas): void {
+		// Ignore an outdated list from a replica that is lagging or was removed.
+		if (known.slot < this.#replicasSlot) return;
+		this.#replicasSlot = known.slot;
+		this.#cluster = withReplicas(this.#options.cluster, known);
+		this.#selector.onReplicasChanged();
+		this.#options.onReplicas?.(known);
+	}
+
+	#onProbeAnswered({slot, appliedSlot, position}: HashResponse): void {
+		// Replicas push no service state if the only change is a longer log.
+		const state = this.#serviceState;
+		if (state !== null && appliedSlot > state.appliedSlot)
+			this.#onServiceState({...state, appliedSlot, position: position ?? state.position});
+		if (this.#probe?.slot !== slot) return;
+		this.#roundTrip.add(this.#options.environment.clock.now() - this.#probe.at);
+		this.#probe = null;
+	}
+
+	#onServiceState(serviceState: ServiceState, hasFaultInjection?: boolean): void {
+		const isOtherHole = serviceState.hole !== null && serviceState.hole !== this.#serviceState?.hole;
+		this.#serviceState = serviceState;
+		if (!isStalled(serviceState)) this.#stalledSince = null;
+		else if (isOtherHole || this.#stalledSince === null) this.#stalledSince = this.#ticker.now;
+		if (this.#stalledSince !== null) this.#ticker.wake();
+		this.#options.store.setServiceState(serviceState, hasFaultInjection);
+	}
+
+	#checkConnection(connection: ReplicaConnection): void {
+		if (connection.eventCount !== this.#seenEventCount) {
+			this.#seenEventCount = connection.eventCount;
+			this.#lastSeenAt = this.#ticker.now;
+		}
+
+		if (this.#probe === null && this.#ticker.now - this.#probedAt >= probeIntervalMs)
+			this.#sendProbe(connection);
+		this.#isSilent = this.#probe !== null && this.#ticker.now - this.#lastSeenAt > this.#options.silenceMs;
+		if (this.#isSilent) this.#selector.search(true);
+		else if (this.#serviceState?.hasQuorum === false || this.#options.requests.hasOverdueRequest())
+			this.#selector.search(false);
+		else this.#selector.keepCurrent();
+	}
+
+	#sendProbe(connection: ReplicaConnection): void {
+		this.#probe = {slot: this.#serviceState?.appliedSlot ?? 0, at: this.#options.environment.clock.now()};
+		this.#probedAt = this.#ticker.now;
+		connection.emit('hash', {slot: this.#probe.slot});
+	}
+
+	#updateStatus(): void {
+		const selector = this.#selector;
+		const last = this.#status;
+		const {nextRoundAt} = selector;
+		if (nextRoundAt !== this.#nextRoundAt) {
+			this.#nextRoundAt = nextRoundAt;
+			this.#retryAt =
+				nextRoundAt === null
+					? null
+					: Math.round(this.#options.environment.clock.time() + nextRoundAt - this.#ticker.now);
+		}
+
+		const hasSlowDisk = Boolean(this.#serviceState?.slowDisks.length);
+		const connection = describeConnection(
+			{
+				cluster: this.#cluster,
+				connectedTo: selector.connection?.id ?? null,
+				isSilent: this.#isSilent,
+				roundTripMs: this.#roundTrip.ms,
+				serviceState: this.#serviceState,
+				isStallPersistent:
+					this.#stalledSince !== null && this.#ticker.now - this.#stalledSince >= minReportedMs,
+				// A slow disk stays reported until it is fast again, so that the state does not change with every sync.
+				isDelayed:
+					last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#options.requests.hasOverdueRequest()),
+				dialing: selector.dialing?.id ?? null,
+				attempts: selector.attempts,
+				denial: selector.denial,
+				hasTriedAll: selector.hasTriedAll,
+				retryAt: this.#retryAt,
+			},
+			this.#options.environment.clock.time(),
+		);
+		const isSame = connection.state === last?.state && connection.description === last.description;
+		const details = ['roundTripMs', 'retryAt', 'isHeldBySkip'] as const;
+		if (isSame && details.every(key => connection[key] === last[key])) return;
+		this.#status = connection;
+		this.#options.store.setConnection(connection);
+		if (!isSame) this.#options.onConnectionStatus?.(connection);
+		if (connection.isDenied && this.#wasReached) this.#options.onAccessLost(connection.description);
+	}
+}
