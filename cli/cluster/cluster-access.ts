@@ -44,7 +44,6 @@ export function requireAnswer(monitor: Monitor, flags: Flags): void {
 
 /**
  * Applies --timeout to a request. On timeout, rejects with a UserError whose message starts with `problem`.
- * It also rejects if the replicas deny this user access.
  */
 export type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) => Promise<Answer>;
 
@@ -55,16 +54,11 @@ export async function withClient<Result>(
 	flags: Flags,
 	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
-	const advise = adviseWhenOffline(cluster, flags);
-	const denial = Promise.withResolvers<string>();
 	const client = new Client({
 		cluster,
 		credentials,
 		...(flags.via !== undefined && {via: flags.via}),
-		onConnectionStatus(status) {
-			if (status.isDenied) denial.resolve(status.description);
-			else advise(status);
-		},
+		onConnectionStatus: adviseWhenOffline(cluster, flags),
 	});
 	const timeoutMs = timeoutMsOf(flags);
 	const withTimeout: WithTimeout = (request, problem = 'the outcome is unknown: no answer arrived') =>
@@ -74,10 +68,7 @@ export async function withClient<Result>(
 				const text = `${problem} within ${timeoutMs / 1000} s (${description})`;
 				reject(clusterError(text, client.wasReached, cluster, flags));
 			}, timeoutMs);
-			const denied = denial.promise.then(reason => Promise.reject(new UserError(reason)));
-			void Promise.race([request, denied])
-				.then(resolve, reject)
-				.finally(() => clearTimeout(timer));
+			void request.then(resolve, reject).finally(() => clearTimeout(timer));
 		});
 	return use(client, withTimeout).finally(() => client.close());
 }

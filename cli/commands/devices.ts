@@ -55,12 +55,10 @@ export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<
 				2,
 			);
 		const removal = client.administer({type: 'removeDevice', removed: device.id}, profile.nick);
-		const failure = await withTimeout(removal).catch((error: unknown) => {
-			// A device that removes itself may be disconnected before the result reaches it.
-			const {isDenied} = client.store.getSnapshot().connection;
-			if (!isDenied || device.id !== profile.device) throw error;
-		});
-		if (failure) throw new UserError(failure.reason);
+		const failure = await withTimeout(removal);
+		// A device that removes itself may be disconnected before the result reaches it.
+		const hasRemovedItself = failure?.code === 'denied' && device.id === profile.device;
+		if (failure && !hasRemovedItself) throw new UserError(failure.reason);
 		printLine(`${describeDevice(device)} is no longer a device of ${profile.nick}`);
 	});
 }

@@ -4,7 +4,6 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
-import {readMatching} from '../../source/chat/client/log-reads.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
 import {nicksOf} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
@@ -320,15 +319,16 @@ class LineMode {
 
 	/** Serves a JSON `read` request. The room `@bob` selects the private conversation with bob. */
 	async #read({room, ...wanted}: ReadRequest): Promise<readonly ShownMessage[]> {
-		const {lastPosition, read, renames} = this.#client.store;
+		const {renames} = this.#client.store;
 		const isIn = (message: ChatMessage) =>
 			room === undefined || this.#conversationOf(message) === renames.conversationOf(room);
 		const request: ReadRequest = {
 			...wanted,
-			before: Math.min(wanted.before ?? Number.POSITIVE_INFINITY, lastPosition + 1),
+			// Stop at the current end, however fast the chat grows.
+			before: wanted.before ?? Number.POSITIVE_INFINITY,
 			...(room !== undefined && {room: room.startsWith('@') ? privately : room}),
 		};
-		return this.#withRooms(await readMatching(read, request, isIn));
+		return this.#withRooms(await this.#client.readMatching(request, isIn));
 	}
 
 	#withRooms(messages: readonly ChatMessage[]): readonly ShownMessage[] {

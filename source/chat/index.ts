@@ -1,6 +1,7 @@
 /** The entry point `paxos-chat`: the client library; see docs/client.md. */
 
 export {UserError} from '../common/errors.ts';
+export {ClientError, type ClientErrorCode} from './client/client-error.ts';
 export type {Credentials} from './client/credentials.ts';
 export {
 	type ConnectOptions,

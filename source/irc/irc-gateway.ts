@@ -241,11 +241,11 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		const reason = own
 			? describeDenial('nameTaken')
 			: `this nick is already connected; if that is you, name this device in the username, as in ${nick}@laptop`;
-		if (!(await this.#isFree(connection, key, own))) return {reason, denial: 'nameTaken'};
+		if (!(await this.#isFree(connection, key, own))) return {code: 'refused', reason, denial: 'nameTaken'};
 		const device = `${key} ${connection.deviceName}`;
 		if (!own) {
 			const earlier = this.#opening.get(device);
-			if (earlier?.isRegistered) return {reason, denial: 'nameTaken'};
+			if (earlier?.isRegistered) return {code: 'refused', reason, denial: 'nameTaken'};
 			// A login stays pending while there is no quorum, so the earlier one is probably from this same client,
 			// before it reconnected.
 			earlier?.close('another client wants this nick');
@@ -389,7 +389,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			if (failure?.denial === 'otherName')
 				failure = own
 					? this.#explainOtherName(session)
-					: {reason: describeDenial('nameTaken'), denial: 'nameTaken'};
+					: {code: 'refused', reason: describeDenial('nameTaken'), denial: 'nameTaken'};
 			if (!failure && !this.#connections.has(connection)) this.#retire(session);
 			else if (!failure) {
 				const next = this.#createSpeaker(session);
@@ -412,6 +412,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	#explainOtherName(session: Session): OpenFailure {
 		const nick = this.#client.profileOf(this.#createSpeaker(session).device)?.nick ?? 'another nick';
 		return {
+			code: 'refused',
 			reason: `this password belongs to ${nick}: connect under that nick, and change it afterwards with /nick`,
 			denial: 'otherName',
 		};

@@ -1265,13 +1265,13 @@ const clientMutants: readonly Mutant[] = [
 		[
 			'an expired message is reported as failed instead of unknown',
 			'simulation lossy fewSessions',
-			"this.#complete({...facts, status: 'unknown', reason});",
-			"this.#complete({...facts, status: 'failed', reason});",
+			"this.#complete({...facts, status: 'unknown', code: 'sessionLost', reason});",
+			"this.#complete({...facts, status: 'failed', code: 'sessionLost', reason});",
 		],
 		[
 			'a message in flight is reported as failed when the session closes',
 			'simulation lossy',
-			'each === messages[0] && facts.sequence !== null',
+			'each === current && facts.sequence !== null',
 			'false',
 		],
 		[

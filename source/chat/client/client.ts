@@ -1,16 +1,18 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {randomId} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import type {Presence, Profile, ReadMarks, Welcome} from '../protocol/events.ts';
+import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protocol/events.ts';
 import {createIdentity, newWord} from '../protocol/identity.ts';
+import {maxSessionsPerConnection} from '../protocol/limits.ts';
 import {isAmendment} from '../state/amendments.ts';
-import type {AdminChange, DeviceChange} from '../state/types.ts';
+import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
+import {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
 import {ClientStore} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {Failover} from './failover.ts';
-import {LogReads} from './log-reads.ts';
+import {LogReads, readMatching} from './log-reads.ts';
 import {OwnMessages} from './own-messages.ts';
 import {Profiles} from './profiles.ts';
 import {RequestsInFlight} from './requests-in-flight.ts';
@@ -30,12 +32,6 @@ import {Ticker} from './ticker.ts';
  */
 export class Client {
 	readonly store: ClientStore;
-	/**
-	 * Reads messages visible to this user: by default the latest ones, or those of a room or range (see
-	 * `ReadRequest`).
-	 */
-	readonly read: LogReads['readMessages'];
-
 	readonly #options: ClientOptions;
 	readonly #requestTimeoutMs: number;
 	readonly #ticker: Ticker;
@@ -53,7 +49,9 @@ export class Client {
 	/** Since when messages have been pending, in the ticker's time; see `ClientOptions.timeoutMs`. */
 	#pendingSince: number | null = null;
 	#hasTimedOut = false;
-	#closeReason: string | null = null;
+	/** The highest position of this client's own messages. */
+	#acknowledgedPosition = 0;
+	#closeError: ClientError | null = null;
 
 	constructor(options: ClientOptions) {
 		const {environment = systemClientEnvironment, requestTimeoutMs = 1500} = options;
@@ -64,8 +62,10 @@ export class Client {
 		this.#requestTimeoutMs = requestTimeoutMs;
 		this.#ticker = new Ticker(environment.clock, () => this.#tick());
 		this.#reads = new LogReads(options);
-		this.store = new ClientStore(this.#reads.read, environment.clock);
-		this.read = this.#reads.readMessages;
+		this.store = new ClientStore(
+			request => this.#unlessClosed(() => this.#reads.read(request)),
+			environment.clock,
+		);
 		this.#profiles = new Profiles(credentials, profile => this.#onOwnProfile(profile));
 		this.#ownMessages = options.subscribeFrom
 			? new OwnMessages(reason => options.onMismatch?.(reason))
@@ -75,7 +75,10 @@ export class Client {
 			environment,
 			ticker: this.#ticker,
 			timeoutMs: requestTimeoutMs,
-			onAcknowledged: (request, position) => this.#ownMessages?.onAcknowledged(request, position),
+			onAcknowledged: (request, position) => {
+				this.#acknowledgedPosition = Math.max(this.#acknowledgedPosition, position);
+				this.#ownMessages?.onAcknowledged(request, position);
+			},
 		});
 		this.#sessionClient = {
 			store: this.store,
@@ -94,9 +97,6 @@ export class Client {
 			requests: this.#requests,
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onServerEvent: event => this.#onServerEvent(event),
-			onAccessLost: reason => {
-				for (const session of this.#requests.sessions) session.onAccessLost(reason);
-			},
 		});
 		this.#failover.start();
 	}
@@ -106,8 +106,12 @@ export class Client {
 	 * cluster secret at most 512 can be opening at once.
 	 */
 	session(nick: string, options: SessionOptions = {}): Session {
-		const session = this.#requests.add(new Session(this.#sessionClient, nick, options));
-		if (this.#closeReason !== null) session.close(this.#closeReason);
+		const session = new Session(this.#sessionClient, nick, options);
+		if (this.#closeError) session.close(this.#closeError.message);
+		// One session too many would make every replica refuse the whole connection.
+		else if (this.#requests.sessionCount >= maxSessionsPerConnection)
+			session.close(`a client can have ${maxSessionsPerConnection} sessions; close some first`, 'invalid');
+		else return this.#requests.add(session);
 		return session;
 	}
 
@@ -144,9 +148,41 @@ export class Client {
 		return this.#failover.connection?.challenge?.cluster;
 	}
 
-	/** Resolves with the user's profile once a replica has accepted the client. Never rejects. */
+	/**
+	 * Resolves with the user's profile once a replica has accepted the client. Rejects with a ClientError if the
+	 * client is closed or denied access before that.
+	 */
 	async untilProfile(): Promise<Profile> {
-		return this.store.profile ?? this.#profiles.next();
+		return this.store.profile ?? this.#unlessClosed(() => this.#profiles.next());
+	}
+
+	/**
+	 * Reads messages visible to this user: by default the latest ones, or those of a room or range (see
+	 * `ReadRequest`), which may extend past the end of the chat. Rejects with a ClientError.
+	 */
+	readonly read = ({
+		after = 0,
+		by = -1,
+		...wanted
+	}: Partial<ReadRequest> & Pick<ReadRequest, 'limit'>): Promise<readonly ChatMessage[]> =>
+		this.readMatching({after, by, ...wanted});
+
+	/** Like `read`, but counts and returns only the messages that satisfy `passes`. */
+	async readMatching(
+		request: ReadRequest,
+		passes?: (message: ChatMessage) => boolean,
+	): Promise<readonly ChatMessage[]> {
+		const {read, lastPosition} = this.store;
+		const known = Math.max(lastPosition, this.#acknowledgedPosition);
+		if (request.before === undefined || request.before <= known + 1)
+			return readMatching(read, request, passes);
+		// Ask where the chat ends, because it may have grown since the replica's last report.
+		const {end} = await read({after: 0, by: -1, limit: 1});
+		return readMatching(
+			read,
+			{...request, before: Math.min(request.before, Math.max(known, end) + 1)},
+			passes,
+		);
 	}
 
 	/**
@@ -191,15 +227,14 @@ export class Client {
 		return this.#requests.retries;
 	}
 
-	/** Disconnects, and completes all pending messages as `failed` or `unknown`. */
+	/** Disconnects, and fails all waiting and future calls with the code `closed`. */
 	close(reason = 'the client was closed'): void {
-		this.#closeReason = reason;
+		this.#closeError = new ClientError('closed', reason);
 		this.#ticker.stop();
 		const {connection} = this.#failover;
 		if (connection) this.#readMarks.sendIfDue(connection, Number.POSITIVE_INFINITY);
 		this.#failover.close();
-		this.#reads.close();
-		for (const session of this.#requests.sessions) session.close(reason);
+		this.#fail(this.#closeError);
 	}
 
 	/** Switches to replica `id` if it accepts the connection. Without an id, switches to any new connection. */
@@ -215,6 +250,21 @@ export class Client {
 		const hasSameKey = (other: Session) =>
 			other.credentials?.identity.publicKey === credentials?.identity.publicKey;
 		if (credentials && !this.#requests.sessions.some(hasSameKey)) this.#profiles.forget(credentials);
+	}
+
+	/** Settles everything that waits for a replica. */
+	#fail(error: ClientError): void {
+		const {code, message: reason} = error;
+		this.#reads.fail(error);
+		this.#profiles.fail(error);
+		for (const session of this.#requests.sessions) {
+			if (code === 'closed') session.close(reason);
+			else session.fail({code, reason});
+		}
+	}
+
+	#unlessClosed<Result>(wait: () => Promise<Result>): Promise<Result> {
+		return this.#closeError ? Promise.reject(this.#closeError) : wait();
 	}
 
 	#onConnected(connection: ReplicaConnection, {profile, serviceState}: Welcome): void {
@@ -264,7 +314,9 @@ export class Client {
 
 	#tick(): 'idle' | 'busy' {
 		this.#failover.tick();
-		const {connection} = this.#failover;
+		const {connection, status} = this.#failover;
+		// New calls fail at the next tick rather than at once, so that a caller's retry loop cannot spin.
+		if (status?.isDenied) this.#fail(new ClientError('denied', status.description));
 		if (connection !== null) {
 			this.#requests.retryBusyRequests();
 			for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#ticker.now);

@@ -27,7 +27,6 @@ type FailoverOptions = Pick<ClientOptions, 'cluster' | 'via' | 'onReplicas' | 'o
 	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
 	/** Called with the events that are not about the state of the cluster. */
 	readonly onServerEvent: (event: ServerEvent) => void;
-	readonly onAccessLost: (reason: string) => void;
 };
 
 /**
@@ -241,6 +240,5 @@ export class Failover {
 		this.#status = connection;
 		this.#options.store.setConnection(connection);
 		if (!isSame) this.#options.onConnectionStatus?.(connection);
-		if (connection.isDenied && this.#wasReached) this.#options.onAccessLost(connection.description);
 	}
 }

@@ -1,4 +1,3 @@
-import {UserError} from '../../common/errors.ts';
 import {clientDecoders} from '../protocol/client-codec.ts';
 import {
 	type MessageRange,
@@ -7,13 +6,13 @@ import {
 	type ReadRequest,
 } from '../protocol/events.ts';
 import type {ChatMessage} from '../state/types.ts';
+import {ClientError} from './client-error.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /**
  * Reads messages from the log, waiting for a connection if necessary. Resolves with the part of the range
- * that the replica has searched, or with an empty range if nothing is left or the client is closed. Rejects
- * with a TypeError if the request is invalid, and with a UserError if the replicas do not answer or lack the
- * messages.
+ * that the replica has searched, or with an empty range if nothing is left. Rejects with a ClientError.
+ * The caller must know that the range exists: a replica that lacks its end is assumed to be lagging.
  */
 export type ReadPart = (request: ReadRequest) => Promise<MessageRange>;
 
@@ -52,7 +51,6 @@ export class LogReads {
 	#attempts = 0;
 	/** When the oldest read times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
-	#isClosed = false;
 
 	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
 		this.#timeoutMs = readTimeoutMs;
@@ -61,30 +59,23 @@ export class LogReads {
 
 	readonly read: ReadPart = request => {
 		const {after, before = Number.POSITIVE_INFINITY} = request;
-		if (this.#isClosed || before <= after + 1) return Promise.resolve(emptyRange(after));
+		if (before <= after + 1) return Promise.resolve(emptyRange(after));
 		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
 		const numbered = {...request, id: this.#nextId++};
 		if (!clientDecoders.read(JSON.parse(JSON.stringify(numbered))))
-			return Promise.reject(new TypeError(`invalid read request: ${JSON.stringify(request)}`));
+			return Promise.reject(new ClientError('invalid', `invalid read request: ${JSON.stringify(request)}`));
 		const result = Promise.withResolvers<MessageRange>();
 		this.#waiting.push({request: numbered, result, state: 'unsent'});
 		this.#send();
 		return result.promise;
 	};
 
-	readonly readMessages = ({
-		after = 0,
-		by = -1,
-		...wanted
-	}: Partial<ReadRequest> & Pick<ReadRequest, 'limit'>): Promise<readonly ChatMessage[]> =>
-		readMatching(this.read, {after, by, ...wanted});
-
 	onConnected(connection: ReplicaConnection): void {
 		this.#connection = connection;
 		if (this.#attempts === maxAttempts) {
-			const error = new UserError(
+			const error = new ClientError(
+				'unanswered',
 				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
-				4,
 			);
 			this.#waiting.shift()!.result.reject(error);
 			this.#attempts = 0;
@@ -135,10 +126,11 @@ export class LogReads {
 		this.#send();
 	}
 
-	close(): void {
-		this.#isClosed = true;
+	/** Rejects every unanswered read. */
+	fail(error: ClientError): void {
 		this.#attempts = 0;
-		for (const {request, result} of this.#waiting.splice(0)) result.resolve(emptyRange(request.after));
+		this.#deadline = null;
+		for (const {result} of this.#waiting.splice(0)) result.reject(error);
 	}
 }
 

@@ -1,5 +1,6 @@
 import type {Profile} from '../protocol/events.ts';
 import {deviceIdOf} from '../protocol/identity.ts';
+import type {ClientError} from './client-error.ts';
 import type {Credentials} from './credentials.ts';
 
 /** The latest profile of each device that uses a client. Only a gateway has more than its own. */
@@ -28,6 +29,11 @@ export class Profiles {
 		const waiter = Promise.withResolvers<Profile>();
 		this.#waiters.push(waiter);
 		return waiter.promise;
+	}
+
+	/** Rejects the promises of `next`. */
+	fail(error: ClientError): void {
+		for (const {reject} of this.#waiters.splice(0)) reject(error);
 	}
 
 	onProfile(profile: Profile): void {

@@ -62,6 +62,10 @@ export class RequestsInFlight {
 		return Array.from(this.#byId.values(), ({session}) => session);
 	}
 
+	get sessionCount(): number {
+		return this.#byId.size;
+	}
+
 	get retries(): number {
 		return this.#retries;
 	}

@@ -13,6 +13,7 @@ import type {
 	DeviceChange,
 	EmojiName,
 } from '../state/types.ts';
+import type {ClientErrorCode} from './client-error.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 
@@ -23,15 +24,17 @@ export type SubmitResult = {
 	readonly retries: number;
 } & (
 	| {readonly status: 'ok'; readonly position: number; readonly slot: Slot}
-	/**
-	 * `failed`: the message is not in the log. `unknown`: it may be in the log, at most once. `denial` is set
-	 * if the user, the name or the reference was refused.
-	 */
-	| {readonly status: 'failed' | 'unknown'; readonly reason: string; readonly denial?: Denial}
+	/** `failed`: the message is not in the log. `unknown`: it may be in the log, at most once. */
+	| ({readonly status: 'failed' | 'unknown'} & OpenFailure)
 );
 
-/** Why a session could not be opened. */
-export type OpenFailure = {readonly reason: string; readonly denial?: Denial};
+/** Why a call of a session has failed. Programs decide by `code`, and `reason` is for people. */
+export type OpenFailure = {
+	readonly code: ClientErrorCode;
+	readonly reason: string;
+	/** The rule by which the user, the name or the reference was `refused`, if the replica named one. */
+	readonly denial?: Denial;
+};
 
 export type SessionOptions = {
 	/** If false, the name is only a label, and the session can write only to #load. Default: true. */
@@ -122,7 +125,8 @@ export class Session {
 	/** The nick that the session was opened with. */
 	#sessionNick = '';
 	#sequence = 0;
-	#endReason: string | null = null;
+	/** Why the session is closed, or null while it is not. */
+	#end: OpenFailure | null = null;
 
 	constructor(
 		sessionClient: SessionClient,
@@ -239,7 +243,7 @@ export class Session {
 
 	/** Withdraws a message that has not been sent yet. Returns whether it was withdrawn. */
 	withdraw(key: number): boolean {
-		const result = {...unsent, reason: 'withdrawn'} as const;
+		const result = {...unsent, code: 'withdrawn', reason: 'withdrawn'} as const;
 		if (keyOf(this.#current) === key) {
 			if (this.#messageAttempts > 0) return false;
 			this.#complete(result);
@@ -307,7 +311,7 @@ export class Session {
 				return;
 			}
 
-			this.#complete({...this.#attemptInfo(), status: 'failed', reason: describeDenial(denial), denial});
+			this.#complete({...this.#attemptInfo(), status: 'failed', ...refusalOf(denial)});
 			return;
 		}
 
@@ -326,7 +330,7 @@ export class Session {
 				if (result.denial === 'recipientChanged') this.#forgetRecipient();
 				const {denial} = result;
 				this.#sequence = sequence;
-				this.#complete({...this.#attemptInfo(), status: 'failed', reason: describeDenial(denial), denial});
+				this.#complete({...this.#attemptInfo(), status: 'failed', ...refusalOf(denial)});
 				break;
 			}
 			case 'busy':
@@ -345,7 +349,7 @@ export class Session {
 				}
 
 				const reason = 'the session expired: the message may or may not be in the chat';
-				this.#complete({...facts, status: 'unknown', reason});
+				this.#complete({...facts, status: 'unknown', code: 'sessionLost', reason});
 				break;
 			}
 			case 'gap':
@@ -354,6 +358,7 @@ export class Session {
 				this.#session = 0;
 				this.#complete({
 					...this.#attemptInfo(),
+					code: 'sessionLost',
 					status: 'unknown',
 					reason: 'the message arrived out of order: it may or may not be in the chat',
 				});
@@ -362,46 +367,39 @@ export class Session {
 	}
 
 	/**
-	 * Completes the waiting messages, because no replica will answer a user who has lost access. One that is in
-	 * flight becomes `unknown`. As after a gap, the session is reopened before the next message.
+	 * Ends every waiting operation with `failure`. A message in flight becomes `unknown`, so, as after a gap, the
+	 * session is reopened before the next one.
 	 */
-	onAccessLost(reason: string): void {
-		// Count them first, because a callback may submit another message.
-		for (let left = 1 + this.#queue.length - this.#nextIndex; left > 0; left--) {
-			if (this.#current?.type !== 'message') return;
-			const attempt = this.#attemptInfo();
-			this.#session = 0;
-			this.#complete({...attempt, status: attempt.sequence === null ? 'failed' : 'unknown', reason});
-		}
-	}
-
-	/** Closes the session, and completes all its messages as `unknown` or `failed`. */
-	close(reason: string): void {
-		this.#endReason = reason;
-		const messages = [this.#current, ...this.#queue.slice(this.#nextIndex)];
+	fail(failure: OpenFailure): void {
+		const current = this.#current;
+		if (current === null) return;
+		const operations = [current, ...this.#queue.slice(this.#nextIndex)];
 		const facts = this.#attemptInfo();
+		// Reset first, because a callback may submit another message.
+		this.#session = 0;
 		this.#request = null;
 		this.#current = null;
 		this.#queue = [];
 		this.#nextIndex = 0;
-		for (const each of messages) {
-			if (each === null) continue;
-			const isUnknown = each === messages[0] && facts.sequence !== null;
-			if (isUnknown) this.#deliver(each, {...facts, status: 'unknown', reason});
-			else
-				this.#deliver(each, {
-					sequence: null,
-					retries: 0,
-					status: 'failed',
-					reason: 'the message was never sent',
-				});
+		for (const each of operations) {
+			if (each === current && facts.sequence !== null)
+				this.#deliver(each, {...facts, status: 'unknown', ...failure});
+			else if (each.type === 'message' && failure.code === 'closed')
+				this.#deliver(each, {...unsent, ...failure, reason: 'the message was never sent'});
+			else this.#deliver(each, {...unsent, ...failure});
 		}
 	}
 
+	/** Fails the waiting operations and all future ones. */
+	close(reason: string, code: ClientErrorCode = 'closed'): void {
+		this.#end = {code, reason};
+		this.fail(this.#end);
+	}
+
 	#enqueue(operation: Operation): void {
-		const reason = this.#endReason ?? this.#validate(operation);
+		const reason = this.#end?.reason ?? this.#validate(operation);
 		if (reason !== undefined) {
-			const result = {...unsent, reason};
+			const result = {...unsent, code: this.#end?.code ?? 'invalid', reason};
 			this.#record(operation, result);
 			queueMicrotask(() => notify(operation, result));
 		} else if (this.#current === null) {
@@ -456,7 +454,7 @@ export class Session {
 	}
 
 	#onInvalid(sequence: number, text: string): void {
-		const refusal = isDenial(text) ? {reason: describeDenial(text), denial: text} : {reason: text};
+		const refusal = refusalOf(text);
 		// The sequence number was not consumed, so the next message reuses it.
 		if (this.#messageAttempts <= 1) this.#complete({...this.#attemptInfo(), status: 'failed', ...refusal});
 		else {
@@ -492,13 +490,16 @@ export class Session {
 		this.#lastSlot = session;
 		this.#sessionNick = nick;
 		this.#sequence = sequence;
+		const operation = this.#current!;
 		// Without a requested name, keep `#nick`: it may have been adopted while the session was opening.
-		const wanted = requestedNick(this.#current!) ?? this.#nick;
+		const wanted = requestedNick(operation) ?? this.#nick;
 		const [isChanged, takenNick] = [wanted !== this.#nick, this.#takenNick];
 		this.#takenNick = null;
 		this.#nick = wanted;
 		if (isChanged || takenNick !== null) this.#onRenamed?.(wanted, takenNick);
-		if (this.#current!.type === 'rename') this.#completeControl();
+		// The callback may have closed the session or withdrawn the message.
+		if (this.#current !== operation) return;
+		if (operation.type === 'rename') this.#completeControl();
 		else this.#startRequest();
 	}
 
@@ -556,6 +557,12 @@ export class Session {
 
 /** The part of a result that all operations share if they fail before they are sent. */
 const unsent = {sequence: null, retries: 0, status: 'failed'} as const;
+
+/** Converts a replica's refusal, which is a `Denial` or a sentence. */
+const refusalOf = (text: string): OpenFailure =>
+	isDenial(text)
+		? {code: 'refused', reason: describeDenial(text), denial: text}
+		: {code: 'refused', reason: text};
 
 const keyOf = (operation: Operation | null): number | undefined =>
 	operation?.type === 'message' ? operation.key : undefined;

@@ -1,3 +1,4 @@
+import {maxSessionsPerConnection} from '../protocol/limits.ts';
 import type {NetworkLimits} from './client-network.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
@@ -20,7 +21,7 @@ export const defaultEndpointLimits: EndpointLimits = {
 	packetBytes: 1_048_576,
 	helloTimeoutMs: 5000,
 	protocolErrors: 10,
-	clientsPerConnection: 4096,
+	clientsPerConnection: maxSessionsPerConnection,
 	requestsPerConnection: 8192,
 	searchedBytes: 16_777_216,
 	sweepIntervalMs: 1000,

@@ -1,6 +1,8 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {ClientErrorCode} from '../client/client-error.ts';
 import {connectTimeoutAfter, ReplicaConnection} from '../client/connection.ts';
+import {isRefusal} from '../client/connection-failure.ts';
 import {administratorHandshake} from '../client/credentials.ts';
 import {addressOf, type ClusterConfig} from '../cluster.ts';
 import {
@@ -14,7 +16,11 @@ import {
  * The result of an admin command. `isReached` is true if the mutual authentication with the replica
  * succeeded.
  */
-export type AdminCommandResult = CommandResult & {readonly isReached: boolean};
+export type AdminCommandResult = CodedResult & {readonly isReached: boolean};
+
+type CodedResult =
+	| Extract<CommandResult, {ok: true}>
+	| (Extract<CommandResult, {ok: false}> & {readonly code: ClientErrorCode});
 
 export type AdminClientOptions = {
 	/** The cluster configuration. It is read for every command, because replicas can be added and removed. */
@@ -33,7 +39,8 @@ export type AdminClientOptions = {
  */
 export class AdminClient {
 	readonly #options: AdminClientOptions;
-	readonly #pendingCommands = new Set<(result: CommandResult) => void>();
+	readonly #pendingCommands = new Set<(result: CodedResult) => void>();
+	#isClosed = false;
 
 	constructor(options: AdminClientOptions) {
 		this.#options = options;
@@ -41,16 +48,18 @@ export class AdminClient {
 
 	/** Executes a command on replica `id`. Never rejects: errors are reported in the result. */
 	execute(id: ReplicaId, command: FaultCommand | OperatorCommand): Promise<AdminCommandResult> {
+		if (this.#isClosed)
+			return Promise.resolve({ok: false, code: 'closed', reason: 'the client was closed', isReached: false});
 		const {cluster, secret, nick, timeoutMs = 10_000} = this.#options;
 		const address = addressOf(cluster, id);
 		if (address === undefined) {
 			const reason = `there is no replica ${id}; the replicas are ${cluster.replicas.map(replica => replica.id).join(' ')}`;
-			return Promise.resolve({ok: false, reason, isReached: false});
+			return Promise.resolve({ok: false, code: 'invalid', reason, isReached: false});
 		}
 
 		return new Promise(resolve => {
 			let isReached = false;
-			const end = (result: CommandResult) => {
+			const end = (result: CodedResult) => {
 				clearTimeout(timer);
 				this.#pendingCommands.delete(end);
 				connection.close();
@@ -66,30 +75,42 @@ export class AdminClient {
 					if (hasFaultInjection || isOperatorCommand(command))
 						connection.emit('faultCommand', {...command, by: nick()});
 					else
-						end({ok: false, reason: `replica ${id} does not accept fault commands: start it with --faults`});
+						end({
+							ok: false,
+							code: 'refused',
+							reason: `replica ${id} does not accept fault commands: start it with --faults`,
+						});
 				},
 				onServerEvent: event => {
-					if (event.name === 'commandResult') end(event.data);
+					if (event.name === 'commandResult')
+						end(event.data.ok ? event.data : {...event.data, code: 'refused'});
 				},
-				onClosed: ({kind, reason}) => {
+				onClosed: failure => {
+					const {kind, reason} = failure;
+					const code = isRefusal(failure) || kind === 'otherSecret' ? 'denied' : 'unanswered';
 					// A replica that kills itself cannot send a result.
 					if (isReached && command.kind === 'kill') end({ok: true});
 					else if (command.kind === 'kill' && kind === 'notRunning')
-						end({ok: false, reason: `r${id} is already down (${formatAddress(address)} refused)`});
-					else end({ok: false, reason: `replica ${id} (${formatAddress(address)}): ${reason}`});
+						end({ok: false, code, reason: `r${id} is already down (${formatAddress(address)} refused)`});
+					else end({ok: false, code, reason: `replica ${id} (${formatAddress(address)}): ${reason}`});
 				},
 			});
 			this.#pendingCommands.add(end);
 			const timer = setTimeout(() => {
 				const target = `replica ${id} (${formatAddress(address)})`;
-				end({ok: false, reason: `${target} sent no result within ${timeoutMs} ms; see the monitor`});
+				end({
+					ok: false,
+					code: 'unanswered',
+					reason: `${target} sent no result within ${timeoutMs} ms; see the monitor`,
+				});
 			}, timeoutMs);
 		});
 	}
 
-	/** Resolves all pending commands as failed. The replicas may still execute them. */
+	/** Fails all pending and future commands. The replicas may still execute the pending ones. */
 	close(): void {
+		this.#isClosed = true;
 		for (const end of this.#pendingCommands)
-			end({ok: false, reason: 'closed before the result arrived; see the monitor'});
+			end({ok: false, code: 'closed', reason: 'closed before the result arrived; see the monitor'});
 	}
 }

@@ -1,5 +1,6 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
+import {ClientError} from '../client/client-error.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
 import {type ConnectionFailure, isRefusal} from '../client/connection-failure.ts';
 import {type Credentials, helloOf, newCredentials} from '../client/credentials.ts';
@@ -59,6 +60,7 @@ export class Monitor {
 	#comparedStatuses = '';
 	/** The number of the latest `confirm` request. */
 	#lastRound = 0;
+	#isClosed = false;
 
 	constructor({cluster, credentials = newCredentials(), compareIntervalMs = 1000}: MonitorOptions) {
 		this.#cluster = cluster;
@@ -71,7 +73,8 @@ export class Monitor {
 
 	/**
 	 * Reports the current state of the cluster. Waits up to three seconds until no replica is `unknown`, and up
-	 * to two more if a replica is behind, there is no leader, or a slot is a hole.
+	 * to two more if a replica is behind, there is no leader, or a slot is a hole. Rejects with a ClientError if
+	 * the monitor is closed.
 	 */
 	async once(): Promise<MonitorReport> {
 		await this.#waitUntil(Number.POSITIVE_INFINITY, () =>
@@ -93,7 +96,9 @@ export class Monitor {
 					(hole === null || hole !== this.#findHole()),
 			),
 		]);
-		this.store.setAgreement(await this.#compare());
+		const agreement = await this.#compare();
+		if (this.#isClosed) throw new ClientError('closed', 'the monitor was closed');
+		this.store.setAgreement(agreement);
 		this.store.refresh(now());
 		const {outage, warnings} = diagnoseCluster(this.#replicas);
 		const isBriefHole = outage?.code === 'hole' && !outage.isSkipped && outage.slot !== hole;
@@ -200,6 +205,7 @@ export class Monitor {
 	}
 
 	close(): void {
+		this.#isClosed = true;
 		for (const monitor of this.#replicaMonitors.values()) monitor.close();
 		clearTimeout(this.#timer);
 	}
@@ -281,7 +287,8 @@ export class Monitor {
 	}
 
 	async #waitUntil(deadline: number, isTrue: () => boolean): Promise<void> {
-		while (!isTrue() && now() < deadline) await new Promise(resolve => setTimeout(resolve, 20));
+		while (!this.#isClosed && !isTrue() && now() < deadline)
+			await new Promise(resolve => setTimeout(resolve, 20));
 	}
 }
 

@@ -32,3 +32,5 @@ export const maxReaders = 1000;
 export const slotsAround = 250;
 /** The upper bound for slots, positions and timestamps, low enough that arithmetic on them stays exact. */
 export const maxCount = 2 ** 50;
+/** The maximum number of sessions that are attached to one connection. */
+export const maxSessionsPerConnection = 4096;

@@ -157,6 +157,7 @@ describe('Session', () => {
 			session.submit('hi'),
 		]);
 		expect(tooLong).toEqual({
+			code: 'invalid',
 			status: 'failed',
 			sequence: null,
 			retries: 0,

@@ -122,7 +122,29 @@ describe('Client with a subscription', () => {
 			lastPosition = 8;
 		};
 		const client = createClient({cluster});
-		expect(positions(await client.read({before: 7, limit: 1}))).toEqual([6]);
+		const {messages} = await client.store.read({after: 0, before: 7, by: -1, limit: 1});
+		expect(positions(messages)).toEqual([6]);
+	});
+
+	test('ends a read past the end of the chat at the last message, even an unannounced one', async () => {
+		const {cluster, chat} = await startWithHistory(1, 8);
+		const client = createClient({cluster});
+		expect(positions(await client.read({before: 1000, limit: 2}))).toEqual([7, 8]);
+		chat.add('bob', 'new');
+		expect(positions(await client.read({after: 7, before: 1000, by: 1, limit: 5}))).toEqual([8, 9]);
+		expect(await client.read({after: 500, before: 1000, limit: 5})).toEqual([]);
+	});
+
+	test('does not end a read before an acknowledged message that its replica lacks', async () => {
+		let lastPosition = 8;
+		const {cluster, r0} = await startWithHistory(1, 8, [{lastPosition: () => lastPosition}]);
+		r0.behavior.read = (request, socket) => {
+			r0.answerRead(request, socket);
+			if (request.before !== undefined) lastPosition = 9;
+		};
+		const client = createClient({cluster});
+		await client.session('alice').submit('mine');
+		expect(positions(await client.read({before: 1000, limit: 1}))).toEqual([9]);
 	});
 
 	test('rejects an invalid read without sending it, and answers the next one', async () => {
@@ -152,7 +174,7 @@ describe('Client with a subscription', () => {
 			else if (request.text !== 'ignored') r0.answerRead(request, socket);
 		};
 		const client = createClient({cluster, requestTimeoutMs: 60_000, readTimeoutMs: 300});
-		const failing = client.read({...wanted, limit: 1});
+		const failing = client.store.read({...wanted, after: 0, by: -1, limit: 1});
 		const next = client.read({limit: 1});
 		await expect(failing).rejects.toThrow('cannot read the chat log');
 		expect(positions(await next)).toEqual([8]);

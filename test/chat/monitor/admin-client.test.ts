@@ -46,7 +46,7 @@ describe('AdminClient', () => {
 		const reason = 'slot 3 is proposed already; the next free one is 9';
 		const {cluster} = await startReplica({execute: () => Promise.resolve({ok: false, reason, slot: 9})});
 		const result = await createAdminClient(cluster).execute(0, {kind: 'skip', slot: 3});
-		expect(result).toEqual({ok: false, reason, slot: 9, isReached: true});
+		expect(result).toEqual({ok: false, code: 'refused', reason, slot: 9, isReached: true});
 	});
 
 	test.each([
@@ -59,6 +59,16 @@ describe('AdminClient', () => {
 	] as const)('treats a lost connection as %s', async (_what, kind, result) => {
 		const endpoint = await startReplica({execute: () => new Promise(() => void endpoint.close())});
 		expect(await createAdminClient(endpoint.cluster).execute(0, {kind})).toEqual(result);
+	});
+
+	test('fails with `closed` before and after it closes, and executes nothing', async () => {
+		const {cluster, commands} = await startReplica();
+		const client = createAdminClient(cluster);
+		const pending = client.execute(0, {kind: 'heal'});
+		client.close();
+		expect(await client.execute(0, {kind: 'heal'})).toMatchObject({ok: false, code: 'closed'});
+		expect(await pending).toMatchObject({ok: false, code: 'closed'});
+		expect(commands).toEqual([]);
 	});
 
 	test('is rejected with the wrong secret, and executes nothing', async () => {

@@ -35,6 +35,15 @@ async function reportWithForeigner(...behaviors: readonly FakeBehavior[]) {
 }
 
 describe('Monitor.once', () => {
+	test('rejects with `closed` if it is called before or after the monitor closes', async () => {
+		const {cluster} = await startFakeCluster(1, [{sendsChallenge: false}]);
+		const monitor = createMonitor({cluster});
+		const report = monitor.once();
+		monitor.close();
+		await expect(report).rejects.toMatchObject({code: 'closed'});
+		await expect(monitor.once()).rejects.toMatchObject({code: 'closed'});
+	});
+
 	test('reports the state of each replica and compares them at one slot', async () => {
 		const {cluster, replicas} = await startFakeCluster(3);
 		for (const replica of replicas) replica.setStatus({...progress(40), messages: 30});
