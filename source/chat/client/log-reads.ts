@@ -1,3 +1,4 @@
+import {assert} from '../../consensus/index.ts';
 import {clientDecoders} from '../protocol/client-codec.ts';
 import {
 	type MessageRange,
@@ -77,7 +78,9 @@ export class LogReads {
 				'unanswered',
 				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
 			);
-			this.#waiting.shift()!.result.reject(error);
+			const oldest = this.#waiting.shift();
+			assert(oldest !== undefined, 'attempts are counted only while a read waits');
+			oldest.result.reject(error);
 			this.#attempts = 0;
 			this.#onFailed?.(error);
 		}

@@ -1,4 +1,4 @@
-import type {ReplicaId} from '../../consensus/index.ts';
+import {assert, type ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
 import type {ServiceState, Welcome} from '../protocol/events.ts';
 import type {ClientEnvironment} from './client-environment.ts';
@@ -157,6 +157,7 @@ export class ReplicaSelector {
 
 	#dialNext(): void {
 		if (this.#isClosed) return;
+		assert(this.#candidate === null, 'one replica is dialed at a time');
 		const id = this.#round.shift();
 		if (id === undefined) {
 			this.#endRound();
@@ -197,6 +198,7 @@ export class ReplicaSelector {
 	}
 
 	#onWelcome(connection: ReplicaConnection, welcome: Welcome): void {
+		assert(connection === this.#candidate, 'only the replica being dialed can welcome the client');
 		this.attempts.set(connection.id, welcome.serviceState);
 		this.#denials.clear();
 		this.#candidate = null;

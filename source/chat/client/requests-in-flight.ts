@@ -1,3 +1,4 @@
+import {assert} from '../../consensus/index.ts';
 import type {IndexedResults} from '../protocol/events.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {ClientMessage} from '../state/types.ts';
@@ -87,6 +88,7 @@ export class RequestsInFlight {
 	remove(session: Session): void {
 		const entry = this.#byId.get(session.id);
 		if (entry?.session !== session) return;
+		assert(!session.hasPendingRequest, 'a removed session leaves no request waiting');
 		this.#byId.delete(session.id);
 		entry.isQueued = false;
 		this.#detach(entry);
@@ -95,14 +97,16 @@ export class RequestsInFlight {
 
 	/** Sends a session's new request. */
 	send(session: Session): void {
-		const entry = this.#byId.get(session.id)!;
+		const entry = this.#byId.get(session.id);
+		assert(entry?.session === session, 'a removed session sends no request');
 		entry.busyUntil = null;
 		entry.sentAt = null;
 		this.#queue(entry);
 	}
 
 	onSessionIdChanged(session: Session, oldSessionId: string): void {
-		const entry = this.#byId.get(oldSessionId)!;
+		const entry = this.#byId.get(oldSessionId);
+		assert(entry?.session === session, 'a removed session keeps its id');
 		this.#byId.delete(oldSessionId);
 		this.#byId.set(session.id, entry);
 		this.#detach(entry);
@@ -216,7 +220,8 @@ export class RequestsInFlight {
 			const {session, index} = entry;
 			// Skip sessions whose result arrived after they were queued.
 			if (session.request === null) continue;
-			rows.push(encodeRequest(index!, session.request));
+			assert(index !== null, 'a session is attached before its request is sent');
+			rows.push(encodeRequest(index, session.request));
 			entry.sentAt ??= this.#ticker.now;
 			if (session.onSent(connection.id)) this.#retries++;
 		}

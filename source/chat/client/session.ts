@@ -320,6 +320,7 @@ export class Session {
 		switch (result.status) {
 			case 'ok': {
 				if (sequence === 0) return;
+				assert(sequence === this.#sequence + 1, 'sequence numbers are consecutive');
 				this.#sequence = sequence;
 				this.#lastSlot = result.slot;
 				const {retries} = this.#attemptInfo();
@@ -403,6 +404,10 @@ export class Session {
 			this.#record(operation, result);
 			queueMicrotask(() => notify(operation, result));
 		} else if (this.#current === null) {
+			assert(
+				this.#request === null && this.#nextIndex === this.#queue.length,
+				'no operation overtakes another',
+			);
 			this.#current = operation;
 			this.#startRequest();
 		} else this.#queue.push(operation);
@@ -426,7 +431,8 @@ export class Session {
 
 	/** Sends the next request of the current operation, opening the session first if necessary. */
 	#startRequest(): void {
-		const operation = this.#current!;
+		const operation = this.#current;
+		assert(operation !== null && this.#end === null, 'a request serves an operation of an open session');
 		const nick = requestedNick(operation) ?? this.#nick;
 		const isRename = operation.type === 'rename';
 		const client = this.id;
