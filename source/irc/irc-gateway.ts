@@ -61,7 +61,7 @@ export type IrcGatewayOptions = {
 
 const minVersion = 'TLSv1.2';
 const maxConnections = 5000;
-/** Maximum connections per person. Exceeding it closes that person's oldest connection. */
+/** Maximum connections per person. Exceeding it closes the oldest one of the device with the most. */
 const maxPerPerson = 20;
 /** Maximum number of connections that have not registered yet. */
 const maxUnregistered = 1000;
@@ -428,13 +428,23 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.#unregistered.free(connection.socket);
 		this.#registered.add(connection.socket);
 		const delivery = this.#deliveries.get(connection)!;
-		const {person} = delivery.speaker;
-		const own = [...this.#deliveries].filter(([, {speaker}]) => speaker.person === person);
-		own.at(-maxPerPerson - 1)?.[0].refuse('you have too many connections');
+		this.#limitConnections(delivery.speaker.person);
 		this.onPresenceChanged(connection, null);
 		sendWelcome(this, connection);
 		connection.pings.begin();
 		delivery.beginPrivateMessages();
+	}
+
+	/** Enforces `maxPerPerson` in such a way that a stolen device cannot displace the person's other devices. */
+	#limitConnections(person: string): void {
+		const own = [...this.#deliveries].filter(([, {speaker}]) => speaker.person === person);
+		const byDevice = [...Map.groupBy(own, ([, {speaker}]) => speaker.device).values()];
+		// Connections that were refused earlier are listed until they have closed.
+		for (let excess = own.length - maxPerPerson; excess > 0; excess--) {
+			const most = byDevice.reduce((one, other) => (other.length > one.length ? other : one));
+			const [oldest] = most.shift()!;
+			oldest.refuse('you have too many connections');
+		}
 	}
 
 	onPing(connection: IrcConnection): () => void {

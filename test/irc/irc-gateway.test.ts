@@ -1313,6 +1313,20 @@ describe('a person with a linked device', () => {
 		expect(ann.text.match(/ NICK :\w+/g)?.[0]).toBe(' NICK :robert');
 	});
 
+	test('keeps the client of one device when another opens too many', async () => {
+		const {credentials, open, phone} = await startWithBob();
+		const clients: TestIrcClient[] = [];
+		for (let index = 0; index < 21; index++) {
+			const client = open();
+			client.send(`PASS ${(index === 0 ? credentials : phone).identity.word}`);
+			clients.push(await client.join('bob'));
+		}
+
+		const isRefused = ({text}: TestIrcClient) => text.includes('you have too many connections');
+		await until('a client is refused', () => clients.some(isRefused));
+		expect(clients.findIndex(isRefused)).toBe(1);
+	});
+
 	test('cannot outlast its removal in a login that is still in progress', async () => {
 		const {credentials, laptop, open, phone, session} = await startWithBob();
 		const [ann, first, second] = [await open().join('ann'), open(), open()];
