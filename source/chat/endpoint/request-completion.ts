@@ -10,13 +10,15 @@ import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} fr
 export function completeRequest(
 	request: ClientRequest,
 	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation'> & {readonly isTrusted: boolean},
-	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf'>},
+	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf' | 'spelledLike'>},
 	isOpen: boolean,
 	newSalt: () => string,
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
-		const named = target?.room?.startsWith('@') ? {nameKey: nameKeyOf(target.room.slice(1))} : undefined;
+		const named = target?.room?.startsWith('@')
+			? {nameKey: resolveNameKey(target.room.slice(1), members)}
+			: undefined;
 		// Always add a salt, since the original may be private. The state machine drops it if not.
 		if (target?.reference) return {...request, target: createTarget({...target, ...named, salt: newSalt()})};
 		// Hot path: a public message needs no extra fields, so avoid copying it.
@@ -34,6 +36,7 @@ export function completeRequest(
 	if (request.type === 'link' || request.type === 'removeDevice')
 		return normalizeRequest({...request, device, standing});
 	const nameKey = nameKeyOf(request.nick);
+	if (isClaim(request) && resolveNameKey(request.nick, members) !== nameKey) return 'nameTaken';
 	if (request.type === 'invite' && request.inviter !== undefined)
 		return normalizeRequest({...request, device, nameKey, inviterKey: nameKeyOf(request.inviter)});
 	if (request.type !== 'openSession') return normalizeRequest({...request, device, nameKey});
@@ -42,4 +45,19 @@ export function completeRequest(
 		...rest,
 		opener: {claimsName, ...(intent && {intent}), device, standing, nameKey, invitation},
 	});
+}
+
+const isClaim = (request: ClientRequest): boolean =>
+	request.type === 'invite'
+		? request.access === 'write' || request.access === 'gateway'
+		: request.type === 'openSession' && request.claimsName;
+
+/**
+ * Returns the key of the name that a client means by `nick`. Clients compare names with `toRoomName`, which
+ * equates some that do not look alike and so have different keys, such as `sam` and `ſam`, or `Ν` and `ν`.
+ */
+function resolveNameKey(nick: string, members: Pick<Members, 'spelledLike'>): string {
+	const key = nameKeyOf(nick);
+	const keys = members.spelledLike(nick).map(name => name.key);
+	return keys.includes(key) ? key : (keys[0] ?? key);
 }

@@ -1,4 +1,5 @@
 import type {Name} from './name-table.ts';
+import {toRoomName} from './rooms.ts';
 import type {Access, Denial} from './types.ts';
 
 /** How long a link that a person makes for their own next device stays valid. */
@@ -61,6 +62,17 @@ export class InvitationTable {
 
 	issuedFor(nameKey: string): readonly NamedInvitation[] {
 		return [...this.#named.values()].filter(({name}) => name.key === nameKey);
+	}
+
+	/** Like `NameTable.spelledLike`, for the names of the unused invitations for new members. */
+	spelledLike(text: string): readonly Name[] {
+		const spelling = toRoomName(text);
+		return [...this.#named.values()]
+			.filter(
+				({access, name, usedBy}) =>
+					usedBy === null && access !== 'read' && toRoomName(name.text) === spelling,
+			)
+			.map(({name}) => name);
 	}
 
 	linksOf(person: string): readonly Link[] {

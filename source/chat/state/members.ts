@@ -158,6 +158,15 @@ export class Members {
 		return this.#names.ownerOf(nameKey);
 	}
 
+	/**
+	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode form.
+	 * This depends on the version of Unicode, so it must not be used while applying a slot.
+	 */
+	spelledLike(nick: string): readonly Name[] {
+		const names = this.#names.spelledLike(nick);
+		return names.length > 0 ? names : this.#invitations.spelledLike(nick);
+	}
+
 	/** Returns the key of the name that an invitation was issued for, given the hash of its secret word. */
 	invitedNameKey(invitation: string | null): string | undefined {
 		const found = this.#invitations.get(invitation);

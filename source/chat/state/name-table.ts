@@ -1,3 +1,5 @@
+import {toRoomName} from './rooms.ts';
+
 /**
  * A name as it is written, with the key by which it is compared; see `nameKeyOf`. Keys come from the log,
  * because the confusables table differs between versions.
@@ -18,11 +20,14 @@ export class NameTable {
 	/** The owners and the retired names, by name key. */
 	readonly #owners = new Map<string, string>();
 	readonly #retired: Map<string, Name>;
+	/** The owned and the retired names, by `toRoomName` of their text. */
+	readonly #bySpelling = new Map<string, readonly Name[]>();
 
 	constructor({owned, retired}: NameTableState) {
 		this.#owned = new Map(owned);
 		this.#retired = new Map(retired.map(name => [name.key, name]));
 		for (const [person, names] of owned) for (const {key} of names) this.#owners.set(key, person);
+		for (const name of [...owned.flatMap(([, names]) => names), ...retired]) this.#index(name);
 	}
 
 	state(): NameTableState {
@@ -37,6 +42,11 @@ export class NameTable {
 		return this.#retired.has(key);
 	}
 
+	/** Returns the owned and the retired names that differ from `text` at most in case and Unicode form. */
+	spelledLike(text: string): readonly Name[] {
+		return this.#bySpelling.get(toRoomName(text)) ?? [];
+	}
+
 	/** Returns a person's former nicks, followed by their nick. */
 	namesOf(person: string): readonly Name[] {
 		return this.#owned.get(person) ?? [];
@@ -44,6 +54,9 @@ export class NameTable {
 
 	/** Makes a name, which nobody else may own, the person's nick. They keep their previous names. */
 	setNick(person: string, name: Name): void {
+		const replaced = this.#retired.get(name.key) ?? this.namesOf(person).find(({key}) => key === name.key);
+		if (replaced) this.#unindex(replaced);
+		this.#index(name);
 		this.#owned.set(person, [...this.namesOf(person).filter(({key}) => key !== name.key), name]);
 		this.#owners.set(name.key, person);
 		this.#retired.delete(name.key);
@@ -57,7 +70,21 @@ export class NameTable {
 
 	/** Frees a person's names for anyone to claim. */
 	release(person: string): void {
-		for (const {key} of this.namesOf(person)) this.#owners.delete(key);
+		for (const name of this.namesOf(person)) {
+			this.#owners.delete(name.key);
+			if (!this.isRetired(name.key)) this.#unindex(name);
+		}
+
 		this.#owned.delete(person);
+	}
+
+	#index(name: Name): void {
+		this.#bySpelling.set(toRoomName(name.text), [...this.spelledLike(name.text), name]);
+	}
+
+	#unindex({key, text}: Name): void {
+		const others = this.spelledLike(text).filter(name => name.key !== key);
+		if (others.length > 0) this.#bySpelling.set(toRoomName(text), others);
+		else this.#bySpelling.delete(toRoomName(text));
 	}
 }

@@ -344,3 +344,36 @@ describe('nicks', () => {
 		expect([rename(chat, 'new', 'robert'), chat.link('new', 'next')]).toEqual([undefined, undefined]);
 	});
 });
+
+describe('names that look different but that clients take for one', () => {
+	const names = [
+		['sam', 'ſam', 'fam'],
+		['Νικος', 'νικος', 'vικος'],
+	];
+
+	test.each(names)('%s, whether invited, owned or retired, blocks %s', (nick, twin, lookalikeOfTwin) => {
+		const chat = createChat('closed');
+		chat.open('laptop', lookalikeOfTwin, {intent: 'rename'});
+		const head = {client: 'c', nonce: 'n', nick: twin};
+		const attempts: ClientRequest[] = [
+			{...head, type: 'openSession', claimsName: true},
+			{...head, type: 'openSession', claimsName: true, intent: 'rename'},
+			{...head, type: 'invite', invitation: idOf('twin'), access: 'write', validForMs: 1000},
+		];
+		for (const step of [
+			() => chat.invite(nick, 'word'),
+			() => chat.open('tablet', nick, {word: 'word'}).denial,
+			() => chat.change('operator', {type: 'revoke'}, {hasSecret: true}, nick),
+		]) {
+			expect(step()).toBeUndefined();
+			expect(attempts.map(each => chat.complete('laptop', each))).toEqual(Array(3).fill('nameTaken'));
+		}
+	});
+
+	test.each(names)('%s gets the private messages for %s', (nick, twin, lookalikeOfTwin) => {
+		const chat = createChat('open');
+		chat.open('tablet', nick);
+		expect(chat.open('laptop', lookalikeOfTwin, {intent: 'rename'}).denial).toBeUndefined();
+		expect(chat.open('desk', 'ann').say(`@${twin}`)?.target?.readers).toEqual([ann, idOf('tablet')]);
+	});
+});
