@@ -164,7 +164,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#rooms = new Rooms();
 	#redacted: ReadonlyMap<number, string> = new Map();
 	#readMarks: ReadMarks = [];
-	readonly correspondents = new Correspondents();
+	readonly correspondents = new Correspondents(() => this.#renames);
 	readonly #history = new MessageHistory();
 	#entries: readonly HistoryEntry[] | null = [];
 	#messages: readonly ChatMessage[] = [];

@@ -1,5 +1,6 @@
 import {toRoomName} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
+import type {Renames} from './names.ts';
 
 /** How many conversations are remembered. Further ones go by name alone, so that a flood evicts nothing. */
 const maxConversations = 100_000;
@@ -12,10 +13,17 @@ const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room
  */
 export class Correspondents {
 	readonly #people = new Map<string, string>();
+	readonly #renames: () => Renames;
+
+	constructor(renames: () => Renames) {
+		this.#renames = renames;
+	}
 
 	/** Returns the id of the person whom `user` knows by a name such as `@bob`. */
 	get(user: string, room: string): string | undefined {
-		return this.#people.get(keyOf(user, room));
+		const owner = this.#renames().ownerOf(room.slice(1));
+		const people = this.#keysOf(user, room).flatMap(key => this.#people.get(key) ?? []);
+		return people.find(person => person !== owner) ?? people[0];
 	}
 
 	/**
@@ -31,7 +39,13 @@ export class Correspondents {
 
 	/** Lets the next message go to the name's new owner. Call it once the user has been told of the change. */
 	forget(user: string, room: string): void {
-		this.#people.delete(keyOf(user, room));
+		for (const key of this.#keysOf(user, room)) this.#people.delete(key);
+	}
+
+	/** A conversation follows the renames of its name's present owner, so it may have begun under any of their nicks. */
+	#keysOf(user: string, room: string): readonly string[] {
+		const nicks = this.#renames().nicksOf(room.slice(1));
+		return nicks.map(nick => keyOf(user, `@${nick}`));
 	}
 
 	#set(key: string, person: string, replaces: boolean): void {

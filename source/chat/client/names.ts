@@ -53,6 +53,11 @@ export class Renames {
 		return names ? nicksOf(names) : [name];
 	}
 
+	/** Returns the id of the person who owns `name`, if they have ever changed their nick. */
+	ownerOf(name: string): string | undefined {
+		return this.#byName.get(toRoomName(name))?.person;
+	}
+
 	/** Whether `name` is the current or a former nick of somebody who has changed theirs. */
 	isKnown(name: string): boolean {
 		return this.#byName.has(toRoomName(name));

@@ -124,6 +124,21 @@ describe('a nick', () => {
 		expect(successor.texts).toEqual(['go on', 'welcome']);
 	});
 
+	test('that has changed hands does not take a conversation along to the next nick of its new owner', async () => {
+		const {invite, operator} = await startChat(false);
+		const [ann] = [await invite('ann'), await invite('dan')];
+		await ann.session.submit('hello', targetOf('@dan'));
+		await operator.administer({type: 'revoke'}, 'dan');
+		const successor = await invite('dan');
+		await successor.session.rename('dan_');
+		await successor.session.submit('go on', targetOf('@ann'));
+		const conversation = () => ann.client.store.renames.conversationOf('@dan');
+		await until(() => ann.texts.includes('go on') && conversation() === '@dan_', 'the new nick');
+		const send = () => ann.session.submit('text', targetOf(conversation()));
+		expect(await send()).toMatchObject({status: 'failed', denial: 'recipientChanged'});
+		expect(await send()).toMatchObject({status: 'ok'});
+	});
+
 	test('in a reply or an edit must be that of the other person in the conversation', async () => {
 		const {invite, operator} = await startChat(false);
 		const [ann, bob] = [await invite('ann'), await invite('bob'), await invite('carol')];
