@@ -3,6 +3,7 @@ import {hostname} from 'node:os';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
+import {isVoter} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
@@ -56,7 +57,7 @@ export async function notifySystemd(
 	await withMonitor(config, flags, async monitor => {
 		const isVoting = (id: ReplicaId) => {
 			const replica = monitor.store.replica(id);
-			return replica?.state === 'up' && replica.status?.role !== 'nonVoting';
+			return replica?.state === 'up' && isVoter(replica.status);
 		};
 		while (!shutdownSignal.aborted && !ids.every(isVoting))
 			await sleep(pollMs, undefined, {signal: shutdownSignal}).catch(() => {});

@@ -36,6 +36,7 @@ const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
 	gateway: 'gateway',
 	link: 'next device',
 	recovery: 'recovery',
+	unrecognized: 'other',
 };
 
 function formatList({members, invitations}: MemberList): readonly string[] {

@@ -1,6 +1,7 @@
 import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import type {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+import {isVoter} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
@@ -61,7 +62,7 @@ function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
 		const missing = monitor.store
 			.getSnapshot()
 			.replicas.filter(({id}) => !leader || leader.voters.includes(id))
-			.filter(({state, status}) => state !== 'up' || status?.role === 'nonVoting')
+			.filter(({state, status}) => state !== 'up' || !isVoter(status))
 			.map(({id, description}) => `r${id} (${description || 'does not vote'})`);
 		return missing.join(', ') || (leader ? undefined : 'no leader');
 	});

@@ -43,9 +43,14 @@ export function toJsonEvent(message: ShownMessage): object {
 	const reference = target?.reference;
 	if (!reference || reference.kind === 'reply') return {type: 'message', ...toJsonMessage(message)};
 	const amendment = {position, message: reference.position, nick, at, room};
-	if (reference.kind === 'react')
-		return {type: reference.undoes ? 'unreacted' : 'reacted', ...amendment, emoji: reference.emoji};
-	return reference.kind === 'edit' ? {type: 'edited', ...amendment, text} : {type: 'deleted', ...amendment};
+	switch (reference.kind) {
+		case 'react':
+			return {type: reference.undoes ? 'unreacted' : 'reacted', ...amendment, emoji: reference.emoji};
+		case 'edit':
+			return {type: 'edited', ...amendment, text};
+		case 'delete':
+			return {type: 'deleted', ...amendment};
+	}
 }
 
 const position = v.custom<number>(isCount);

@@ -3,7 +3,7 @@ import {type Cancel, isValidProof, randomId} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {challengeHandshake, clusterIdOf} from '../protocol/authentication.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
-import {describeDenial, describeDifferentSecret, isDenial} from '../protocol/event-text.ts';
+import {denialIn, describeDenial, describeDifferentSecret} from '../protocol/event-text.ts';
 import {
 	type Challenge,
 	type ClientToServer,
@@ -19,19 +19,12 @@ import type {ConnectionFailure} from './connection-failure.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
 import {systemClientEnvironment} from './system-client-environment.ts';
 
-/** `decoders` is for the events that a replica sends after its welcome. */
-const {
-	challenge: decodeChallenge,
-	welcome: decodeWelcome,
-	refused: decodeRefused,
-	...decoders
-} = serverDecoders;
-type Decoders = typeof decoders;
-
-/** A validated and decoded event from a replica. */
-export type ServerEvent = {
+type Decoders = typeof serverDecoders;
+type DecodedEvent = {
 	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
 }[keyof Decoders];
+/** A validated and decoded event that a replica sends after its welcome. */
+export type ServerEvent = Exclude<DecodedEvent, {name: 'challenge' | 'welcome' | 'refused'}>;
 
 export type ReplicaConnectionOptions = {
 	/** Default: the system's. */
@@ -70,7 +63,8 @@ const requestOverheadBytes = 160;
 export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
 
 /**
- * A single connection to one replica. It never reconnects, and drops events that do not match their schema.
+ * A single connection to one replica. It ignores events with unknown names, ends on a malformed event, and
+ * never reconnects.
  */
 export class ReplicaConnection {
 	readonly id: number;
@@ -80,7 +74,6 @@ export class ReplicaConnection {
 	readonly #options: ReplicaConnectionOptions;
 	readonly #environment: ClientEnvironment;
 	readonly #channel: Channel;
-	readonly #handlers = new Map<string, (value: unknown) => void>();
 	/**
 	 * The secret that the replica must prove it knows. Undefined with TLS, where the certificate authenticates
 	 * it.
@@ -105,23 +98,11 @@ export class ReplicaConnection {
 			{version: protocolVersion, ...(nonce && {nonce})},
 			{
 				onProgress: () => this.#restartTimer(),
-				onEvent: (name, value) => this.#handlers.get(name)?.(value),
+				onEvent: (name, value) => this.#onEvent(name, value),
 				onClosed: ({reason, kind}) => this.fail(reason, kind),
 			},
 		);
 		this.#restartTimer();
-		this.#listen('challenge', decodeChallenge, challenge => this.#onChallenge(challenge));
-		this.#listen('welcome', decodeWelcome, welcome => this.#onWelcome(welcome));
-		this.#listen('refused', decodeRefused, reason => {
-			if (isDenial(reason)) this.fail(describeDenial(reason), 'denied');
-			else if (reason === secretDiffers)
-				this.fail(`rejected: ${describeDifferentSecret(this.id)}`, 'otherSecret');
-			else this.fail(`rejected: ${reason}`);
-		});
-		for (const [name, decode] of Object.entries(decoders))
-			this.#listen<unknown>(name, decode, data => {
-				if (this.#state === 'open') options.onServerEvent({name, data} as ServerEvent);
-			});
 	}
 
 	/**
@@ -229,14 +210,27 @@ export class ReplicaConnection {
 		this.#options.onWelcome(welcome);
 	}
 
-	#listen<T>(name: string, decode: (value: unknown) => T | undefined, handle: (value: T) => void): void {
-		this.#handlers.set(name, value => {
-			if (this.#state === 'closed') return;
-			const decoded = decode(value);
-			if (decoded === undefined) return;
-			this.eventCount++;
-			handle(decoded);
-		});
+	#onRefused(reason: string): void {
+		const denial = denialIn(reason);
+		if (reason === secretDiffers) this.fail(`rejected: ${describeDifferentSecret(this.id)}`, 'otherSecret');
+		else if (denial) this.fail(describeDenial(denial), 'denied');
+		else this.fail(`rejected: ${reason}`);
+	}
+
+	#onEvent(name: string, value: unknown): void {
+		if (this.#state === 'closed' || !Object.hasOwn(serverDecoders, name)) return;
+		const data = serverDecoders[name as keyof Decoders](value);
+		if (data === undefined) {
+			this.fail(`sent a malformed ${name} event`);
+			return;
+		}
+
+		this.eventCount++;
+		const event = {name, data} as DecodedEvent;
+		if (event.name === 'challenge') this.#onChallenge(event.data);
+		else if (event.name === 'welcome') this.#onWelcome(event.data);
+		else if (event.name === 'refused') this.#onRefused(event.data);
+		else if (this.#state === 'open') this.#options.onServerEvent(event);
 	}
 
 	/** Closes the connection and reports it through `onClosed`. */

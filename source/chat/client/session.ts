@@ -353,6 +353,16 @@ export class Session {
 				this.#complete({...facts, status: 'unknown', code: 'sessionLost', reason});
 				break;
 			}
+			case 'unrecognized':
+				// Reopening the session tells whether the sequence number was used.
+				this.#session = 0;
+				this.#complete({
+					...this.#attemptInfo(),
+					code: 'sessionLost',
+					status: 'unknown',
+					reason: 'this version does not know the result that the replica sent: upgrade paxos-chat',
+				});
+				break;
 			case 'gap':
 				// The missing message may still arrive, followed by a late copy of this one. Reopening the session
 				// before the next message rules that out from then on.

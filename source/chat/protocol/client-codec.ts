@@ -1,15 +1,15 @@
 import * as v from 'valibot';
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
-import {decodeClientRequest, resultIdOf} from '../state/requests.ts';
+import {decodeClientRequest, resultIdOf, targetSchema} from '../state/requests.ts';
 import {
 	type ChatMessage,
 	type ClientRequest,
-	type Denial,
 	denials,
 	type RequestResult,
 	type SubmittedRequest,
 } from '../state/types.ts';
+import {denialIn} from './event-text.ts';
 import type {
 	EncodedMessagePage,
 	Hello,
@@ -27,6 +27,8 @@ import {
 	type Decoder,
 	isBoundedCount,
 	isPositiveInteger,
+	knownName,
+	nullIfUnknown,
 	object,
 	type Schema,
 } from './schema-parts.ts';
@@ -36,6 +38,7 @@ import {
 	linkedDevices,
 	peerPeople,
 	rangeRequest,
+	revisions,
 	serverEvents,
 } from './schemas.ts';
 import {validateTarget} from './target-validation.ts';
@@ -190,8 +193,10 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 	return target && validateTarget(target, text);
 }
 
+const decodeDenial = createDecoder(knownName(denials));
+
 function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
-	const [sessionIndex, session, sequence, outcome, detail, denial] = row;
+	const [sessionIndex, session, sequence, outcome, detail] = row;
 	if (!isCount(sessionIndex) || !isCount(session) || !isCount(sequence)) return undefined;
 	if (isPositiveInteger(outcome)) {
 		if (row.length !== 5 || !isPositiveInteger(detail)) return undefined;
@@ -202,31 +207,38 @@ function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 		case 'opened':
 			if (row.length !== 5 || !isRandomId(detail)) return undefined;
 			return {status: outcome, sessionIndex, nonce: detail, session, sequence};
-		case 'denied':
+		case 'denied': {
 			if (row.length !== 6 || session !== 0 || sequence !== 0 || !isRandomId(detail)) return undefined;
-			if (!denials.includes(denial as Denial)) return undefined;
-			return {status: outcome, sessionIndex, nonce: detail, session, sequence, denial: denial as Denial};
+			const denial = decodeDenial(row[5]);
+			return denial && {status: outcome, sessionIndex, nonce: detail, session, sequence, denial};
+		}
 		case 'expired':
 			if (row.length !== 5 || !isCount(detail)) return undefined;
 			return {status: outcome, sessionIndex, session, sequence, unknownThrough: detail};
-		case 'declined':
-			if (row.length !== 5 || !denials.includes(detail as Denial)) return undefined;
-			return {status: outcome, sessionIndex, session, sequence, denial: detail as Denial};
+		case 'declined': {
+			const denial = row.length === 5 ? decodeDenial(detail) : undefined;
+			return denial && {status: outcome, sessionIndex, session, sequence, denial};
+		}
 		case 'gap':
 			return row.length === 4 ? {status: outcome, sessionIndex, session, sequence} : undefined;
 		case 'busy':
 		case 'refused': {
 			const reason = row.length === 5 ? bySchema.refused(detail) : undefined;
-			return reason === undefined ? undefined : {status: outcome, sessionIndex, session, sequence, reason};
+			if (reason === undefined) return undefined;
+			const denial = outcome === 'refused' ? denialIn(reason) : undefined;
+			return {status: outcome, sessionIndex, session, sequence, reason: denial ?? reason};
 		}
 		default:
-			return undefined;
+			return typeof outcome === 'string'
+				? {status: 'unrecognized', sessionIndex, session, sequence}
+				: undefined;
 	}
 }
 
-function decodeMessage(row: readonly unknown[]): ChatMessage | undefined {
-	const message = decodeMessageRow(row);
-	if (message === undefined || !sessionIdPattern.test(message.client)) return undefined;
+function decodeMessage(row: readonly unknown[]): ChatMessage | null | undefined {
+	const message = decodeMessageRow(row) ?? decodeExtendedRow(row);
+	if (!message) return message;
+	if (!sessionIdPattern.test(message.client)) return undefined;
 	const {position, slot, sequence, at, text, target} = message;
 	if (text.length > maxTextBytes || (target?.room !== undefined && !checkedNamePattern.test(target.room)))
 		return undefined;
@@ -234,16 +246,38 @@ function decodeMessage(row: readonly unknown[]): ChatMessage | undefined {
 	return areNumbersValid ? message : undefined;
 }
 
+const decodeKnownTarget = createDecoder(nullIfUnknown(targetSchema));
+const decodeRevisions = createDecoder(revisions);
+
+/** Decodes a row that has revisions, or a target from a later release. Returns null for an unknown amendment. */
+function decodeExtendedRow(row: readonly unknown[]): ChatMessage | null | undefined {
+	if (row.length > 10 || Array.isArray(row[8])) return undefined;
+	const isRevised = row.length === 10;
+	const message = decodeMessageRow(row.slice(0, 8));
+	const target = isRevised && row[8] === null ? {} : decodeKnownTarget(row[8]);
+	const revised = isRevised ? decodeRevisions(row[9]) : {};
+	if (!message || !revised || target === undefined) return undefined;
+	if (target === null) return null;
+	const {reactions = [], ...edits} = revised;
+	return {
+		...message,
+		...(Object.keys(target).length > 0 && {target}),
+		...edits,
+		...(reactions.length > 0 && {reactions}),
+	};
+}
+
+/** Decodes a list of rows. `decodeRow` returns null to skip a row, and undefined to reject the list. */
 function decodeRows<T>(
 	value: unknown,
-	decodeRow: (row: readonly unknown[]) => T | undefined,
+	decodeRow: (row: readonly unknown[]) => T | null | undefined,
 ): T[] | undefined {
 	if (!Array.isArray(value)) return undefined;
 	const items: T[] = [];
 	for (const row of value as unknown[]) {
 		const item = Array.isArray(row) ? decodeRow(row) : undefined;
 		if (item === undefined) return undefined;
-		items.push(item);
+		if (item !== null) items.push(item);
 	}
 
 	return items;

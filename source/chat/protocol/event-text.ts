@@ -247,6 +247,7 @@ export function describeFounding(replicasToStart: number, f: number): string {
 
 /** The IRC gateway shows these to strangers, so they do not use `programName`, which may be a local path. */
 const denialTexts: Readonly<Record<Denial, string>> = {
+	unrecognized: 'denied for a reason that this version does not know: upgrade paxos-chat to see it',
 	nameTaken: 'this name, or one that looks like it, is taken: choose another',
 	nameOwned:
 		'this name, or one that looks like it, belongs to somebody: choose another; its owner adds a device with `paxos-chat link`, or returns with `paxos-chat invite NAME --recover`',
@@ -295,6 +296,12 @@ export const describeDifferentSecret = (id: ReplicaId): string =>
 	`invalid proof: the secret differs from that of replica ${id}`;
 
 export const isDenial = (reason: string): reason is Denial => Object.hasOwn(denialTexts, reason);
+
+/** Returns the denial that a refusal names, or undefined if its reason is a sentence rather than a code. */
+export function denialIn(reason: string): Denial | undefined {
+	if (isDenial(reason)) return reason;
+	return /^[a-z]+[A-Z][A-Za-z]*$/.test(reason) ? 'unrecognized' : undefined;
+}
 
 /** Returns a human-readable explanation of a denial, with advice where there is any. */
 export const describeDenial = (denial: Denial): string => denialTexts[denial];

@@ -62,8 +62,16 @@ export type Rejection = {
 	/** A `Denial` code or a human-readable reason. */
 	readonly reason: string;
 };
+/** A result whose status comes from a later release. The request may or may not have been applied. */
+type UnrecognizedResult = {
+	readonly status: 'unrecognized';
+	readonly session: Slot;
+	readonly sequence: number;
+};
 /** A decoded `ResultRow`, which identifies the client by its index on the connection. */
-export type IndexedResult = Without<RequestResult | Rejection, 'client'> & {readonly sessionIndex: number};
+export type IndexedResult = Without<RequestResult | Rejection | UnrecognizedResult, 'client'> & {
+	readonly sessionIndex: number;
+};
 export type IndexedResults = readonly IndexedResult[];
 
 export type Subscribe = FromClient['subscribe'];
@@ -97,6 +105,9 @@ export const maxConcurrentReads = 8;
 export type ServiceState = FromServer['serviceState'];
 export type SlowDisk = ServiceState['slowDisks'][number];
 export type Status = FromServer['status'];
+/** Whether a replica is known to vote. */
+export const isVoter = (status: Status | null): boolean =>
+	status !== null && status.role !== 'nonVoting' && status.role !== 'unrecognized';
 /** Whether injected faults drop everything that a replica receives, so that it can neither lead nor vote. */
 export const isCutOff = (faults: Status['faults']): boolean =>
 	faults !== null && (faults.isIsolated || faults.loss >= 1);

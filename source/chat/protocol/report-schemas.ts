@@ -6,6 +6,7 @@ import {
 	fraction,
 	id,
 	ids,
+	knownName,
 	list,
 	matching,
 	object,
@@ -22,7 +23,7 @@ const slowSync = {ms: count, isRunning: v.boolean()};
 const selfReport = {
 	view,
 	leader: v.nullable(id),
-	role: v.picklist(['leader', 'candidate', 'follower', 'nonVoting']),
+	role: knownName(['leader', 'candidate', 'follower', 'nonVoting']),
 	voters: ids,
 	appliedSlot: count,
 	/** Whether the replica is connected to a majority, counting itself. */
@@ -79,7 +80,7 @@ export const status = object({
 	slotStates: v.exactOptional(
 		object({
 			from: positiveInteger,
-			states: matching(/^[END^A-]{0,1000}$/),
+			states: matching(/^[!-~]{0,1000}$/),
 			views: list(view, 1000),
 		}),
 	),
@@ -154,7 +155,7 @@ export const replicaEvent = variant('type', [
 	v.object({
 		...reported,
 		type: v.literal('connectionRefused'),
-		network: matching(/^[\w.:%/-]{1,64}$/),
+		network: matching(/^[\w.:%/-]{0,64}$/),
 	}),
 	// A client has too many open requests, or its user or network exceeds the write rate.
 	v.object({

@@ -30,6 +30,36 @@ export const text = (maxLength: number, minLength = 0): Schema<string> =>
 	v.pipe(v.string(), v.minLength(minLength), v.maxLength(maxLength));
 export const matching = (pattern: RegExp): Schema<string> => v.pipe(v.string(), v.regex(pattern));
 
+/** One of `names`. Any other name comes from a later release, and is decoded as `unrecognized`. */
+export const knownName = <const Name extends string>(names: readonly Name[]): Schema<Name | 'unrecognized'> =>
+	v.pipe(
+		v.string(),
+		v.transform(name => names.find(each => each === name) ?? 'unrecognized'),
+	);
+
+/** Whether a value failed only by naming an alternative that the schema lacks. */
+const isUnknownAlternative = ({type, input, expected}: v.BaseIssue<unknown>): boolean =>
+	typeof input === 'string' && (type === 'picklist' || (type === 'variant' && expected !== 'Object'));
+
+/** Decodes a value as null if it has an alternative from a later release. A malformed value still fails. */
+export const nullIfUnknown = <T>(schema: Schema<T>): Schema<T | null> =>
+	v.pipe(
+		v.unknown(),
+		v.rawTransform(({dataset, addIssue}) => {
+			const result = v.safeParse(schema, dataset.value, {abortEarly: true});
+			if (result.success) return result.output;
+			if (!isUnknownAlternative(result.issues[0])) addIssue();
+			return null;
+		}),
+	);
+
+/** A list without the items that have an alternative from a later release. */
+export const knownItems = <T>(item: Schema<T>, maxLength?: number): Schema<readonly T[]> =>
+	v.pipe(
+		list(nullIfUnknown(item), maxLength),
+		v.transform(items => items.filter(each => each !== null)),
+	);
+
 export const isBoundedCount = (value: unknown): value is number => isCount(value) && value <= maxCount;
 /** Slots, positions and sequence numbers count from 1. */
 export const isPositiveInteger = (value: unknown): value is number => isBoundedCount(value) && value > 0;

@@ -1,9 +1,10 @@
 import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import type {Slot} from '../../consensus/index.ts';
+import {maxReactionsPerMessage} from '../state/amendments.ts';
 import {type LinkedDevice, maxDevices} from '../state/device-table.ts';
 import {lineKinds} from '../state/log-lines.ts';
-import type {MessageRow} from '../state/message-codec.ts';
+import {type MessageRow, reactionSchema} from '../state/message-codec.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 import {deviceNamePattern, type EncodedRequest} from '../state/requests.ts';
 import {privately, toRoomName} from '../state/rooms.ts';
@@ -34,6 +35,8 @@ import {
 	hexId,
 	id,
 	ids,
+	knownItems,
+	knownName,
 	list,
 	matching,
 	object,
@@ -139,12 +142,20 @@ export const rangeRequest = {
 	text: v.exactOptional(text(maxSearchLength)),
 };
 
+/** The last column of a `MessageRow`; see `Revisions`. */
+export const revisions = object({
+	lastEdit: v.exactOptional(count),
+	editCount: v.exactOptional(count),
+	reactions: v.exactOptional(knownItems(reactionSchema, maxReactionsPerMessage)),
+	isDeleted: v.exactOptional(v.literal(true)),
+});
+
 const page = {after: count, end: count, messages: rows<MessageRow>(), isLive: v.boolean()};
 
 const slotReport = object({
 	slot: count,
 	/** The kinds of lines in the slot. Empty if the slot is not applied yet, or precedes the start of the log. */
-	kinds: list(v.picklist(lineKinds), lineKinds.length),
+	kinds: list(knownName(lineKinds), 100),
 	/** The first slot of the surrounding range. `through` is the last, and `noOps` lists its no-ops. */
 	from: count,
 	through: count,
@@ -167,7 +178,7 @@ const openInvitation = object({
 	/** The invited name or, for a link, the nick of its person. */
 	name: v.nullable(checkedName),
 	/** What it admits: a member, readers, a gateway, a person's next device, or one after losing all. */
-	kind: v.picklist(['write', 'read', 'gateway', 'link', 'recovery']),
+	kind: knownName(['write', 'read', 'gateway', 'link', 'recovery']),
 	/** In Unix milliseconds. */
 	expiresAt: count,
 });
@@ -287,10 +298,10 @@ export const serverEvents = {
 	/** The list of all rooms. Sent to clients only. */
 	rooms: list(object({name: checkedName, topic: text(maxTopicBytes), topicBy: reason, topicAt: count})),
 	/** Redactions, sent to clients: the most recent ones after the welcome, then each new one. */
-	redacted: list<readonly [position: number, by: string]>(v.tuple([positiveInteger, nick])),
+	redacted: list<readonly [position: number, by: string]>(v.tuple([positiveInteger, checkedName])),
 	/** Sent to monitors five times per second, or half as often while nothing changes. */
 	status,
-	events: list(replicaEvent),
+	events: knownItems(replicaEvent),
 	hash: object({
 		slot: count,
 		/** Null if the slot is not applied yet or is too old. */

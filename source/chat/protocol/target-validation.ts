@@ -17,7 +17,7 @@ export function validateTarget(
 	text: string,
 ): string | undefined {
 	if (isTopic && reference) return 'a topic cannot refer to a message';
-	// A replica ignores a request that it cannot decode, which would block the session forever.
+	// A replica closes the connection on a request that it cannot decode, so the session would retry forever.
 	if (reference && !isCount(reference.position)) return describeDenial('messageUnknown');
 	if (reference?.kind === 'react' && !emojiNames.includes(reference.emoji)) return emojiRule;
 	if (isTopic && Buffer.byteLength(text) > maxTopicBytes)

@@ -90,13 +90,21 @@ export function describeAmendment({target, text}: Targeted & {readonly text: str
 	const reference = target!.reference!;
 	const {kind, nick, position} = reference;
 	const subject = name ?? `#${position}`;
-	if (kind !== 'react')
-		return kind === 'edit' ? `edited ${subject}: ${text || '(removed)'}` : `deleted ${subject}`;
-	const emoji = emojiByName[reference.emoji];
-	const original = nick === undefined ? subject : `${nick}'s ${subject}`;
-	return reference.undoes === undefined
-		? `reacted with ${emoji} to ${original}`
-		: `removed ${emoji} from ${original}`;
+	switch (kind) {
+		case 'reply':
+			return `replied to ${subject}: ${text}`;
+		case 'edit':
+			return `edited ${subject}: ${text || '(removed)'}`;
+		case 'delete':
+			return `deleted ${subject}`;
+		case 'react': {
+			const emoji = emojiByName[reference.emoji];
+			const original = nick === undefined ? subject : `${nick}'s ${subject}`;
+			return reference.undoes === undefined
+				? `reacted with ${emoji} to ${original}`
+				: `removed ${emoji} from ${original}`;
+		}
+	}
 }
 
 /**

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {rememberLast} from '../../common/remember-last.ts';
 import type {Slot} from '../../consensus/index.ts';
-import {maxReactionsPerMessage} from './amendments.ts';
 import {decodeTarget} from './requests.ts';
 import {type ChatMessage, emojiNames, type Reference, type Revisions, type Target} from './types.ts';
 
@@ -85,9 +84,8 @@ export function encodeMessageRow(message: ChatMessage): MessageRow {
 		: [position, slot, client, sequence, author, nick, text, at];
 }
 
-/** Validates an untrusted `MessageRow`. Returns undefined if it is invalid. */
+/** Validates an untrusted `MessageRow` without revisions. Returns undefined if it is invalid. */
 export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefined {
-	if (row.length === 10) return decodeRevisedRow(row);
 	const [position, slot, client, sequence, author, nick, text, at] = row;
 	if (
 		(row.length !== 8 && row.length !== 9) ||
@@ -111,18 +109,6 @@ export const reactionSchema = v.object({
 	nick: v.pipe(v.string(), v.maxLength(64)),
 	emoji: v.picklist(emojiNames),
 });
-const revisionsSchema = v.object({
-	lastEdit: v.exactOptional(count),
-	editCount: v.exactOptional(count),
-	reactions: v.exactOptional(v.pipe(v.array(reactionSchema), v.maxLength(maxReactionsPerMessage))),
-	isDeleted: v.exactOptional(v.literal(true)),
-});
-
-function decodeRevisedRow(row: readonly unknown[]): ChatMessage | undefined {
-	const message = decodeMessageRow(row.slice(0, row[8] === null ? 8 : 9));
-	const revisions = v.safeParse(revisionsSchema, row[9], {abortEarly: true});
-	return message && revisions.success ? {...message, ...revisions.output} : undefined;
-}
 
 /** Matches texts that need no escaping: printable ASCII without quotes or backslashes. */
 const plainText = /^[ !#-[\]-~]*$/;

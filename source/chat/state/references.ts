@@ -140,7 +140,7 @@ export class References {
 			while (this.#reactionCount > maxReactions) this.#setReactions(this.#reactions.keys().next().value!, []);
 		} else if (reference.kind === 'edit')
 			this.#edits.set(original, [...(this.#edits.get(original) ?? []), position]);
-		else this.erase(original);
+		else if (reference.kind === 'delete') this.erase(original);
 	}
 
 	#setReactions(position: number, reactions: readonly OwnedReaction[]): void {

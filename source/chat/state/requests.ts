@@ -258,7 +258,7 @@ const referenceSchema = v.variant('kind', [
 	}),
 ]);
 
-const targetSchema = v.object({
+export const targetSchema = v.object({
 	room: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength))),
 	recipient: v.exactOptional(hash),
 	nameKey: v.exactOptional(nameKey),

@@ -291,7 +291,8 @@ export const denials = [
 	'tooManyEdits',
 	'tooManyReactions',
 ] as const;
-export type Denial = (typeof denials)[number];
+/** Only clients use `unrecognized`, for a denial from a later release. It is invalid in the log. */
+export type Denial = (typeof denials)[number] | 'unrecognized';
 
 /**
  * The consensus core's value type, with chat requests as commands. The aliases below follow the same pattern.

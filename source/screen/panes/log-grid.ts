@@ -68,7 +68,7 @@ function cellOf(status: Status | null, slot: Slot, isDown: boolean): Cell {
 	const letter = index < 0 ? (status === null ? undefined : '^') : states[index];
 	if (letter === undefined) return {state: isDown ? 'unknown' : 'nothing', view: null};
 	const view = views[index] ?? -1;
-	const state = stateByLetter[letter] ?? 'nothing';
+	const state = stateByLetter[letter] ?? 'unknown';
 	const isHole =
 		(state === 'nothing' || state === 'accepted') &&
 		status !== null &&
@@ -329,6 +329,7 @@ const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
 	link: 'an invitation for a device',
 	addDevice: 'a new device',
 	removeDevice: 'the removal of a device',
+	unrecognized: 'an entry from a later release',
 };
 
 /** Describes the value decided in a slot, or why it is not known. */

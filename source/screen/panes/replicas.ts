@@ -85,6 +85,7 @@ const roleLabels = {
 	candidate: 'candidate',
 	follower: 'follower',
 	nonVoting: 'no vote',
+	unrecognized: 'other',
 } as const;
 
 const tableColumns: readonly Column[] = [

@@ -470,47 +470,6 @@ describe('Session, results', () => {
 });
 
 describe('Client, validation', () => {
-	test('drops invalid events', async () => {
-		const positions: number[] = [];
-		const {r0, session} = await startClient(1, {
-			requestTimeoutMs: 10_000,
-			subscribeFrom: {after: 0},
-			onMessages: each => positions.push(...each.map(message => message.position)),
-		});
-		await session.submit('one');
-		const events = [
-			'challenge',
-			'welcome',
-			'results',
-			'messages',
-			'serviceState',
-			'status',
-			'events',
-			'hash',
-			'commandResult',
-			'x',
-		];
-		const invalidValues = [
-			null,
-			7,
-			'x',
-			[],
-			[null],
-			{},
-			{messages: [{}], isLive: true},
-			{__proto__: {a: 1}},
-			[[[]]],
-		];
-		for (const socket of r0.sockets)
-			for (const event of events)
-				for (const each of invalidValues)
-					(socket as {emit: (event: string, value: unknown) => void}).emit(event, each);
-		const position = 'one hundred';
-		for (const socket of r0.sockets) socket.emit('serviceState', {...r0.serviceState, position} as never);
-		expect(await session.submit('two')).toMatchObject({status: 'ok', position: 2, retries: 0});
-		expect(positions.every(each => each === 1)).toBe(true);
-	});
-
 	test.each(['0{', '44', '2', '51-["x",{"_placeholder":true,"num":0}]', '4{}'])(
 		'closes the connection after an invalid frame (%s)',
 		async frame => {

@@ -341,27 +341,20 @@ describe('Monitor', () => {
 		expect(r0.hellos).toHaveLength(2);
 	});
 
-	test('drops invalid events', async () => {
+	test("ignores another replica's status, and reconnects after a malformed one", async () => {
 		const {cluster, r0} = await startFakeCluster(1);
 		const {store} = createMonitor({cluster});
 		await until('it is up', () => store.getSnapshot().replicas[0]!.state === 'up');
 		for (const socket of r0.sockets)
-			for (const event of ['status', 'events', 'hash'])
-				for (const value of [
-					null,
-					{},
-					[{}],
-					{...statusOf(0), appliedSlot: -1},
-					{...statusOf(5), appliedSlot: 99},
-				])
-					(socket as {emit: (event: string, value: unknown) => void}).emit(event, value);
+			for (const status of [statusOf(5, {appliedSlot: 99}), statusOf(0, {appliedSlot: -1})])
+				socket.emit('status', status);
 		r0.setStatus({appliedSlot: 4});
 		await until(
 			'a valid status is accepted',
 			() => store.getSnapshot().replicas[0]!.status?.appliedSlot === 4,
 		);
 		expect(store.appliedSlot).toBe(4);
-		expect(store.getSnapshot().events).toEqual([]);
+		expect(r0.hellos).toHaveLength(2);
 	});
 });
 

@@ -110,7 +110,9 @@ const encodeRequests = (requests: unknown) =>
 	(requests as SubmittedRequest[]).map(request => encodeRequest(clients.indexOf(request.client), request));
 const encodeResults = (results: unknown) =>
 	(results as IndexedResult[]).map(({sessionIndex, ...result}) =>
-		wire.encodeResult(sessionIndex, {client: '', ...result}),
+		result.status === 'unrecognized'
+			? [sessionIndex, result.session, result.sequence, result.status]
+			: wire.encodeResult(sessionIndex, {client: '', ...result}),
 	);
 const encodeMessages = (page: unknown) => wire.encodeMessagePage(page as MessagePage);
 const identityEncoder = (decoded: unknown) => decoded;
