@@ -87,8 +87,11 @@ export type EndpointOptions = {
 	readonly accessLog?: AccessLog;
 };
 
-/** Handles one client event. Returns a description of the protocol error if the event is invalid. */
-type EventHandler = (connection: ClientConnection, payload: unknown) => string | undefined;
+/** Handles one client event. Returns the protocol error if the event is invalid. */
+type EventHandler = (
+	connection: ClientConnection,
+	payload: unknown,
+) => 'unexpected' | 'malformed' | undefined;
 const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
 
 /**
@@ -100,9 +103,9 @@ function createEventHandler<Event>(
 	handle: (connection: ClientConnection, event: Event) => void,
 ): EventHandler {
 	return (connection, payload) => {
-		if (!roles.includes(connection.role)) return 'an unexpected event';
+		if (!roles.includes(connection.role)) return 'unexpected';
 		const event = decode(payload, connection);
-		if (event === undefined) return 'a malformed event';
+		if (event === undefined) return 'malformed';
 		handle(connection, event);
 		return undefined;
 	};
@@ -315,9 +318,10 @@ export class ClientEndpoint {
 		this.#enforceRemovals();
 		if (connection.isClosed || this.#isClosed) return;
 		try {
-			const handler = this.#eventHandlers.get(event);
-			const error = handler ? handler(connection, payload) : 'an unknown event';
-			if (error !== undefined) this.#countProtocolError(connection, error);
+			// An event without a handler may come from a later release, and is ignored.
+			const error = this.#eventHandlers.get(event)?.(connection, payload);
+			if (error === 'malformed') connection.refuse(`the client sent a malformed ${event} event`);
+			if (error === 'unexpected') this.#countProtocolError(connection, 'an unexpected event');
 		} catch (error) {
 			this.#fail(connection, error);
 		}

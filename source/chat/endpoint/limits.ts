@@ -5,7 +5,7 @@ import type {SubscriptionLimits} from './subscriptions.ts';
 /** Limits on the resources that client connections may consume. */
 export type EndpointLimits = NetworkLimits &
 	SubscriptionLimits & {
-		/** Number of invalid events after which the connection is closed. */
+		/** Number of events that the connection's role may not send, after which it is closed. */
 		readonly protocolErrors: number;
 		/** Maximum number of clients attached to one connection. */
 		readonly clientsPerConnection: number;

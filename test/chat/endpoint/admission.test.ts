@@ -237,7 +237,7 @@ test('a client can neither raise the log version nor claim its own privileges', 
 	client.socket.emit('submit', [forged]);
 	const raise = {type: 'raiseLogVersion', client: 0, version: 17};
 	client.socket.emit('submit', [raise]);
-	await client.waitForServer();
+	expect(await client.next('refused')).toContain('malformed');
 	expect(requests).toMatchObject([
 		{opener: {device: deviceIdOf(credentials.identity.publicKey), nameKey: 'allce'}},
 	]);

@@ -243,7 +243,7 @@ test(
 
 		await Promise.all([send(), send(), send(), serve()]);
 		expect(sent).toBe(frameCount);
-		// Connections are closed after a few invalid frames.
+		// Connections are closed after a malformed frame.
 		expect(connectionCount).toBeGreaterThan(100);
 		await activeClient.expectSurvival();
 	},

@@ -471,30 +471,38 @@ describe('ClientEndpoint: requests', () => {
 		const results = requests.filter(request => request.type === 'message').map(request => okOf(request));
 		endpoint.sendResults(results);
 		expect(await client.next('results')).toEqual(results.slice(1));
-		// A detached client's index is never reused.
-		client.submit(createRequest('a', 2));
-		await client.waitForServer();
-		expect(requests).toHaveLength(3);
 		client.attachSessions('d');
 		expect(await client.next('refused')).toBe('a connection can attach at most 2 clients');
+	});
+
+	test("never reuses a detached client's index", async () => {
+		const {client, requests} = await startWithClient();
+		client.attachSessions('a');
+		client.socket.emit('detachSessions', [0]);
+		client.attachSessions('b');
+		client.submit(createRequest('a', 1));
+		expect(await client.next('refused')).toContain('malformed');
+		expect(requests).toEqual([]);
 	});
 });
 
 describe('ClientEndpoint: protocol errors', () => {
-	test.each([
-		['an unknown event', 'shout', {}],
-		['an unknown event', 'welcome', {}],
-		['a malformed event', 'subscribe', {after: -1}],
-		['a malformed event', 'submit', [{client: 1}]],
-		['a malformed event', 'submit', [[0, 1, 1, 'alice', 'of a client that is not attached']]],
-		['a malformed event', 'hash', undefined],
-	])('closes the connection after several errors: %s (%s)', async (reason, event, payload) => {
-		const {client} = await startWithClient({limits: {protocolErrors: 3}});
-		client.socket.emit(event, payload);
-		client.socket.emit(event, payload, () => {});
+	test('ignores events with unknown names', async () => {
+		const {client} = await startWithClient({limits: {protocolErrors: 1}});
+		for (const event of ['shout', 'welcome', 'constructor']) client.socket.emit(event, {}, () => {});
 		await client.waitForServer();
+		expect(client.unreadCount('refused')).toBe(0);
+	});
+
+	test.each([
+		['subscribe', {after: -1}],
+		['submit', [{client: 1}]],
+		['submit', [[0, 1, 1, 'alice', 'of a client that is not attached']]],
+		['hash', undefined],
+	])('closes the connection after a malformed %s event', async (event, payload) => {
+		const {client} = await startWithClient();
 		client.socket.emit(event, payload);
-		expect(await client.next('refused')).toBe(`too many protocol errors, the last one: ${reason}`);
+		expect(await client.next('refused')).toBe(`the client sent a malformed ${event} event`);
 		await client.closed;
 	});
 
@@ -529,7 +537,7 @@ describe('ClientEndpoint: protocol errors', () => {
 		tcp.write(Buffer.from([0x81, 0xff, 0, 0, 0, 0, 0, 4, 0x93, 0xe0, 0, 0, 0, 0]));
 		await waitForClose(long);
 		const operator = await connectClient(port, {...newCredentials(), secret});
-		operator.socket.emit('presence', [{nick: 'x'.repeat(300_000)}]);
+		operator.socket.emit('subscribe', {after: 0, padding: 'x'.repeat(300_000)});
 		await operator.waitForServer();
 	});
 
@@ -552,7 +560,7 @@ describe('ClientEndpoint: protocol errors', () => {
 			await monitor.next('serviceState');
 		}
 
-		team.socket.emit('presence', [{nick: 'x'.repeat(300_000)}]);
+		team.socket.emit('subscribe', {after: 0, padding: 'x'.repeat(300_000)});
 		await team.waitForServer();
 	});
 
@@ -596,11 +604,15 @@ describe('ClientEndpoint: protocol errors', () => {
 		);
 		const [connected] = await once(client, 'message');
 		expect(String(connected)).toContain('40{"sid"');
-		client.send('42["faultCommand",{"kind":"kill"}]');
+		client.send('42["faultCommand",{"kind":"kill","by":"eve"}]');
 		client.send(`42["hello",{"role":"client","version":${protocolVersion + 1}}]`);
-		let frame = '';
-		while (!frame.startsWith('42["refused"')) frame = String((await once(client, 'message'))[0]);
-		expect(frame).toContain('update the older one');
+		let frames = '';
+		client.on('message', frame => {
+			frames += String(frame);
+		});
+		await waitForClose(client);
+		expect(frames).toContain('only administrators');
+		expect(frames).toContain('update the older one');
 	});
 });
 

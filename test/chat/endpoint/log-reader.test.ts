@@ -150,10 +150,9 @@ describe('LogReader', () => {
 		},
 	);
 
-	test('refuses malformed requests', async () => {
-		await start({limits: {protocolErrors: 3}});
-		for (const wrong of [{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])
-			client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1, ...wrong});
+	test.each([{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])('refuses a request with %j', async wrong => {
+		await start();
+		client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1, ...wrong});
 		expect(await client.next('refused')).toContain('malformed');
 	});
 });

@@ -227,12 +227,15 @@ describe('PresenceExchange', () => {
 			null,
 			{},
 			[here('two words')],
-			[here('system')],
 			[{...here('bob'), away: 'x'.repeat(201)}],
 			Array(1001).fill(here('bob')),
-		])
-			other.socket.emit('presence', wrong);
-		other.socket.emit('presence', [here('alice'), here('bob', ['main', '#main', '#Main'])]);
+		]) {
+			const sender = await connectClient(port);
+			sender.socket.emit('presence', wrong);
+			expect(await sender.next('refused')).toContain('malformed');
+		}
+
+		other.socket.emit('presence', [here('system'), here('alice'), here('bob', ['main', '#main', '#Main'])]);
 		await Promise.all([other.waitForServer(), monitor.waitForServer()]);
 		reader.socket.emit('subscribe', {after: 0});
 		expect(nicksOf((await reader.next('people')).people)).toBe('bob');

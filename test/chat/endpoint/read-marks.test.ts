@@ -124,8 +124,12 @@ test('accepts any number of updates on one connection, and sends them only to th
 	const credentials = newCredentials();
 	const connect = (who = credentials) => connectClient(fixture.port, who);
 	const [desktop, phone, stranger] = [await connect(), await connect(), await connect(newCredentials())];
-	for (const wrong of [null, [['two words', 1]], [['#main', -1]], Array(51).fill(['#main', 1])])
-		desktop.socket.emit('readMarks', wrong as never);
+	for (const wrong of [null, [['two words', 1]], [['#main', -1]], Array(51).fill(['#main', 1])]) {
+		const sender = await connect();
+		sender.socket.emit('readMarks', wrong);
+		expect(await sender.next('refused')).toContain('malformed');
+	}
+
 	for (let position = 1; position <= 600; position++) desktop.socket.emit('readMarks', [['#main', position]]);
 	while ((await phone.next('readMarks'))[0]?.[1] !== 600);
 	const late = await connect();
