@@ -32,6 +32,7 @@ export const coveragePoints = [
 	'a leader crashed with proposals in flight',
 	'a paused leader resumed in a stale view',
 	'a late request was broadcast',
+	'a request was retried at another replica',
 	'a request was decided twice and applied once',
 	'a retry was answered from the session table',
 	'a retry was answered from a recovered session table',

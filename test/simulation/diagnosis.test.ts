@@ -32,7 +32,7 @@ class ObservedCluster {
 	static async running(): Promise<ObservedCluster> {
 		const cluster = new ObservedCluster();
 		cluster.simulation.start();
-		new SimulatedClient(cluster.simulation, 'ada', () => 0).chat(10_000, 20);
+		new SimulatedClient(cluster.simulation, 'ada', [0]).chat(10_000, 20);
 		await cluster.run(2000);
 		return cluster;
 	}
@@ -97,7 +97,7 @@ class ObservedCluster {
 			replica.skip(replica.core.proposer.nextFreeSlot),
 		);
 		// The first user waits for the skipped slot, so it takes another one to decide a later slot.
-		new SimulatedClient(this.simulation, 'bob', () => 0).chat(10, 20);
+		new SimulatedClient(this.simulation, 'bob', [0]).chat(10, 20);
 	}
 }
 

@@ -26,7 +26,7 @@ async function startChat(clientCount: number) {
 	const simulation = new Simulation(1, 3, noFaults).start();
 	const clients = Array.from(
 		{length: clientCount},
-		(_, index) => new SimulatedClient(simulation, `c${index}`, () => 0),
+		(_, index) => new SimulatedClient(simulation, `c${index}`, [0]),
 	);
 	await simulation.advance(second);
 	for (const client of clients) client.openSession();
@@ -53,7 +53,7 @@ async function voteBeyondLog() {
 	}
 
 	// Only the author retries at the other replicas. The other messages are lost with the leader's queue.
-	for (const client of clients) client.chooseReplica = () => (client === author ? 1 : 0);
+	author.restrictTo([1]);
 	const staleSlot = simulation.machines[0]!.core!.acceptor.highestAcceptedSlot;
 	await until(simulation, () => !author.isWaiting);
 	await deleteLastMessage(simulation, author);
@@ -106,7 +106,7 @@ test('a flood of deletions shares checkpoints, which only append to the redactio
 	const {currentRun, disk, paths} = simulation.machines[0]!;
 	const checkpoint = jest.spyOn(currentRun!.replica.machine, 'checkpoint');
 	const start = simulation.eventQueue.now;
-	const deletions = 40;
+	const deletions = 60;
 	const versions = new Set<string>();
 	for (let count = 0; count < deletions; count++) {
 		author.submit(`${password} ${count}`, {room: '#ops'});

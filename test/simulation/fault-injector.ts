@@ -335,8 +335,16 @@ const faultActions: Readonly<
 	},
 
 	'client disconnect'({random, clients}) {
-		random.pick(clients).disconnect();
+		random.pick(clients).host.breakConnections();
 		return undefined;
+	},
+
+	'client cut'(simulation, {id}) {
+		const {clients, random} = simulation;
+		const {host} = random.pick(clients);
+		if (random.chance(0.5)) host.cut([id]);
+		else host.stopReading();
+		return scheduleFault(simulation, random.between(20, 800), () => host.heal());
 	},
 
 	'client restart'({random, clients}) {

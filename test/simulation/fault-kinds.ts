@@ -50,7 +50,8 @@ const suddenFaults = {
 	'interrupted transfer': 'a link is cut during a chat log transfer',
 	'compaction during an election': 'a replica truncates its journal while another one collects promises',
 	skip: 'the leader is told to skip a slot',
-	'client disconnect': 'a client loses its connection, and with it every result until it sends again',
+	'client disconnect': 'a client loses its connection, and with it the requests and results in transit',
+	'client cut': 'the traffic between a client and one replica is held up, or all traffic to the client',
 	'client restart': 'a client restarts, keeping only its secret',
 } as const;
 export type SuddenFault = keyof typeof suddenFaults;

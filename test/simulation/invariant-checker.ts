@@ -1,4 +1,4 @@
-import type {Rejection} from '../../source/chat/protocol/events.ts';
+import type {IndexedResult} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {decodeLogLines} from '../../source/chat/state/log-lines.ts';
@@ -59,6 +59,12 @@ function addVote({votes}: DurableState, {view, slot, value}: ChatProposal) {
 	votes.set(slot, known);
 }
 
+/** Identifies a deletion or a reaction both as a request and in the log, which omits its session's slot. */
+const labelKeyOf = ({client, sequence, target}: ClientMessage | ChatMessage) =>
+	`${client}/${sequence}/${target?.reference?.kind}/${target?.reference?.position}`;
+const sentKeyOf = ({client, session, sequence, text}: ClientMessage) =>
+	`${client}/${session}/${sequence}/${text}`;
+
 /** The result of applying a slot. It must be the same on every replica. */
 type SlotResult = {readonly text: string; readonly hash: string; readonly position: number};
 
@@ -101,6 +107,10 @@ export class InvariantChecker {
 	 * requests if it was resent in a new session.
 	 */
 	readonly #submissions = new Map<string, Submission[]>();
+	/** The labels of the messages without a text, by `labelKeyOf`. */
+	readonly #labels = new Map<string, string>();
+	/** Every message that was sent, by `sentKeyOf`. */
+	readonly #sent = new Set<string>();
 	readonly #openings = new Set<string>();
 	/** The simulated user who holds each device. */
 	readonly #users = new Map<string, string>();
@@ -175,8 +185,14 @@ export class InvariantChecker {
 		this.#currentStates[id] = copy;
 	}
 
-	/** Records the first submission of a client request. */
-	onSubmitted(request: Request | ClientRequest) {
+	/**
+	 * Records the first submission of a client request. Messages are identified by their text, so a deletion or
+	 * a reaction needs a unique `label` in its place.
+	 */
+	onSubmitted(sent: Request | ClientRequest, label = '') {
+		if (sent.type === 'message') this.#sent.add(sentKeyOf(sent));
+		if (sent.type === 'message' && sent.text === '') this.#labels.set(labelKeyOf(sent), label);
+		const request = sent.type === 'message' ? this.#labeled(sent) : sent;
 		if (!('client' in request)) return;
 		if (request.type !== 'message') {
 			this.#openings.add(request.client);
@@ -191,6 +207,11 @@ export class InvariantChecker {
 			isReportedNotApplied: false,
 		};
 		this.#submissions.set(request.text, [...(this.#submissions.get(request.text) ?? []), submission]);
+	}
+
+	/** Returns the message with its label as its text, if it has none of its own. */
+	#labeled<Message extends ClientMessage | ChatMessage>(message: Message): Message {
+		return message.text === '' ? {...message, text: this.#labels.get(labelKeyOf(message)) ?? ''} : message;
 	}
 
 	/** Checks that a session does not send two messages under one sequence number. */
@@ -214,7 +235,8 @@ export class InvariantChecker {
 	}
 
 	/** Checks a result that a client has received. */
-	onAnswered(request: ClientMessage, answer: RequestResult | Rejection) {
+	onAnswered(sent: ClientMessage, answer: RequestResult | IndexedResult) {
+		const request = this.#labeled(sent);
 		const {client, session, sequence} = request;
 		if (answer.status === 'refused') this.#refused.add(`${client}/${session}/${sequence}`);
 		if (answer.status === 'gap' && !this.#refused.has(`${client}/${session}/${sequence - 1}`))
@@ -231,7 +253,7 @@ export class InvariantChecker {
 		if (answer.status === 'declined') this.declinedForAReason(submission, answer.denial);
 		if (answer.status !== 'ok') return;
 		this.acknowledgedCount++;
-		this.acknowledgedIsInLog(request, answer.position, answer.slot);
+		this.acknowledgedIsInLog(request.text, answer.position, answer.slot);
 		this.#highestAcknowledged = Math.max(this.#highestAcknowledged, answer.position);
 	}
 
@@ -329,7 +351,7 @@ export class InvariantChecker {
 	/** Checks a slot that a replica has applied. `after` describes the resulting chat log. */
 	onApplied(id: ReplicaId, slot: Slot, lines: readonly ChatMessage[], after: SlotResult) {
 		if (slot >= this.#slotResults.length) {
-			for (const line of lines) this.#onMessage(line);
+			for (const line of lines) this.#onMessage(this.#labeled(line));
 			this.#onDeclined(after.text);
 		}
 
@@ -646,14 +668,7 @@ export class InvariantChecker {
 			if (request.type === 'fillSlot') continue;
 			const isMessage = request.type === 'message';
 			const isOpening = !isMessage && 'client' in request && this.#openings.has(request.client);
-			const isSaid =
-				isMessage &&
-				this.#submissions
-					.get(request.text)
-					?.some(
-						({request: {client, session, sequence}}) =>
-							client === request.client && session === request.session && sequence === request.sequence,
-					);
+			const isSaid = isMessage && this.#sent.has(sentKeyOf(request));
 			if (!isOpening && !isSaid)
 				throw new InvariantViolation(
 					'validity',
@@ -715,7 +730,7 @@ export class InvariantChecker {
 		);
 	}
 
-	acknowledgedIsInLog({text}: ClientMessage, position: number, slot: Slot) {
+	acknowledgedIsInLog(text: string, position: number, slot: Slot) {
 		if (this.messageTexts[position] !== text) {
 			throw new InvariantViolation(
 				'acknowledged messages are in the log',
@@ -723,11 +738,10 @@ export class InvariantChecker {
 			);
 		}
 
-		const value = this.decided.get(slot);
-		if (!value?.includes(JSON.stringify(text))) {
+		if (this.#messages.get(position)!.slot !== slot) {
 			throw new InvariantViolation(
 				'acknowledged messages are in the log',
-				`"${text}" was acknowledged in slot ${slot}, which holds ${value}`,
+				`"${text}" was acknowledged in slot ${slot}, which holds ${this.decided.get(slot)}`,
 			);
 		}
 	}

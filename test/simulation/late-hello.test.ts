@@ -12,7 +12,7 @@ const helloBytes = 350;
 test('a replica whose reports overtake its hello is not taken for an older copy', async () => {
 	const simulation = new Simulation(1, 3, noFaults).start();
 	const {eventQueue, links, machines} = simulation;
-	const client = new SimulatedClient(simulation, 'ann', () => 0);
+	const client = new SimulatedClient(simulation, 'ann', [0]);
 	await simulation.advance(second);
 	client.chat(Number.POSITIVE_INFINITY, second / 10);
 	simulation.crash(2);

@@ -14,7 +14,7 @@ import {Simulation} from './simulation.ts';
 const oneWay = 40;
 const roundTrip = 2 * oneWay;
 const sync = 2;
-/** The longest round trip between a client and the replica at its site; see `Simulation.submit`. */
+/** The longest round trip between a client and the replica at its site; see `ClientHost.delay`. */
 const localRoundTrip = 6;
 /**
  * The time that a write may take besides its trips between sites: two syncs, and two ticks of batching.
@@ -31,7 +31,7 @@ async function slowestWrite(replicas: number, sites: readonly ReplicaId[], pause
 	const delay = [oneWay, oneWay] as const;
 	const faults = {...noFaults, messageDelay: delay, controlDelay: delay, writeDelay: [sync, sync] as const};
 	const simulation = new Simulation(1, replicas, faults, toCoreOptions(defaultSettings)).start();
-	const clients = sites.map((site, index) => new SimulatedClient(simulation, `client${index}`, () => site));
+	const clients = sites.map((site, index) => new SimulatedClient(simulation, `client${index}`, [site]));
 	await simulation.advance(20 * roundTrip);
 	for (const client of clients) client.openSession();
 	await simulation.advance(5 * roundTrip);

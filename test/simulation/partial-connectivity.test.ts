@@ -18,7 +18,7 @@ async function runPartiallyConnected(seed: number, n: number, density: number): 
 	const {random, links, ids} = simulation;
 	const order = [...ids].map(id => ({id, at: random.next()})).sort((a, b) => a.at - b.at);
 	const star = order.slice(0, Math.floor(n / 2) + 1).map(({id}) => id);
-	const clients = star.map((id, index) => new SimulatedClient(simulation, `client${index}`, () => id));
+	const clients = star.map((id, index) => new SimulatedClient(simulation, `client${index}`, [id]));
 	await simulation.advance(600);
 	for (const client of clients) client.chat(Number.POSITIVE_INFINITY, 100 + random.below(1500));
 	await simulation.advance(1000);

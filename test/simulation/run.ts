@@ -24,7 +24,7 @@ const profiles = {
 		loss: 0.2,
 		duplicate: 0.1,
 		late: 0.05,
-		suddenFaults: {'client disconnect': 0.01, 'client restart': 0.002},
+		suddenFaults: {'client disconnect': 0.01, 'client cut': 0.002, 'client restart': 0.002},
 	},
 	crashes: {
 		...noFaults,
@@ -148,6 +148,7 @@ const profiles = {
 			'compaction during an election': 0.002,
 			skip: 0.0005,
 			'client disconnect': 0.003,
+			'client cut': 0.001,
 			'client restart': 0.001,
 		},
 	},
@@ -321,14 +322,12 @@ class SimulationRun {
 		const options = {...variants[config.variant], founders: hasOneFounder ? 1 : config.replicas};
 		this.#simulation = new Simulation(config.seed, config.replicas, faults, options);
 		const {random, ids} = this.#simulation;
-		const one = random.pick(ids);
-		// Either each request goes to a random replica, or all go to one.
-		const chooseReplica = random.chance(0.5) ? () => one : () => random.pick(ids);
-		this.#clients = ['ada', 'bob', 'cyd'].map(
-			name => new SimulatedClient(this.#simulation, name, chooseReplica),
-		);
+		// Either the clients use every replica, or all depend on one.
+		const replicas = random.chance(0.3) ? [random.pick(ids)] : ids;
+		this.#clients = ['ada', 'bob', 'cyd'].map(name => new SimulatedClient(this.#simulation, name, replicas));
 		for (const client of this.#clients) {
 			client.competesForName = true;
+			client.roams = random.chance(0.7);
 			client.plainCount = 0;
 			client.changesDevices = config.seed % 2 === 0;
 			client.deletesMessages = config.seed % 3 === 0;
@@ -425,7 +424,9 @@ class SimulationRun {
 		const isSticky = random.chance(0.5);
 		for (const client of this.#clients) {
 			client.stopChatting();
-			client.chooseReplica = isSticky ? () => first : () => random.pick(ids);
+			client.roams = false;
+			client.host.heal();
+			client.restrictTo(isSticky ? [first] : ids);
 		}
 
 		await this.#waitForResults('after recovery');
@@ -468,8 +469,7 @@ class SimulationRun {
 			for (const client of this.#clients) if (random.chance(0.7)) client.submit();
 			await simulation.advance(random.below(100));
 			const next = random.pick(this.#healthyReplicas);
-			if (isSticky)
-				for (const client of this.#clients) if (!client.isWaiting) client.chooseReplica = () => next;
+			if (isSticky) for (const client of this.#clients) if (!client.isWaiting) client.restrictTo([next]);
 		}
 
 		await this.#waitForResults('although a majority is healthy');

@@ -1,15 +1,12 @@
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../source/chat/endpoint/request-completion.ts';
 import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
 import {readStateCache} from '../../source/chat/log/state-cache.ts';
-import {createRejection} from '../../source/chat/protocol/client-codec.ts';
-import type {Rejection} from '../../source/chat/protocol/events.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
 import type {ChatReplica, ChatReplicaOptions, RunningChat} from '../../source/chat/server/chat-replica.ts';
 import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {ChatInput, ClientRequest, Request, RequestResult} from '../../source/chat/state/types.ts';
+import type {ChatInput, Request} from '../../source/chat/state/types.ts';
 import {
 	type Output,
 	type ProtocolEvent,
@@ -27,7 +24,6 @@ import {dataDirectory} from './founding.ts';
 import {InvariantViolation} from './invariant-checker.ts';
 import {ReceivedPromises} from './received-promises.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
-import type {SimulatedClient} from './simulated-client.ts';
 import type {Simulation} from './simulation.ts';
 import {describeChatMessages, describeEntry, describeMessage, formatEvent} from './trace-format.ts';
 
@@ -40,8 +36,8 @@ export function decodePacket(packet: unknown): readonly ChatPeerMessage[] {
 }
 
 /**
- * One process lifetime of a replica, from start to crash. It runs the production code, replaces the client
- * endpoint, and reports everything that the replica sends, syncs, decides and applies to the checker.
+ * One process lifetime of a replica, from start to crash. It runs the production code, and reports
+ * everything that the replica sends, syncs, decides and applies to the checker.
  */
 export class RunningChatReplica {
 	readonly number: number;
@@ -50,15 +46,11 @@ export class RunningChatReplica {
 	readonly #process: SimulatedProcess;
 	#chat: ChatReplica | undefined;
 	#status: StatusReporter | undefined;
-	/** The clients that have sent requests to this run, and receive its results, by session id. */
-	readonly #clients = new Map<string, SimulatedClient>();
 	/** How far each journal segment has been read for the checker. */
 	readonly #segmentOffsets = new Map<string, number>();
 	readonly #promises = new ReceivedPromises();
 	/** The peer that was asked for its log, and the applied slot at that time. */
 	#logSource: {readonly peer: ReplicaId; readonly slot: Slot} | undefined;
-	/** The last applied slot at the end of startup. */
-	#recoveredSlot: Slot = 0;
 
 	constructor(simulation: Simulation, machine: ReplicaMachine, process: SimulatedProcess) {
 		this.#simulation = simulation;
@@ -131,28 +123,22 @@ export class RunningChatReplica {
 		if (this.isStarted) this.#process.dispatch(this.replica.guard(() => order(this.replica)));
 	}
 
-	submit(request: ClientRequest, client: SimulatedClient): void {
-		this.handle(() => {
-			this.#clients.set(request.client, client);
-			const chat = this.#chat!;
-			const visitor = {...client.keyOf(request), isTrusted: true};
-			const completed = completeRequest(request, visitor, chat.state, true, () => client.newNonce());
-			if (typeof completed === 'string') {
-				this.#sendResults([createRejection(request, 'refused', completed)]);
-				return;
+	/** Records coverage from what the endpoint submits, and applies `Simulation.hasVoterPolicy`. */
+	#interceptSubmissions(chat: ChatReplica): void {
+		const simulation = this.#simulation;
+		const recoveredSlot = chat.state.appliedSlot;
+		const submit = chat.submit.bind(chat);
+		chat.submit = (requests, refusal) => {
+			const outcome = submit(requests, simulation.hasVoterPolicy ? refusal : undefined);
+			if (outcome.refused.length > 0) simulation.cover('a request was refused during bootstrap');
+			for (const result of outcome.results) {
+				simulation.cover('a retry was answered from the session table');
+				if (result.status === 'ok' && result.slot <= recoveredSlot)
+					simulation.cover('a retry was answered from a recovered session table');
 			}
 
-			const refusal = this.#simulation.hasVoterPolicy ? chat.voters.refusalReason : undefined;
-			const {results, refused} = chat.submit([completed], refusal);
-			if (refused.length > 0) this.#simulation.cover('a request was refused during bootstrap');
-			for (const result of results) {
-				this.#simulation.cover('a retry was answered from the session table');
-				if (result.status === 'ok' && result.slot <= this.#recoveredSlot)
-					this.#simulation.cover('a retry was answered from a recovered session table');
-			}
-
-			this.#sendResults(results);
-		});
+			return outcome;
+		};
 	}
 
 	async #start(skipSlots: readonly Slot[]): Promise<RunningChat> {
@@ -182,7 +168,7 @@ export class RunningChatReplica {
 		);
 		this.#chat = chat;
 		this.#status = clients.status;
-		this.#recoveredSlot = chat.state.appliedSlot;
+		this.#interceptSubmissions(chat);
 		checker.statesAreEqual(id, chat.state.state());
 		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
 		chat.replica.observe({
@@ -235,7 +221,6 @@ export class RunningChatReplica {
 				checker.statesAreEqual(id, this.state.state());
 				coverageTracker.onFetched(this.#machine);
 			},
-			onResults: (_messages, results) => this.#sendResults(results),
 		};
 	}
 
@@ -361,17 +346,5 @@ export class RunningChatReplica {
 		if (this.#logSource?.slot === appliedSlot && this.#logSource.peer !== peer)
 			this.#simulation.cover('a log transfer resumed from another peer');
 		this.#logSource = {peer, slot: appliedSlot};
-	}
-
-	#sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
-		const {eventQueue, random} = this.#simulation;
-		for (const result of results) {
-			const client = this.#clients.get(result.client);
-			if (!client) continue;
-			const serviceState = this.#status!.serviceState();
-			eventQueue.schedule(random.between(1, 3), () => {
-				if (this.#process.isAlive) client.onAnswer(result, serviceState);
-			});
-		}
 	}
 }

@@ -18,7 +18,7 @@ export class ScriptError extends Error {
 
 /**
  * Runs a script with one command per line. Returns the trace, each part after the command that caused it.
- * Messages take 3 time units, writes 2 and a tick 10. Nothing is random.
+ * Messages take 3 time units between replicas and 1 to or from a client, writes take 2, and a tick 10.
  *
  *   replicas N [with SETTING VALUE …]   always first; VALUE may be `never`
  *   skip SLOT            replica 0 skips this slot if it leads when the slot comes up
@@ -177,7 +177,9 @@ class ScriptRunner {
 
 	addClient(name: string, at: ReplicaId) {
 		if (!this.#simulation) throw new Error('a script begins with `replicas N`');
-		this.#clients.set(name, new SimulatedClient(this.#simulation, name, () => at));
+		const client = new SimulatedClient(this.#simulation, name, [at]);
+		client.host.delay = [1, 1];
+		this.#clients.set(name, client);
 	}
 
 	client(name: string): SimulatedClient {

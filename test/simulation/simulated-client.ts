@@ -1,33 +1,29 @@
-import {ClientStore} from '../../source/chat/client/client-store.ts';
-import {emptyRange} from '../../source/chat/client/log-reads.ts';
-import {Session, type SessionClient, type SubmitResult} from '../../source/chat/client/session.ts';
-import type {Rejection, ServiceState} from '../../source/chat/protocol/events.ts';
-import {sessionIdOf} from '../../source/chat/protocol/nonce.ts';
+import {Client} from '../../source/chat/client/client.ts';
+import type {Credentials} from '../../source/chat/client/credentials.ts';
+import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
+import type {IndexedResult} from '../../source/chat/protocol/events.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {isAmendment} from '../../source/chat/state/amendments.ts';
-import type {
-	ClientRequest,
-	Destination,
-	Opener,
-	Reference,
-	RequestResult,
-} from '../../source/chat/state/types.ts';
+import type {ClientRequest, Destination, Reference} from '../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import type {ClientHost} from './client-network/client-host.ts';
+import {clusterSecret} from './founding.ts';
+import {tapRequests} from './request-tap.ts';
 import type {Simulation} from './simulation.ts';
 
 /** The name for which clients compete; see `SimulatedClient.competesForName`. */
 const contestedName = 'everybody';
-/** The pause before a request is repeated after its first `busy` result. */
-const busyRetryUnits = 20;
+
+/** A key of the user, and the running client that holds it. */
+type Device = {readonly id: string; readonly credentials: Credentials; readonly client: Client};
 
 /**
- * A user who writes through a production `Session`, one message at a time. This class replaces only the
- * connection: it carries requests to the replicas, and repeats them until the session has moved on.
+ * A user who writes through a production `Client`, one message at a time, and tells the checker what happens.
+ * The user holds the cluster secret, so that no rate limit holds back the requests.
  */
-export class SimulatedClient implements SessionClient {
+export class SimulatedClient {
 	readonly name: string;
-	readonly store = new ClientStore(() => Promise.resolve(emptyRange(0)));
-	/** Chooses the replica for the next request. */
-	chooseReplica: () => ReplicaId;
+	readonly host: ClientHost;
 	/** The numbers of messages submitted, acknowledged, and completed with an unknown outcome. */
 	submittedCount = 0;
 	answeredCount = 0;
@@ -48,33 +44,45 @@ export class SimulatedClient implements SessionClient {
 	 * Whether this client occasionally links a new device, and removes the old one while that is still writing.
 	 */
 	changesDevices = false;
+	/**
+	 * Whether this client keeps moving to other replicas while it waits, so that several of them propose the
+	 * same request.
+	 */
+	roams = false;
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
+	/** The replicas that accept this client's connections. */
+	#replicas: readonly ReplicaId[];
+	#device: Device;
+	/** The device that has removed `#device`, and takes over with the next message. */
+	#nextDevice: Device | undefined;
 	#session: Session;
-	/** The session of the latest revocation. Like `Client.administer`, each revocation has its own. */
-	#adminSession: Session | undefined;
-	/** The id of the device that writes, which a real replica derives from a signature. */
-	#device: string;
-	/** The change of device in progress: the session of its current step, the next device, and its link. */
-	#move: {readonly session: Session; readonly device: string; readonly invitation: string} | undefined;
+	#isChangingDevice = false;
+	#isRevoking = false;
 	/** The text of the current message, until its result is known. */
 	#text: string | undefined;
 	#submittedAt = 0;
 	#chatUntilCount = 0;
 	#isChatting = false;
-	#isConnected = true;
-	#nonceCount = 0;
+	/** Whether the current message has been told that its session has expired. */
+	#hasExpired = false;
 	/** The positions of this client's acknowledged messages that are not amendments. */
 	readonly #positions: number[] = [];
 	readonly #simulation: Simulation;
 
-	constructor(simulation: Simulation, name: string, chooseReplica: () => ReplicaId) {
+	constructor(simulation: Simulation, name: string, replicas: readonly ReplicaId[]) {
 		this.#simulation = simulation;
 		this.name = name;
-		this.#device = sessionIdOf(name);
-		simulation.checker.onDevice(this.#device, name);
-		this.chooseReplica = chooseReplica;
-		this.#session = this.#createSession(this.newNonce());
+		this.#replicas = replicas;
+		this.host = simulation.clientNetwork.addHost(name);
+		this.host.restrictTo(replicas);
+		tapRequests(this.host, {
+			onRequest: request => this.#onRequest(request),
+			onFailover: () => simulation.cover('a request was retried at another replica'),
+			onResult: (request, result) => this.#onResult(request, result),
+		});
+		this.#device = this.#newDevice();
+		this.#session = this.#createSession(name);
 		simulation.clients.push(this);
 	}
 
@@ -104,8 +112,10 @@ export class SimulatedClient implements SessionClient {
 		this.submittedCount++;
 		this.#text = text;
 		this.#submittedAt = this.#simulation.eventQueue.now;
+		this.#hasExpired = false;
+		if (this.changesDevices) this.#changeDeviceSometimes();
 		if (this.competesForName) this.#competeForName();
-		if (this.changesDevices) this.#beginMove();
+		if (this.roams) this.#roam(text);
 		const target = destination ?? this.#target();
 		const kind = target?.reference?.kind;
 		const onResult = (result: SubmitResult) => this.#onCompleted(text, target, result);
@@ -136,91 +146,76 @@ export class SimulatedClient implements SessionClient {
 		this.#chatUntilCount = 0;
 	}
 
-	/** Drops all results until the next request or retry. */
-	disconnect(): void {
-		this.#isConnected = false;
+	/** Lets the client connect only to these replicas from now on. */
+	restrictTo(replicas: readonly ReplicaId[]): void {
+		this.#replicas = replicas;
+		this.host.restrictTo(replicas);
 	}
 
-	/** Closes the session, whatever it has in flight, and resumes it from nothing but its secret. */
+	/** Closes the client, whatever it has in flight, and resumes its session from nothing but its secret. */
 	restart(): void {
+		const {id, nick, secret} = this.#session;
 		this.#simulation.cover('a client restarted with its secret');
-		this.#simulation.checker.onResumed(this.#session.id);
-		this.#session.close('the client restarted');
-		this.#session = this.#createSession(this.#session.secret);
+		this.#simulation.checker.onResumed(id);
+		this.#device.client.close('the client restarted');
+		this.#device = {...this.#device, client: this.#connect(this.#device.credentials)};
+		this.#session = this.#createSession(nick, secret);
 	}
 
-	/** Returns the device that sends a request, and the invitation that it presents. */
-	keyOf({client, type}: ClientRequest): Pick<Opener, 'device' | 'invitation'> {
-		const move = this.#move;
-		return move?.session.id === client && type !== 'link' ? move : {device: this.#device, invitation: null};
+	#newDevice(invitation?: string): Device {
+		const credentials = {identity: this.host.newIdentity(), invitation, secret: clusterSecret};
+		const id = deviceIdOf(credentials.identity.publicKey);
+		this.#simulation.checker.onDevice(id, this.name);
+		return {id, credentials, client: this.#connect(credentials)};
 	}
 
-	/** Receives a result from a replica to which this client has sent requests, with that replica's state. */
-	onAnswer(result: RequestResult | Rejection, serviceState: ServiceState): void {
-		if (!this.#isConnected) return;
-		this.store.setServiceState(serviceState);
-		const session = [this.#session, this.#adminSession, this.#move?.session].find(
-			each => each?.id === result.client,
-		);
-		if (!session?.request) return;
-		const {request} = session;
-		const sent = this.#withText(request);
-		session.onResult({...result, sessionIndex: 0});
-		// Like the real client, repeat a request soon if it only came too early.
-		if (result.status === 'busy' && session.request === request && session.busyCount === 1)
-			this.#simulation.eventQueue.schedule(busyRetryUnits, () => this.#send(session, request));
-		if (session.request === request) return;
-		this.#simulation.cover(`a client received the status ${result.status}`);
-		if (session === this.#move?.session) this.#continueMove(request, result);
-		if (sent.type !== 'message') return;
-		this.#simulation.checker.onAnswered(sent, result);
-		if (this.isWaiting) this.#simulation.cover('a message was resent after its session expired');
+	#connect(credentials: Credentials): Client {
+		const {cluster, random} = this.#simulation;
+		return new Client({
+			cluster,
+			credentials,
+			environment: this.host.environment,
+			via: random.pick(this.#replicas),
+		});
 	}
 
-	// Implementation of `SessionClient`
-
-	/** Draws no random numbers, so that the number of nonces does not affect the rest of the run. */
-	newNonce(): string {
-		return sessionIdOf(`${this.name} ${++this.#nonceCount}`);
-	}
-
-	/** Nothing to do: results are always matched against the current session id. */
-	onSessionIdChanged(): void {}
-
-	sendRequest(session: Session): void {
-		const {checker, eventQueue, random} = this.#simulation;
-		const request = session.request!;
-		checker.onSubmitted(this.#withText(request));
-		const repeat = () => {
-			if (this.#send(session, request)) eventQueue.schedule(random.between(200, 400), repeat);
-		};
-		repeat();
-	}
-
-	/** Sends a request, unless it has been answered. Returns whether it was sent. */
-	#send(session: Session, request: ClientRequest): boolean {
-		if (session.request !== request) return false;
-		const replica = this.chooseReplica();
-		this.#isConnected = true;
-		this.#simulation.submit(replica, this.#withText(request), this);
-		session.onSent(replica);
-		return true;
-	}
-
-	#createSession(secret: string): Session {
+	#createSession(nick: string, secret?: string): Session {
 		// With this callback, the session picks a similar nick if it has lost its own to another client.
-		return new Session(this, this.#session?.nick ?? this.name, {secret, onRenamed() {}});
+		return this.#device.client.session(nick, {...(secret && {secret}), onRenamed() {}});
 	}
 
-	/** Gives deletions and reactions a text too, because the checker identifies messages by their text. */
-	#withText(request: ClientRequest): ClientRequest {
-		return request.type === 'message' && request.text === '' ? {...request, text: this.#text!} : request;
+	/** Moves to a random replica from time to time, until the message with this text has a result. */
+	#roam(text: string): void {
+		const {eventQueue, random} = this.#simulation;
+		eventQueue.schedule(random.below(random.pick([30, 400])), () => {
+			if (this.#text !== text || !this.roams) return;
+			this.#device.client.moveTo(random.pick(this.#replicas));
+			this.#roam(text);
+		});
+	}
+
+	#onRequest(request: ClientRequest): void {
+		this.#simulation.checker.onSubmitted(request, this.#text);
+		if (request.type === 'message' && this.#hasExpired)
+			this.#simulation.cover('a message was resent after its session expired');
+	}
+
+	#onResult(request: ClientRequest, result: IndexedResult): void {
+		const simulation = this.#simulation;
+		simulation.cover(`a client received the status ${result.status}`);
+		this.#hasExpired ||= result.status === 'expired';
+		if (request.type === 'message') simulation.checker.onAnswered(request, result);
+		if (request.type === 'removeDevice' && result.status === 'opened') {
+			simulation.cover('a client removed a device');
+			simulation.checker.onDeviceRemoved(request.removed, result.session);
+		}
 	}
 
 	#onCompleted(text: string, target: Destination | undefined, result: SubmitResult): void {
 		const simulation = this.#simulation;
 		simulation.trace.add('client', () => `${this.name} gets result: ${describeResult(result)}`);
 		if (result.status === 'ok') {
+			simulation.checker.acknowledgedIsInLog(text, result.position, result.slot);
 			if (!isAmendment({target})) this.#positions.push(result.position);
 			this.answeredCount++;
 		} else if (result.status === 'unknown') {
@@ -235,40 +230,51 @@ export class SimulatedClient implements SessionClient {
 	#competeForName(): void {
 		const {random} = this.#simulation;
 		if (random.chance(0.2)) void this.#session.rename(random.pick([this.name, contestedName, contestedName]));
-		if (this.#adminSession?.hasPendingRequest || !random.chance(0.1)) return;
-		this.#adminSession = new Session(this, contestedName);
-		void this.#adminSession.change({type: 'revoke'});
+		if (this.#isRevoking || !random.chance(0.1)) return;
+		this.#isRevoking = true;
+		void this.#device.client.administer({type: 'revoke'}, contestedName).then(() => {
+			this.#isRevoking = false;
+		});
 	}
 
-	#beginMove(): void {
-		if (this.#move || !this.#simulation.random.chance(0.15)) return;
-		const [device, invitation] = [this.newNonce(), this.newNonce()];
-		this.#simulation.checker.onDevice(device, this.name);
-		this.#move = {session: new Session(this, this.name), device, invitation};
-		void this.#move.session.change({type: 'link', invitation});
-	}
-
-	/**
-	 * Takes the next step after a result: from the link to the new device, and on to the removal of the old
-	 * one.
-	 */
-	#continueMove(request: ClientRequest, result: RequestResult | Rejection): void {
-		const move = this.#move!;
-		this.#move = undefined;
-		if (request.type === 'removeDevice') {
-			// Move even after a denial, which a duplicate of a successful removal gets too.
-			this.#device = move.device;
-			if (result.status !== 'opened') return;
-			this.#simulation.cover('a client removed a device');
-			this.#simulation.checker.onDeviceRemoved(request.removed, result.session);
-		} else if (result.status === 'opened') {
-			this.#move = {...move, session: new Session(this, this.name)};
-			void this.#move.session.change(
-				request.type === 'link'
-					? {type: 'addDevice', name: ''}
-					: {type: 'removeDevice', removed: this.#device},
-			);
+	#changeDeviceSometimes(): void {
+		if (this.#nextDevice) {
+			this.#device.client.close();
+			this.#device = this.#nextDevice;
+			this.#nextDevice = undefined;
+			this.#session = this.#createSession(this.#session.nick);
 		}
+
+		if (this.#isChangingDevice || !this.#simulation.random.chance(0.15)) return;
+		this.#isChangingDevice = true;
+		this.#replaceDevice().then(
+			device => {
+				this.#nextDevice = device;
+				this.#isChangingDevice = false;
+			},
+			error => this.#simulation.fail(error),
+		);
+	}
+
+	/** Links a new device, which removes the current one. Resolves with undefined if the link fails. */
+	async #replaceDevice(): Promise<Device | undefined> {
+		const {client, id} = this.#device;
+		const word = newWord(this.host.environment.randomBytes(32));
+		const linkFailure = await client.administer(
+			{type: 'link', invitation: invitationHashOf(word)},
+			this.name,
+		);
+		if (linkFailure) return undefined;
+		const next = this.#newDevice(word);
+		const addFailure = await next.client.administer({type: 'addDevice', name: ''}, this.name);
+		if (addFailure) {
+			next.client.close();
+			return undefined;
+		}
+
+		// Ignore a denial, which a duplicate of a successful removal gets too.
+		await next.client.administer({type: 'removeDevice', removed: id}, this.name);
+		return next;
 	}
 
 	/** Varies the target, so that some messages are topics, notices, direct messages or go to other rooms. */

@@ -3,7 +3,6 @@ import {defaults} from '../../source/chat/cluster.ts';
 import type {EndpointLimits} from '../../source/chat/endpoint/limits.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../source/chat/state/log-version.ts';
-import type {ClientRequest} from '../../source/chat/state/types.ts';
 import type {ReplicaId, ReplicaOptions, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
 import type {Settings as LibrarySettings} from '../../source/replication/settings.ts';
@@ -147,15 +146,6 @@ export class Simulation extends World {
 			| `a replica crashed ${string}`,
 	): void {
 		super.cover(situation);
-	}
-
-	/** Sends a client request to a replica. The request is dropped if the replica is down. */
-	submit(id: ReplicaId, request: ClientRequest, client: SimulatedClient): void {
-		this.eventQueue.schedule(this.random.between(1, 3), () => {
-			const {currentRun} = this.machines[id]!;
-			if (currentRun) this.eventCount++;
-			currentRun?.submit(request, client);
-		});
 	}
 
 	/** Crashes a replica if it is running. */

@@ -21,7 +21,7 @@ async function startChat() {
 	const simulation = new Simulation(1, 1, noFaults).start();
 	const lines: string[] = [];
 	simulation.onLogLine = (_id, line) => lines.push(line);
-	const client = new SimulatedClient(simulation, 'ada', () => 0);
+	const client = new SimulatedClient(simulation, 'ada', [0]);
 	const post = async (text: string) => {
 		client.submit(text, {room: '#ops'});
 		await simulation.advance(second / 2);

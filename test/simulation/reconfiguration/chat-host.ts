@@ -1,10 +1,8 @@
-import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {emptyRange} from '../../../source/chat/client/log-reads.ts';
-import {Session} from '../../../source/chat/client/session.ts';
+import {Client} from '../../../source/chat/client/client.ts';
+import type {Credentials} from '../../../source/chat/client/credentials.ts';
 import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
-import {type ChatReplica, startChatReplica} from '../../../source/chat/server/chat-replica.ts';
+import type {ChatReplica} from '../../../source/chat/server/chat-replica.ts';
 import {
 	cancelChange,
 	isChangePending,
@@ -14,28 +12,29 @@ import {
 import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
-import {isReleasedError, randomId} from '../../../source/replication/index.ts';
+import {isReleasedError} from '../../../source/replication/index.ts';
+import type {ClientHost} from '../client-network/client-host.ts';
 import {hostOf} from '../faulty-links.ts';
-import {dataDirectory, initialFiles} from '../founding.ts';
+import {clusterSecret, dataDirectory, initialFiles} from '../founding.ts';
 import type {Crash} from '../simulated-machine.ts';
 import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
 import {type HostStatus, type Move, ReplicaHost} from './replica-host.ts';
-
-/** Interval at which a request is resubmitted until it has a result. */
-const pollMs = 50;
 
 /** The contents of DATA/replicas: the latest replica list applied by any replica in that data directory. */
 export type KnownReplicasFile = {list: ReplicaListState};
 
 export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange});
 
-/** A machine that runs a chat replica, and also plays the role of its clients and of the CLI. */
+/** A machine that runs a chat replica, and a client through which its users and the CLI write. */
 export class ChatHost extends ReplicaHost {
 	readonly largeCommandLength = 3000;
 	readonly hasRetries = false;
 	readonly learnsOfRelease: boolean;
 	readonly #known: KnownReplicasFile;
+	readonly #clientHost: ClientHost;
+	readonly #credentials: Credentials;
 	#chat: ChatReplica | undefined;
+	#client: Client | undefined;
 
 	/**
 	 * `shared` models a data directory used by all replicas, as on a single computer. By default each has its
@@ -45,6 +44,8 @@ export class ChatHost extends ReplicaHost {
 		const {founders} = simulation;
 		super(simulation, id, initialFiles(id, id < founders && !simulation.startsEmpty ? founders : 0));
 		this.#known = shared ?? createKnownReplicasFile();
+		this.#clientHost = simulation.clientNetwork.addHost(`client${id}`);
+		this.#credentials = {identity: this.#clientHost.newIdentity(), secret: clusterSecret};
 		// Without a shared file, a replica that was down throughout a move may know only peers that were removed.
 		this.learnsOfRelease = shared !== undefined;
 	}
@@ -56,9 +57,13 @@ export class ChatHost extends ReplicaHost {
 		return {length: state.position, replicas, voters: state.configuration.voters.length};
 	}
 
-	/** Opens a session and sends one message in it. */
+	/** Opens a session and sends one message in it. Never resolves if the machine crashes first. */
 	async submit(text: string): Promise<unknown> {
-		const result = await this.#newSession().submit(text, {room: loadRoom});
+		const client = this.#connect();
+		const session = client.session('ada', {claimsName: false});
+		const result = await session.submit(text, {room: loadRoom});
+		if (client !== this.#client) return new Promise(() => {});
+		client.remove(session);
 		return result.status === 'ok' ? result.position - 1 : result.status;
 	}
 
@@ -117,11 +122,13 @@ export class ChatHost extends ReplicaHost {
 	}
 
 	async #changeReplicas(places: readonly ReplicaPlace[], after: number): Promise<void> {
-		await this.#newSession().change({type: 'changeReplicas', places, after});
+		await this.#connect().administer({type: 'changeReplicas', places, after}, 'ada');
 	}
 
 	override crash(crash?: Crash): void {
 		this.#chat = undefined;
+		this.#client?.close();
+		this.#client = undefined;
 		super.crash(crash);
 	}
 
@@ -133,7 +140,7 @@ export class ChatHost extends ReplicaHost {
 		// The CLI refuses to start a replica that has been dropped from the list.
 		if (!addressOf(cluster, id)) throw releasedError(id);
 		const directory = await openReplicaDirectory({dataDirectory, id, host: environment});
-		const chat = await startChatReplica(environment, directory, {
+		const {chat} = await simulation.clientNetwork.startServer(process, directory, {
 			cluster,
 			id,
 			log,
@@ -169,30 +176,21 @@ export class ChatHost extends ReplicaHost {
 		if (list.slot > this.#known.list.slot) this.#known.list = list;
 	}
 
-	/** Creates a session with this machine's replica. It gets no more results if the process crashes. */
-	#newSession(): Session {
-		const chat = this.#chat!;
-		const {environment} = this.process!;
-		const sendRequest = (session: Session) => {
-			const request = session.request!;
-			const visitor = {device: session.id, isTrusted: true, invitation: null};
-			const completed = completeRequest(request, visitor, chat.state, true, () => randomId(environment));
-			if (typeof completed === 'string') throw new Error(`a request was refused: ${completed}`);
-			const poll = chat.replica.guard(() => {
-				session.onSent(this.id);
-				const [result] = chat.submit([completed], chat.voters.refusalReason).results;
-				// Like a real connection, deliver the result outside the replica's step.
-				if (result) queueMicrotask(() => session.onResult({...result, sessionIndex: 0}));
-				else environment.clock.schedule(poll, pollMs);
-			});
-			poll();
-		};
-		const client = {
-			store: new ClientStore(() => Promise.resolve(emptyRange(0))),
-			newNonce: () => randomId(environment),
-			sendRequest,
-			onSessionIdChanged() {},
-		};
-		return new Session(client, 'ada', {claimsName: false});
+	/**
+	 * Returns the machine's client, which prefers the local replica. After recovery it may use no other, because
+	 * then every replica must serve.
+	 */
+	#connect(): Client {
+		const {id, simulation} = this;
+		if (simulation.isHealed) this.#clientHost.restrictTo([id]);
+		const {f, replicas} = withReplicas(this.#configuredCluster, this.#known.list);
+		this.#client ??= new Client({
+			cluster: {...this.#configuredCluster, f, replicas},
+			credentials: this.#credentials,
+			environment: this.#clientHost.environment,
+			via: id,
+		});
+		this.#client.moveTo(id);
+		return this.#client;
 	}
 }
