@@ -1139,7 +1139,7 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'a signature from another connection is accepted',
 			'test chat/endpoint/admission signature or an invalid proof of the secret',
-			'isValid(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
+			'isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined',
 			'visitorOf(signed)',
 		],
 	),

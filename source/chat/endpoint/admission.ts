@@ -74,8 +74,6 @@ export type AdmissionOptions = {
 	readonly chat: () => {readonly members: Members};
 	/** Returns 128 random bits in hex. */
 	readonly newSalt: () => string;
-	/** Default: Ed25519. The simulator passes a cheaper check. */
-	readonly isValidSignature?: typeof isValidSignature | undefined;
 };
 
 /** Authenticates connections, checks read access, and adds the verified sender and readers to requests. */
@@ -179,9 +177,9 @@ export class Admission {
 	}
 
 	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): VerifiedDevice | undefined {
-		const {id, identity, isValidSignature: isValid = isValidSignature} = this.#options;
+		const {id, identity} = this.#options;
 		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
-		return isValid(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
+		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
 	}
 
 	/** Returns the reason the visitor may not read the chat, or undefined if they may. */

@@ -33,7 +33,7 @@ import {nameKeyOf} from '../protocol/names.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
-import {Admission, type AdmissionOptions, mayMultiplex} from './admission.ts';
+import {Admission, mayMultiplex} from './admission.ts';
 import {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
@@ -81,7 +81,6 @@ export type EndpointOptions = {
 	readonly hasFaultInjection: boolean;
 	readonly host: Pick<Host, 'clock' | 'randomBytes'>;
 	readonly network: ClientNetwork;
-	readonly isValidSignature?: AdmissionOptions['isValidSignature'];
 	readonly handlers: EndpointHandlers;
 	readonly limits?: Partial<EndpointLimits> | undefined;
 	readonly accessLog?: AccessLog;

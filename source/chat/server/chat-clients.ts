@@ -21,7 +21,7 @@ type ChatClientsOptions = Pick<ServerOptions, 'cluster' | 'id' | 'hasFaultInject
 };
 
 /** The resources that must be open before clients can be served. */
-type ServerParts = Pick<EndpointOptions, 'network' | 'limits' | 'isValidSignature'> & {
+type ServerParts = Pick<EndpointOptions, 'network' | 'limits'> & {
 	readonly chat: ChatReplica;
 	readonly directory: ReplicaDirectory;
 	readonly host: Host;
@@ -155,7 +155,7 @@ export class ChatClients {
 
 	#createEndpoint(): ClientEndpoint {
 		const {cluster, hasFaultInjection, id, localDirectory} = this.#options;
-		const {accessLog, chat, directory, host, network, limits, isValidSignature} = this.#parts;
+		const {accessLog, chat, directory, host, network, limits} = this.#parts;
 		const {replica, state} = chat;
 		const files = replica.machine.storage;
 		return new ClientEndpoint({
@@ -165,7 +165,6 @@ export class ChatClients {
 			host,
 			network,
 			limits,
-			isValidSignature,
 			identity: {
 				cluster: directory.clusterId,
 				rules: rulesHash(cluster),
