@@ -272,7 +272,8 @@ export class Client {
 		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		this.#requests.onConnected(connection);
 		this.#subscription?.onConnected(serviceState.position);
-		this.#reads.onConnected(connection);
+		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
+		this.#reads.onConnected(connection, () => this.#failover.position < seen);
 		this.#requests.resendAll();
 		for (const each of [this.#presence, this.#readMarks]) each.onConnected(connection, this.#ticker.now);
 	}

@@ -90,6 +90,11 @@ export class Failover {
 		return this.#status;
 	}
 
+	/** The position of the last message that the connected replica has reported. */
+	get position(): number {
+		return this.#serviceState?.position ?? 0;
+	}
+
 	get wasReached(): boolean {
 		return this.#wasReached;
 	}

@@ -47,6 +47,7 @@ export class LogReads {
 	#connection: ReplicaConnection | null = null;
 	/** The unanswered reads, oldest first. */
 	readonly #waiting: PendingRead[] = [];
+	#isBehind = () => false;
 	#nextId = 0;
 	/** The number of connections on which the oldest read has waited for its answer. */
 	#attempts = 0;
@@ -71,7 +72,12 @@ export class LogReads {
 		return result.promise;
 	};
 
-	onConnected(connection: ReplicaConnection): void {
+	/**
+	 * Resumes on a new connection. Reads wait for as long as `isBehind` holds, because a replica that lacks
+	 * messages which the client has seen would omit them, and return texts that have been edited or deleted.
+	 */
+	onConnected(connection: ReplicaConnection, isBehind: () => boolean): void {
+		this.#isBehind = isBehind;
 		this.#connection = connection;
 		if (this.#attempts === maxAttempts) {
 			const error = new ClientError(
@@ -93,8 +99,12 @@ export class LogReads {
 
 	/** Sends the unsent reads for which the connection has room. */
 	#send(): void {
-		for (const read of this.#waiting.slice(0, maxConcurrentReads))
-			if (read.state === 'unsent' && this.#connection?.emit('read', read.request)) read.state = 'sent';
+		for (const read of this.#waiting.slice(0, maxConcurrentReads)) {
+			if (read.state !== 'unsent') continue;
+			if (this.#isBehind()) read.state = 'behind';
+			else if (this.#connection?.emit('read', read.request)) read.state = 'sent';
+		}
+
 		if (this.#attempts === 0 && (this.#waiting[0]?.state ?? 'unsent') !== 'unsent') this.#attempts = 1;
 	}
 
