@@ -200,12 +200,15 @@ export class ReplicaSelector {
 	#onWelcome(connection: ReplicaConnection, welcome: Welcome): void {
 		assert(connection === this.#candidate, 'only the replica being dialed can welcome the client');
 		this.attempts.set(connection.id, welcome.serviceState);
-		this.#denials.clear();
+		// A replica without a quorum may have missed a revocation, so it cannot overrule the others.
+		const {hasQuorum} = welcome.serviceState;
+		if (hasQuorum) this.#denials.clear();
+		else this.#denials.delete(connection.id);
 		this.#candidate = null;
 		// Queue the other replicas in case the requested one fails right away.
 		if (this.#requestedReplica === connection.id) this.#round = this.#allFrom(connection.id).slice(1);
 		this.#requestedReplica = null;
-		if (this.connection !== null && !this.#acceptsAnyReplica && !welcome.serviceState.hasQuorum) {
+		if (this.denial !== null || (this.connection !== null && !this.#acceptsAnyReplica && !hasQuorum)) {
 			connection.close();
 			this.#dialNext();
 			return;
@@ -224,7 +227,8 @@ export class ReplicaSelector {
 		if (connection === this.#candidate) {
 			this.attempts.set(connection.id, failure);
 			this.#candidate = null;
-			this.#dialNext();
+			if (this.denial !== null && this.connection) this.connection.fail(this.denial);
+			else this.#dialNext();
 		} else if (connection === this.connection) {
 			const isShortLived = this.#now - this.#connectedAt < shortLivedMs;
 			if (!isShortLived && !this.#isSearching) this.attempts.clear();
