@@ -475,7 +475,8 @@ export class Session {
 		if (this.#messageAttempts <= 1) this.#complete({...this.#attemptInfo(), status: 'failed', ...refusal});
 		else {
 			// Another replica may have accepted the message, so its sequence number must not be reused. If none
-			// did, the next result will be `gap`.
+			// did, the next message would leave a gap, so reopen the session first.
+			this.#session = 0;
 			this.#sequence = sequence;
 			this.#complete({...this.#attemptInfo(), status: 'unknown', ...refusal});
 		}
