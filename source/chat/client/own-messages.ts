@@ -54,6 +54,8 @@ export class OwnMessages {
 
 	#compare({client, sequence, text, target}: ClientMessage, position: number): void {
 		const message = this.#messages.get(position);
+		// A private message is withheld from a sender who has lost access since, or has left their gateway.
+		if (!message && (target?.reference || target?.room?.startsWith('@'))) return;
 		const isSame =
 			client === message?.client &&
 			sequence === message.sequence &&
