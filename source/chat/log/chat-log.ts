@@ -8,7 +8,13 @@ import type {MessageRange, SlotReport} from '../protocol/events.ts';
 import {slotsAround} from '../protocol/limits.ts';
 import {kindOf} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
-import {findText, type RedactedSlot, type RedactedSlots, withoutTexts} from '../state/redaction.ts';
+import {
+	findText,
+	type RedactedSlot,
+	type RedactedSlots,
+	withoutBlanks,
+	withoutTexts,
+} from '../state/redaction.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {chatLogDamaged, linesOf, overwriteTexts, readAt, readSlots} from './log-file.ts';
 
@@ -160,7 +166,7 @@ export class ChatLog {
 				if (slot.end.position <= end) continue;
 				for (const line of linesOf(this.#path, slot)) {
 					if (!('text' in line) || line.position <= after) continue;
-					messages.push(line);
+					messages.push(withoutBlanks(line, this.#redacted));
 					size += 2 * line.text.length + 100;
 					if (messages.length >= limit || size >= pageBytes) return through(line.position);
 				}

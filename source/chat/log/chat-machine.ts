@@ -9,7 +9,7 @@ import type {
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
-import type {RedactedSlot} from '../state/redaction.ts';
+import {type RedactedSlot, withoutBlanks} from '../state/redaction.ts';
 import type {ApplyResult, ReplicatedState, StateSnapshot} from '../state/replicated-state.ts';
 import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from '../state/types.ts';
 import type {LogPart} from './chat-log.ts';
@@ -242,7 +242,10 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	}
 
 	#applyFetched(slots: readonly FetchedSlot[], redacted: readonly RedactedSlot[]): void {
-		const messages = slots.flatMap(({lines, end}) => this.state.replay(lines, end));
+		const redactedSlots = new Set(redacted.map(({slot}) => slot));
+		const messages = slots
+			.flatMap(({lines, end}) => this.state.replay(lines, end))
+			.map(message => withoutBlanks(message, redactedSlots));
 		for (const listener of this.listeners) listener.onFetched?.(slots);
 		// The core may learn these slots later, but they will not be applied again, so deliver their results now.
 		const results = this.#options.pendingRequests().flatMap(request => this.state.resultOf(request) ?? []);

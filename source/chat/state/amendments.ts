@@ -31,7 +31,7 @@ export const repliedPosition = ({target}: Targeted): number | undefined =>
  */
 export function amend(message: ChatMessage, amendment: ChatMessage): ChatMessage {
 	const {position, target, text} = amendment;
-	if (message.text === '') return message;
+	if (message.text === '' && target?.reference?.kind !== 'delete') return message;
 	switch (target?.reference?.kind) {
 		case 'delete':
 			return {...withoutContent(message), isDeleted: true};

@@ -1,5 +1,6 @@
 import {isCount} from '../../common/checks.ts';
 import type {Slot} from '../../consensus/index.ts';
+import type {ChatMessage} from './types.ts';
 
 /**
  * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.log before
@@ -18,6 +19,13 @@ export type RedactedSlot = {
 };
 
 export type RedactedSlots = ReadonlyMap<Slot, RedactedSlot>;
+
+/**
+ * Returns a message with an empty text if its line has been overwritten. A replica that fetches a log gets such
+ * lines before it gets their deletions.
+ */
+export const withoutBlanks = (message: ChatMessage, redacted: Pick<RedactedSlots, 'has'>): ChatMessage =>
+	redacted.has(message.slot) && /^ +$/.test(message.text) ? {...message, text: ''} : message;
 
 const isText = (value: unknown): value is RedactedSlot['texts'][number] =>
 	Array.isArray(value) && value.length === 2 && value.every(isCount);
