@@ -28,10 +28,11 @@ export class ClientConnection implements ConnectionUsage {
 	readonly #owners = new Map<string, Visitor>();
 	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
+	hasSentHello = false;
 	protocolErrors = 0;
 	sharePath: readonly string[];
 	isGateway = false;
-	/** Cancels this monitor's pending linearizable read, if any. */
+	/** Cancels this connection's pending linearizable read, if any. */
 	cancelConfirm = () => {};
 	/** Two-way mapping between the ids of attached clients and their indexes on the wire. */
 	readonly sessionIds = new Map<number, string>();

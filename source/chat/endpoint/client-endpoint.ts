@@ -16,7 +16,7 @@ import {
 	type OtherHello,
 	validateRequest,
 } from '../protocol/client-codec.ts';
-import {describeDifferentSecret} from '../protocol/event-text.ts';
+import {describeDifferentSecret, isDenial} from '../protocol/event-text.ts';
 import {
 	type AdminRequest,
 	type Challenge,
@@ -33,7 +33,7 @@ import {nameKeyOf} from '../protocol/names.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, Denial, RequestResult, SubmittedRequest} from '../state/types.ts';
-import {Admission, mayMultiplex} from './admission.ts';
+import {Admission, mayMultiplex, type Visitor} from './admission.ts';
 import {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
@@ -327,12 +327,28 @@ export class ClientEndpoint {
 	}
 
 	#onHello(connection: ClientConnection, hello: EndpointHello | OtherHello): void {
-		const visitor = this.#admission.identify(hello, connection);
+		const visitor = connection.hasSentHello ? 'a second hello' : this.#admission.identify(hello, connection);
+		connection.hasSentHello = true;
 		if (typeof visitor === 'string') {
 			connection.refuse(visitor);
 			return;
 		}
 
+		const {device, invitation, role} = visitor;
+		if (role !== 'client' || !this.#handlers.chat().members.mayBeLinked(device, invitation)) {
+			this.#welcome(connection, visitor);
+			return;
+		}
+
+		// Catch up first. A replica that has missed the link would skip the person's private messages for good.
+		connection.cancelConfirm = this.#handlers.confirm(() => {
+			const refusal = this.#admission.refusalOf(visitor);
+			if (refusal) connection.refuse(refusal);
+			else if (!connection.isClosed) this.#welcome(connection, visitor);
+		});
+	}
+
+	#welcome(connection: ClientConnection, visitor: Visitor): void {
 		const {proof, role} = visitor;
 		const {hasFaultInjection, id} = this.#options;
 		const {socket} = connection;
@@ -370,7 +386,7 @@ export class ClientEndpoint {
 			const visitor = connection.visitorOf(request.client);
 			const completed =
 				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
-			if (typeof completed === 'string') rejected.push(createRejection(request, 'refused', completed));
+			if (typeof completed === 'string') rejected.push(this.#rejectionOf(request, completed));
 			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
 			else rejected.push(createRejection(request, 'busy', 'too many pending requests on this connection'));
 		}
@@ -382,6 +398,17 @@ export class ClientEndpoint {
 			'results',
 			rejected.map(rejection => encodeResult(sessionIndexes.get(rejection.client)!, rejection)),
 		);
+	}
+
+	/** A replica that has not reached a message's session may not know its sender either, and cannot deny it. */
+	#rejectionOf(request: ClientRequest, reason: string): Rejection {
+		const isEarly =
+			isDenial(reason) &&
+			request.type === 'message' &&
+			request.session > this.#handlers.serviceState().appliedSlot;
+		return isEarly
+			? createRejection(request, 'busy', 'this replica does not know your session yet')
+			: createRejection(request, 'refused', reason);
 	}
 
 	async #onFaultCommand(connection: ClientConnection, command: AdminRequest): Promise<void> {

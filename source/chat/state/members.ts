@@ -187,6 +187,13 @@ export class Members {
 		return found ? invitationDenial(found, time) : 'invitationUnknown';
 	}
 
+	/** Whether a later slot may link a device that presents this invitation to an existing person. */
+	mayBeLinked(device: string, invitation: string | null): boolean {
+		if (invitation === null || this.personOf(device) !== device || this.#find(device)) return false;
+		const found = this.#invitations.get(invitation);
+		return found === undefined || (found.access === 'link' && found.usedBy === null);
+	}
+
 	/** Whether the person is known and has written at least one message. */
 	hasSpoken(person: string): boolean {
 		return (this.#find(person)?.messages ?? 0) > 0;

@@ -69,7 +69,16 @@ describe('the client handshake', () => {
 	});
 
 	test('determines the opener that is recorded for a session', async () => {
-		const {port, requests} = await startEndpoint({isOpen: false, handlers: {readDenial: () => undefined}});
+		const {port, requests} = await startEndpoint({
+			isOpen: false,
+			handlers: {
+				readDenial: () => undefined,
+				confirm: done => {
+					done(0);
+					return () => {};
+				},
+			},
+		});
 		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
 		const word = newWord();
 		for (const credentials of [{...member, invitation: word}, operator]) {
