@@ -3,6 +3,7 @@ import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {storageIdOf} from './founding.ts';
+import {peopleSituations} from './people/situations.ts';
 import type {Reports} from './received-promises.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
 import type {RunningChatReplica} from './running-chat-replica.ts';
@@ -94,6 +95,7 @@ export const coveragePoints = [
 	'a command was aborted with an unknown outcome',
 	'a request was refused during bootstrap',
 	'a proposal was initially sent to only one follower',
+	...peopleSituations,
 ] as const;
 export type CoveragePoint = (typeof coveragePoints)[number];
 

@@ -382,10 +382,14 @@ export class InvariantChecker {
 		this.#messages.set(position, message);
 		this.notAppliedMeansNever(text);
 		const reference = message.target?.reference;
-		if (reference?.kind !== 'delete') return;
-		this.#erased.add(reference.position);
+		if (reference?.kind === 'delete') this.onErased(reference.position);
+	}
+
+	/** Records that a message was deleted or redacted, so that replicas may overwrite its texts. */
+	onErased(position: number) {
+		this.#erased.add(position);
 		for (const {position: each, target} of this.#messages.values())
-			if (target?.reference?.kind === 'edit' && target.reference.position === reference.position)
+			if (target?.reference?.kind === 'edit' && target.reference.position === position)
 				this.#erased.add(each);
 	}
 
@@ -787,8 +791,8 @@ export class InvariantChecker {
 	logIsComplete(id: ReplicaId, slot: Slot, log: string) {
 		// Replicas overwrite deleted texts at different times.
 		const withoutErased = (lines: string) =>
-			lines.replace(/^(\{"position":(\d+),.*"text":")([^"]*)/gm, (line, head, position, text) =>
-				this.#erased.has(Number(position)) ? head + ' '.repeat(text.length) : line,
+			lines.replace(/^(\{"position":(\d+),.*"text":")(.*)(?=","at":)/gm, (line, head, position, text) =>
+				this.#erased.has(Number(position)) ? head + ' '.repeat(Buffer.byteLength(text)) : line,
 			);
 		if (withoutErased(log) !== withoutErased(this.#log.slice(0, this.#logEnds[slot])))
 			throw new InvariantViolation(

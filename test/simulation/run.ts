@@ -7,6 +7,7 @@ import {displaceFiles} from './displaced-files.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
+import {PeopleSimulation} from './people/people-simulation.ts';
 import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
@@ -163,8 +164,11 @@ const reconfigurationProfiles = {
 } as const;
 type ReconfigurationProfile = keyof typeof reconfigurationProfiles;
 
-export type ProfileName = ChatProfile | ReconfigurationProfile;
-export const profileNames = Object.keys({...profiles, ...reconfigurationProfiles}) as ProfileName[];
+export type ProfileName = ChatProfile | ReconfigurationProfile | 'people';
+export const profileNames = [
+	...Object.keys({...profiles, ...reconfigurationProfiles}),
+	'people',
+] as ProfileName[];
 export const isReconfigurationProfile = (name: ProfileName): name is ReconfigurationProfile =>
 	name in reconfigurationProfiles;
 
@@ -212,7 +216,7 @@ export type RunReport = {
 	readonly lines: number;
 	/**
 	 * The number of view changes during and after recovery. Reconfiguration runs do not count views, messages or
-	 * slots.
+	 * slots, and runs with people do not count views.
 	 */
 	readonly views: {readonly healing: number; readonly later: number};
 	/** The longest wait for a result after recovery, in ticks. */
@@ -248,6 +252,7 @@ export function simulate(config: RunConfig): Promise<RunReport> {
 	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
 	const hasOneFounder = random.chance(0.15) && !hasElections;
 	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
+	if (profile === 'people') return simulatePeople({...resolved, profile}, random);
 	if (isReconfigurationProfile(profile)) return simulateReconfiguration({...resolved, profile}, random);
 	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
 }
@@ -272,6 +277,24 @@ async function simulateReconfiguration(
 		messages: 0,
 		slots: 0,
 		lines: simulation.history.commands.length,
+		views: {healing: 0, later: 0},
+		slowest: simulation.slowestTicks,
+	};
+}
+
+async function simulatePeople(config: ResolvedRunConfig<'people'>, random: Random): Promise<RunReport> {
+	// More replicas would add little but traffic between them.
+	const replicas = config.replicas > 5 ? 5 : 3;
+	const simulation = new PeopleSimulation(config.seed, replicas, variants[config.variant], random);
+	const outcome = await observe(simulation, {...config, replicas}, () => simulation.run());
+	const {lostReplica} = simulation;
+	return {
+		...outcome,
+		healthyReplicas: simulation.ids.filter(id => id !== lostReplica),
+		permanentFaults: lostReplica === undefined ? [] : [`r${lostReplica} dead or isolated`],
+		messages: simulation.sentCount,
+		slots: simulation.checker.decided.size,
+		lines: simulation.community.transcript.entries.length,
 		views: {healing: 0, later: 0},
 		slowest: simulation.slowestTicks,
 	};

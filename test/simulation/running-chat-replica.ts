@@ -211,9 +211,11 @@ export class RunningChatReplica {
 		const {checker, coverageTracker, trace} = this.#simulation;
 		const {id} = this.#machine;
 		return {
-			onApplied(slot, value, {logText, messages, retries}, state) {
+			onApplied: (slot, value, result, state) => {
+				const {logText, messages, retries} = result;
 				checker.onApplied(id, slot, messages, {text: logText, hash: state.hash, position: state.position});
 				checker.statesAreEqual(id, state.state());
+				this.#simulation.onApplied(slot, value, result);
 				coverageTracker.onApplied(value, retries);
 				trace.add('applied', () => `r${id} applies slot ${slot}: ${describeChatMessages(messages)}`);
 			},

@@ -6,7 +6,7 @@ import {simulateAll} from './worker-pool.ts';
 
 /** The seed range of this test. `npm run simulate` runs other seeds. */
 const seed = 1;
-const runs = 400;
+const runs = 440;
 
 /**
  * The minimum number of runs in which each coverage point must occur. It is low, but detects lost coverage.

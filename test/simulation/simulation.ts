@@ -3,7 +3,9 @@ import {defaults} from '../../source/chat/cluster.ts';
 import type {EndpointLimits} from '../../source/chat/endpoint/limits.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import {createVersionRequest} from '../../source/chat/state/log-version.ts';
-import type {ReplicaId, ReplicaOptions, View} from '../../source/consensus/index.ts';
+import type {ApplyResult} from '../../source/chat/state/replicated-state.ts';
+import type {ChatValue} from '../../source/chat/state/types.ts';
+import type {ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
 import type {Settings as LibrarySettings} from '../../source/replication/settings.ts';
 import {type CoveragePoint, CoverageTracker} from './coverage.ts';
@@ -56,6 +58,8 @@ const segmentBytes = 2048;
 export class Simulation extends World {
 	/** Called with every line that a replica logs. */
 	onLogLine: (id: ReplicaId, line: string, level: string) => void = () => {};
+	/** Called whenever any replica applies a slot. */
+	onApplied: (slot: Slot, value: ChatValue, result: ApplyResult) => void = () => {};
 	readonly checker: InvariantChecker;
 	readonly replicas: number;
 	readonly founders: number;

@@ -70,7 +70,7 @@ function formatProfile(report: ProfileReport): string[] {
 		countOf(runs, 'run'),
 		`${failed} failed`,
 		`${Math.round(events / runs)} events per run`,
-		...(isReconfigurationProfile(profile) ? [] : chatFigures),
+		...(isReconfigurationProfile(profile) || profile === 'people' ? [] : chatFigures),
 		`slowest result ${slowestTicks.toFixed(1)} ticks`,
 	];
 	return [

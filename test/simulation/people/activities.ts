@@ -1,0 +1,147 @@
+import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {Random} from '../../../source/simulation/random.ts';
+import {scheduleFault} from '../fault-schedule.ts';
+import type {Community} from './community.ts';
+import {chooseReplica, type Seat} from './terminal.ts';
+import {demand, type Entry, isFor, isShown} from './transcript.ts';
+
+const rooms = ['#main', '#ops', '#ops2'];
+const words = ['red', 'fox', 'naïve', '"quoted"', '[x]'];
+
+type Activity = (community: Community, seat: Seat, random: Random) => unknown;
+
+/** What a person may do next or what may happen to them, each with its relative frequency. */
+export const activities: Readonly<Record<string, readonly [weight: number, activity: Activity]>> = {
+	post: [10, post],
+	whisper: [14, whisper],
+	'everybody talks': [
+		2,
+		(community, _seat, random) =>
+			Promise.all(community.seats.map(seat => random.pick([post, whisper])(community, seat, random))),
+	],
+	paste: [2, (...context) => Promise.all([post, whisper, post].map(activity => activity(...context)))],
+	reply: [6, refer('reply')],
+	edit: [10, refer('edit')],
+	delete: [3, refer('delete')],
+	react: [4, refer('react')],
+	withdraw: [3, withdraw],
+	read: [14, (community, {terminal}) => terminal.read(randomRead(community))],
+	'many reads': [
+		1,
+		(community, {terminal}) =>
+			Promise.all(Array.from({length: 10}, () => terminal.read(randomRead(community)))),
+	],
+	'read a slot': [3, readSlot],
+	scroll: [8, scroll],
+	'mark as read': [3, (_community, {terminal}) => terminal.markRead()],
+	rename: [3, rename],
+	restart: [3, (community, seat) => community.restart(seat)],
+	link: [2, (community, seat) => community.link(seat)],
+	'remove a device': [6, (community, seat) => community.removeDevice(seat)],
+	recover: [1, (community, {device}) => community.recover(device.person)],
+	revoke: [1, (community, {device}) => community.revoke(device.person)],
+	redact: [1, redact],
+	move: [4, ({simulation}, {terminal}) => terminal.client.moveTo(chooseReplica(simulation))],
+	disconnect: [3, (_community, {terminal}) => terminal.host.breakConnections()],
+	'bad network': [4, disturb],
+};
+
+function randomText(random: Random): string {
+	return `${random.pick(words)} ${random.pick(words)}${random.chance(0.05) ? '.'.repeat(3000) : ''}`;
+}
+
+function post(_community: Community, seat: Seat, random: Random): Promise<unknown> {
+	return seat.terminal.say(seat, {kind: 'public', room: random.pick(rooms)}, randomText(random));
+}
+
+function whisper({people}: Community, seat: Seat, random: Random): Promise<unknown> {
+	const nick = random.pick(random.pick(people).nicks);
+	return seat.terminal.say(seat, {kind: 'private', nick, known: seat.contacts.get(nick)}, randomText(random));
+}
+
+/** Refers to an earlier message, and now and then to one that the person has no right to. */
+function refer(kind: 'reply' | 'edit' | 'delete' | 'react'): Activity {
+	return ({transcript}, seat, random) => {
+		const {person} = seat.device;
+		const isAllowed = (entry: Entry) =>
+			kind === 'edit' || kind === 'delete' ? entry.author === person : isFor(entry, person);
+		const candidates = transcript.entries.filter(
+			entry => isShown(entry) && (isAllowed(entry) || random.chance(0.1)),
+		);
+		const original = random.pick(random.chance(0.5) ? candidates.slice(0, 2) : candidates);
+		if (!original || transcript.isAmending(person, original)) return undefined;
+		return seat.terminal.say(
+			seat,
+			kind === 'react' ? {kind, original, emoji: '+1'} : {kind, original},
+			randomText(random),
+		);
+	};
+}
+
+function withdraw({simulation}: Community, {session, terminal}: Seat, random: Random): void {
+	const message = random.pick(terminal.client.store.getSnapshot().pending.filter(each => !each.completedAt));
+	if (message && session.withdraw(message.key)) simulation.cover('a message was withdrawn');
+}
+
+export function randomRead({people, simulation: {random}, transcript: {entries}}: Community): ReadRequest {
+	return {
+		after: random.pick([0, random.below(entries.length)]),
+		by: random.pick([-1, 1] as const),
+		limit: random.pick([1, 3, 10, 500]),
+		...(random.chance(0.4) && {before: random.between(1, entries.length + 5)}),
+		...(random.chance(0.3) && {room: random.pick([...rooms, '@'])}),
+		...(random.chance(0.4) && {text: random.pick(['red', 'fox red', 'naïve', 'quoted'])}),
+		...(random.chance(0.2) && {from: random.pick(random.pick(people).nicks)}),
+	};
+}
+
+/** Reads the messages of a slot, which is one more route that a private text could take. */
+async function readSlot({transcript}: Community, {terminal}: Seat, random: Random): Promise<void> {
+	const {slot = 1} = random.pick(transcript.entries) ?? {};
+	await terminal.call(`read slot ${slot}`, terminal.client.store.read({after: 0, by: 1, limit: 10, slot}));
+}
+
+async function scroll({simulation}: Community, {terminal}: Seat, random: Random): Promise<void> {
+	const {store} = terminal.client;
+	const [gap] = store.getSnapshot().entries;
+	if (!gap || !('omitted' in gap)) return;
+	const position = random.between(1, gap.position);
+	const room = random.pick(rooms);
+	const part = {name: room, room, includes: ({target}: ChatMessage) => (target?.room ?? '#main') === room};
+	const load = random.pick<() => Promise<unknown>>([
+		() => store.loadHistory(gap.position + 1, -1),
+		() => store.loadHistory(position, random.pick([-1, 1] as const), part),
+		() => store.loadOriginal(position),
+		() => store.reveal(position),
+	]);
+	await terminal.call(`scroll to #${position}`, load());
+	const snapshot = store.getSnapshot();
+	terminal.checker.checkStore(snapshot);
+	if (snapshot.messages.some(each => each.position <= gap.position))
+		simulation.cover('a store loaded older messages');
+}
+
+async function rename(
+	{simulation}: Community,
+	{device, session, terminal}: Seat,
+	random: Random,
+): Promise<void> {
+	const {nicks} = device.person;
+	const nick = random.chance(0.3) ? random.pick(nicks) : `${nicks[0]}-${simulation.eventCount}`;
+	if (await terminal.call(`rename to ${nick}`, session.rename(nick))) return;
+	demand(nicks.includes(nick), 'delivery', () => `${terminal.name} was told of a rename that did not happen`);
+	simulation.cover('a person was renamed');
+}
+
+async function redact(community: Community, _seat: Seat, random: Random): Promise<void> {
+	const entry = random.pick(community.transcript.entries.filter(isShown));
+	if (entry) await community.redact(entry);
+}
+
+/** Stops a terminal from reading, or silently cuts it off from some replicas, for a while. */
+function disturb({simulation}: Community, {terminal: {host}}: Seat, random: Random): void {
+	if (random.chance(0.6)) host.stopReading();
+	else host.cut(simulation.ids.filter(() => random.chance(0.7)));
+	scheduleFault(simulation, random.between(50, random.pick([300, 1000])), () => host.heal());
+}

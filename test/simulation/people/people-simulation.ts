@@ -1,0 +1,236 @@
+import type {EndpointLimits} from '../../../source/chat/endpoint/limits.ts';
+import type {ApplyResult} from '../../../source/chat/state/replicated-state.ts';
+import type {ChatValue} from '../../../source/chat/state/types.ts';
+import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
+import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
+import type {Random} from '../../../source/simulation/random.ts';
+import {FaultInjector, heal} from '../fault-injector.ts';
+import {type FaultProfile, noFaults} from '../fault-kinds.ts';
+import {Simulation, type SimulationOptions} from '../simulation.ts';
+import {activities, randomRead} from './activities.ts';
+import {Community} from './community.ts';
+import type {Terminal} from './terminal.ts';
+import {demand} from './transcript.ts';
+
+/** Faults that mostly leave a majority at work, so that clients meet replicas which have fallen behind. */
+const faults: FaultProfile = {
+	...noFaults,
+	loss: 0.02,
+	duplicate: 0.02,
+	late: 0.02,
+	suddenFaults: {
+		crash: 0.0003,
+		blackout: 0.00003,
+		pause: 0.0002,
+		'slow disk': 0.0001,
+		'slow link': 0.0002,
+		'inbound cut': 0.0003,
+		cut: 0.0002,
+		reconnect: 0.0005,
+	},
+};
+
+const activityCount = 200;
+/** The time within which every call must settle once the faults have stopped, in time units (a minute). */
+const healingUnits = 12_000;
+/** The time that clients then get to leave a dead replica and to hear of the last changes (five seconds). */
+const quietUnits = 1000;
+
+/** Returns limits that a short chat reaches, so that it needs several pages and has slow readers. */
+const randomLimits = (random: Random): Partial<EndpointLimits> => ({
+	pageMessages: random.pick([3, 10, 200]),
+	pageBytes: random.pick([1000, 4000, 262_144]),
+	softPackets: random.pick([1, 2, 5, 256]),
+	searchedBytes: random.pick([1, 16_777_216]),
+	connectionsPerTurn: random.pick([2, 64]),
+});
+
+/** A simulation in which people chat through real clients; see "People" in docs/testing.md. */
+export class PeopleSimulation extends Simulation {
+	readonly community: Community;
+	/** The replica that stays dead or cut off from its peers after the faults have stopped, if any. */
+	lostReplica: ReplicaId | undefined;
+	/** The time that the last round of calls took, in ticks. */
+	slowestTicks = 0;
+	#appliedSlot: Slot = 0;
+
+	constructor(seed: number, replicas: number, options: SimulationOptions, random: Random) {
+		super(
+			seed,
+			replicas,
+			{...faults, checkpointBytes: random.pick([Number.POSITIVE_INFINITY, 10_000])},
+			{
+				...options,
+				sessions: options.sessions ? 8 : 1000,
+				open: random.chance(0.5),
+				checksClients: false,
+				endpointLimits: randomLimits(random),
+			},
+		);
+		this.community = new Community(this);
+		this.onApplied = (...applied) => this.#onApplied(...applied);
+	}
+
+	async run(): Promise<void> {
+		const {community} = this;
+		this.cover(this.cluster.open ? 'people met in an open chat' : 'people met in a closed chat');
+		this.start();
+		community.start(community.gather());
+		await this.#requireSettled();
+		await this.#chatAmidFaults();
+		this.#heal();
+		await this.#requireSettled();
+		// Check before anybody speaks again, because a new message would make a stuck subscriber notice its gap.
+		await this.#requireUpToDate();
+		await this.#requireService();
+		await this.#requireUpToDate();
+	}
+
+	get #openTerminals(): readonly Terminal[] {
+		return this.community.terminals.filter(({isClosed}) => !isClosed);
+	}
+
+	#onApplied(slot: Slot, {requests}: ChatValue, {messages, results}: ApplyResult): void {
+		if (slot <= this.#appliedSlot) return;
+		this.#appliedSlot = slot;
+		const {transcript} = this.community;
+		const nonces = results.flatMap(each =>
+			each.status === 'opened' && each.session === slot ? each.nonce : [],
+		);
+		try {
+			for (const request of requests) {
+				if (!('nonce' in request) || !nonces.includes(request.nonce)) continue;
+				transcript.onGranted(request, slot);
+				if (request.type === 'redact') this.checker.onErased(request.position);
+			}
+
+			for (const message of messages) transcript.onLogged(message);
+		} catch (error) {
+			this.fail(error as Error);
+		}
+	}
+
+	async #chatAmidFaults(): Promise<void> {
+		const {community, random} = this;
+		const faultInjector = new FaultInjector(this);
+		// Each run omits some activities and favors others (Groce et al., "Swarm Testing", 2012).
+		const choices = Object.values(activities).flatMap(([weight, activity]) =>
+			Array.from({length: weight * random.pick([0, 1, 1, 1, 2])}, () => activity),
+		);
+		const pauseUnits = random.pick([15, 30]);
+		for (let count = 0; count < activityCount; count++) {
+			const seat = random.pick(community.seats.filter(({device}) => !device.lostAt || random.chance(0.3)));
+			community.start(random.pick(choices)(community, seat, random));
+			await this.advance(random.below(pauseUnits), faultInjector);
+			if (random.chance(0.1)) seat.terminal.checker.checkStore(seat.terminal.client.store.getSnapshot());
+		}
+	}
+
+	#heal(): void {
+		const {community, ids, random} = this;
+		heal(this, ids);
+		for (const {host} of community.terminals) host.heal();
+		this.trace.add('replica', () => 'healed');
+		if (ids.length === 1 || random.chance(0.5)) return;
+		const id = random.pick(ids);
+		this.lostReplica = id;
+		if (random.chance(0.5)) this.links.isolate(id);
+		else this.eventQueue.schedule(1, () => this.crash(id, {isNoticed: false}));
+	}
+
+	async #requireSettled(): Promise<void> {
+		const {community} = this;
+		await this.#eventually(healingUnits, () => {
+			for (const {calls, name} of community.terminals) {
+				const [call] = calls;
+				demand(!call, 'liveness', () => `the call "${call?.name}" of ${name} never settles`);
+			}
+
+			demand(community.activityCount === 0, 'liveness', () => 'somebody who is invited cannot join');
+		});
+	}
+
+	/** Requires that everybody with access can write and read. */
+	async #requireService(): Promise<void> {
+		const {community, eventQueue} = this;
+		const startedAt = eventQueue.now;
+		for (const seat of community.seats)
+			community.start(seat.terminal.say(seat, {kind: 'private', nick: 'root', known: undefined}, 'bye'));
+		for (const terminal of this.#openTerminals) {
+			const check = (isAnswered: boolean) =>
+				demand(isAnswered || this.#isLockedOut(terminal), 'liveness', () => `${terminal.name} cannot read`);
+			community.start(terminal.read(randomRead(community)).then(check));
+		}
+
+		await this.#requireSettled();
+		this.slowestTicks = (eventQueue.now - startedAt) / unitsPerTick;
+	}
+
+	#isLockedOut({device}: Terminal): boolean {
+		return device.lostAt !== undefined && !this.cluster.open;
+	}
+
+	async #requireUpToDate(): Promise<void> {
+		await this.#eventually(healingUnits, () => {
+			for (const terminal of this.#openTerminals) {
+				const {description, isDenied, state} = terminal.client.store.getSnapshot().connection;
+				const isAsExpected = this.#isLockedOut(terminal) ? isDenied : state === 'online';
+				demand(isAsExpected, 'liveness', () => `${terminal.name} keeps saying "${description}"`);
+				if (terminal.device.lostAt === 0) this.cover('an outsider was denied access');
+			}
+		});
+		await this.#eventually(quietUnits, () => {
+			for (const terminal of this.#openTerminals)
+				if (!this.#isLockedOut(terminal)) this.#checkUpToDate(terminal);
+		});
+	}
+
+	#checkUpToDate({checker, client, device: own, name, seats}: Terminal): void {
+		const {people, transcript} = this.community;
+		const snapshot = client.store.getSnapshot();
+		checker.checkUpToDate(snapshot);
+		const expect = (isCurrent: boolean, subject: string) =>
+			demand(isCurrent, 'liveness', () => `${name} is out of date about ${subject}`);
+		expect(!snapshot.isLoading && snapshot.pending.every(({completedAt}) => completedAt), 'its own calls');
+		for (const {audience} of transcript.entries)
+			if (typeof audience === 'string' && audience !== '#main')
+				expect(
+					snapshot.rooms.some(room => room.name === audience),
+					audience,
+				);
+		for (const {isRevoked, nick, nicks} of people)
+			if (!isRevoked) expect(snapshot.renames.nickOf(nicks[0]!) === nick, `the nick ${nick}`);
+		for (const {device, session, terminal} of seats) {
+			const {id, isThreatened, lostAt, person} = device;
+			const isOwn = device === terminal.device;
+			expect(isOwn || lostAt === undefined, `the access of ${person.nick}`);
+			if (isThreatened) continue;
+			expect(client.profileOf(id)?.nick === person.nick, `the profile of ${person.nick}`);
+			expect(!isOwn || session.nick === person.nick, 'its own nick');
+		}
+
+		const online = snapshot.people?.map(({nick}) => nick) ?? [];
+		for (const {device, terminal} of this.community.seats) {
+			if (device.isThreatened || device !== terminal.device) continue;
+			expect(online.includes(device.person.nick), `the presence of ${device.person.nick}`);
+			if (terminal.markedRoom && device.person === own.person && !own.isThreatened)
+				expect(
+					snapshot.readMarks.some(([room]) => room === terminal.markedRoom),
+					`the read marks of ${terminal.name}`,
+				);
+		}
+	}
+
+	/** Runs the simulation until `check` no longer throws, and rethrows its error after `units`. */
+	async #eventually(units: number, check: () => void): Promise<void> {
+		for (const end = this.eventQueue.now + units; ; ) {
+			await this.advance(100);
+			try {
+				check();
+				return;
+			} catch (error) {
+				if (this.eventQueue.now >= end) throw error;
+			}
+		}
+	}
+}

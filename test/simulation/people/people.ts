@@ -1,0 +1,45 @@
+import type {Credentials} from '../../../source/chat/client/credentials.ts';
+import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
+import type {Slot} from '../../../source/consensus/index.ts';
+
+/** A human being, as the simulation knows them. Nothing in here is read from the replicated state. */
+export class Person {
+	/** Every nick that the log has granted to the person, in order. */
+	readonly nicks: string[];
+	/** Every device that the person has had, oldest first. */
+	readonly devices: Device[] = [];
+	/** Set as soon as the operator asks for the revocation. */
+	isRevoked = false;
+
+	constructor(nick: string) {
+		this.nicks = [nick];
+	}
+
+	get id(): string {
+		return this.devices[0]!.id;
+	}
+
+	get nick(): string {
+		return this.nicks.at(-1)!;
+	}
+
+	addDevice(credentials: Credentials): Device {
+		const id = deviceIdOf(credentials.identity.publicKey);
+		const device = {id, person: this, credentials, isThreatened: false, lostAt: undefined};
+		this.devices.push(device);
+		return device;
+	}
+}
+
+/** A key that acts for a person. */
+export type Device = {
+	readonly id: string;
+	readonly person: Person;
+	readonly credentials: Credentials;
+	/** Set if the device's requests may fail, because it has no right to write or is about to lose it. */
+	isThreatened: boolean;
+	/** The slot in which the device lost access. */
+	lostAt: Slot | undefined;
+};
+
+export const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;

@@ -1,0 +1,320 @@
+import {Client} from '../../../source/chat/client/client.ts';
+import {ClientError} from '../../../source/chat/client/client-error.ts';
+import type {Session, SubmitResult} from '../../../source/chat/client/session.ts';
+import type {
+	EncodedMessagePage,
+	ReadMarks,
+	ReadRequest,
+	Welcome,
+} from '../../../source/chat/protocol/events.ts';
+import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ClientHost} from '../client-network/client-host.ts';
+import type {Simulation} from '../simulation.ts';
+import type {Device, Person} from './people.ts';
+import {ReaderChecker} from './reader-checker.ts';
+import {demand, type Entry, type Intent, isFor, type Submission, type Transcript} from './transcript.ts';
+
+/** A person at a terminal. A gateway has several. */
+export type Seat = {
+	readonly terminal: Terminal;
+	readonly device: Device;
+	readonly session: Session;
+	/** Whom the person has reached under each nick, as far as this terminal has shown them. */
+	readonly contacts: Map<string, Person>;
+	/** The last of the session's messages that was acknowledged. */
+	lastAcknowledged?: Submission;
+};
+
+/** What a replica has told the client on one connection. */
+type ConnectionFacts = {readonly welcomeSlot: number; isLive: boolean};
+
+/** One run of a chat program: a real `Client`, whose every call and received event is checked. */
+export class Terminal {
+	readonly name: string;
+	readonly device: Device;
+	readonly host: ClientHost;
+	readonly client: Client;
+	readonly checker: ReaderChecker;
+	readonly seats = new Set<Seat>();
+	/** The calls whose promises have not settled. */
+	readonly calls = new Set<{readonly name: string}>();
+	isClosed = false;
+	/** A room that only this device marks as read, named after the person and the device. */
+	markedRoom: string | undefined;
+	readonly #simulation: Simulation;
+	readonly #transcript: Transcript;
+	readonly #connections = new Map<unknown, ConnectionFacts>();
+	/** How many old messages the subscription starts with. */
+	readonly #backlog: number;
+	/** The position of the last message that `onMessages` has reported. */
+	#seenPosition = 0;
+	#wasDenied = false;
+
+	constructor(simulation: Simulation, transcript: Transcript, device: Device, number: number) {
+		const {clientNetwork, cluster, random} = simulation;
+		const withAmendments = random.chance(0.5);
+		this.name = `${device.person.nick}/${number}`;
+		this.device = device;
+		this.#simulation = simulation;
+		this.#transcript = transcript;
+		this.#backlog = random.pick([0, 5, Number.POSITIVE_INFINITY]);
+		this.checker = new ReaderChecker(this.name, transcript, {isOpen: cluster.open, withAmendments});
+		this.checker.devices.add(device);
+		this.host = clientNetwork.addHost(`10.${number}.0.1`);
+		this.host.onSent = (event, data, {replica}) => {
+			const json = JSON.stringify(data);
+			this.#trace(() => `to r${replica}: ${event} ${json}`);
+			for (const [, nonce] of json.matchAll(/"nonce":"(\w+)"/g)) transcript.sentNonces.push(nonce!);
+		};
+		this.host.onReceived = (event, data, connection) =>
+			this.#guard(() => this.#onWire(event, data, connection));
+		this.client = new Client({
+			cluster,
+			environment: this.host.environment,
+			credentials: device.credentials,
+			via: chooseReplica(simulation),
+			subscribeFrom: Number.isFinite(this.#backlog) ? {last: this.#backlog} : {after: 0},
+			withAmendments,
+			onMessages: messages => {
+				for (const message of messages) this.#guard(() => this.#onMessage(message));
+			},
+			onMismatch: reason => this.#guard(() => demand(false, 'delivery', () => `${this.name}: ${reason}`)),
+			onConnectionStatus: ({description, isDenied}) => {
+				this.#trace(() => description);
+				this.#wasDenied ||= isDenied === true;
+				if (isDenied && this.calls.size > 0) simulation.cover('a client was denied with calls pending');
+			},
+			onPeopleDenied: devices => {
+				simulation.cover('a gateway learned that one of its people had lost access');
+				for (const seat of this.seats) if (devices.includes(seat.device.id)) this.leave(seat);
+			},
+		});
+		void this.call('untilProfile', this.client.untilProfile());
+	}
+
+	/** Gives a device a session. Any but the terminal's own device uses it as a gateway. */
+	seat(device: Device): Seat {
+		const {credentials, person} = device;
+		const isOwn = device === this.device;
+		const session = isOwn
+			? this.client.userSession(person.nick)
+			: this.client.session(person.nick, {credentials});
+		const seat = {terminal: this, device, session, contacts: new Map()};
+		this.seats.add(seat);
+		this.checker.devices.add(device);
+		if (!isOwn) return seat;
+		this.checker.owedAfter.set(device, 0);
+		this.client.setPresence([{nick: person.nicks[0]!, rooms: ['#main'], away: null}]);
+		return seat;
+	}
+
+	/** Publishes a read mark in `markedRoom`. */
+	markRead(): void {
+		this.markedRoom = `#${this.device.person.id.slice(0, 8)}-${this.device.id.slice(0, 8)}`;
+		this.client.setReadMarks([[this.markedRoom, Math.max(1, this.#seenPosition)]]);
+	}
+
+	leave(seat: Seat): void {
+		this.seats.delete(seat);
+		this.checker.owedAfter.delete(seat.device);
+		this.client.remove(seat.session);
+	}
+
+	close(): void {
+		this.#trace(() => 'closes');
+		if (this.calls.size > 0) this.#simulation.cover('a client was closed with calls pending');
+		this.isClosed = true;
+		this.seats.clear();
+		this.client.close();
+	}
+
+	/** Tracks a promise of the client. Resolves with null if it is rejected with an error that has a code. */
+	async call<Result>(name: string, promise: Promise<Result>): Promise<Result | null> {
+		const call = {name};
+		this.#trace(() => `calls ${name}`);
+		this.#simulation.eventCount++;
+		this.calls.add(call);
+		try {
+			return await promise;
+		} catch (error) {
+			if (!(error instanceof ClientError)) this.#simulation.fail(error as Error);
+			return null;
+		} finally {
+			this.calls.delete(call);
+		}
+	}
+
+	/** Submits a message, and checks its result. */
+	async say(seat: Seat, intent: Intent, words: string): Promise<SubmitResult> {
+		const submission = this.#transcript.submit(seat.device, intent, words);
+		const name = `${intent.kind} <${submission.number}>`;
+		const isAmidFaults = this.#simulation.faults.loss > 0;
+		const result = await this.call(name, send(seat.session, submission));
+		demand(result, 'liveness', () => `${name} was rejected instead of getting a result`);
+		this.#transcript.onResult(submission, result);
+		if (result.status !== 'ok') {
+			const isJustified = this.#isJustified(seat, submission, result, isAmidFaults);
+			demand(isJustified, 'liveness', () => `${name} of ${this.name} is ${result.status}: ${result.reason}`);
+			return result;
+		}
+
+		const last = seat.lastAcknowledged;
+		const isInOrder = !last || (last.number < submission.number && last.entry!.position < result.position);
+		demand(isInOrder, 'delivery', () => `${name} and <${last?.number}> have changed places`);
+		seat.lastAcknowledged = submission;
+		if (result.retries > 0) this.#simulation.cover('a message was acknowledged after a retry');
+		return result;
+	}
+
+	/** Reads messages, and checks that they are as recent as what the user has seen. Resolves with false on failure. */
+	async read(request: ReadRequest): Promise<boolean> {
+		const simulation = this.#simulation;
+		const known = this.#seenPosition;
+		const connections = this.#connections.size;
+		const messages = await this.call(`read ${JSON.stringify(request)}`, this.client.read(request));
+		if (!messages) return false;
+		this.checker.onRead(request, messages, known);
+		if (connections > 0 && this.#connections.size > connections)
+			simulation.cover('a read was answered on another connection');
+		for (const {isDeleted, lastEdit, target} of messages) {
+			if (isDeleted) simulation.cover('a read returned a deleted message');
+			if (request.text && lastEdit) simulation.cover('a search found an edited text');
+			if (request.text && target?.readers) simulation.cover('a search found a private message');
+		}
+
+		return true;
+	}
+
+	/** Whether the user has given the chat a reason not to take a message. */
+	#isJustified(
+		seat: Seat,
+		{intent}: Submission,
+		{denial, reason, status}: Exclude<SubmitResult, {status: 'ok'}>,
+		isAmidFaults: boolean,
+	): boolean {
+		const simulation = this.#simulation;
+		const {isThreatened, person} = seat.device;
+		if (intent.kind === 'private' && denial === 'recipientChanged') {
+			simulation.cover('a message to a reissued nick was declined');
+			for (const nick of this.#transcript.ownerOf(intent.nick)!.nicks) seat.contacts.delete(nick);
+		}
+
+		if (isThreatened || this.#wasDenied || !this.seats.has(seat) || reason === 'withdrawn') return true;
+		// If sessions are scarce, the one that knew the outcome may have been evicted.
+		if (status === 'unknown' && evictsSessions(simulation)) return true;
+		if (status === 'unknown' && !denial) return this.#transcript.interrupted.has(seat.device.id);
+		if (intent.kind === 'public') return false;
+		// A lagging replica refuses a nick that it does not know yet.
+		if (intent.kind === 'private' && denial === 'nameUnknown' && isAmidFaults) return true;
+		if (intent.kind === 'private') {
+			const [firstNick] = this.#transcript.ownerOf(intent.nick)!.nicks;
+			return this.#transcript.people.some(({isRevoked, nicks}) => isRevoked && nicks[0] === firstNick);
+		}
+
+		const {original} = intent;
+		if (!isFor(original, person)) {
+			simulation.cover('a reference to a private message of others was declined');
+			return true;
+		}
+
+		if (denial === 'nameUnknown')
+			return typeof original.audience !== 'string' && original.audience.some(({isRevoked}) => isRevoked);
+		return denial === 'messageRedacted' || (denial === 'notAuthor' && original.author !== person);
+	}
+
+	#onWire(event: string, data: unknown, connection: {readonly replica: number}): void {
+		const json = JSON.stringify(data);
+		this.#trace(() => `from r${connection.replica}: ${event} ${json}`);
+		if (event === 'welcome') {
+			const {appliedSlot, position} = (data as Welcome).serviceState;
+			this.#connections.set(connection, {welcomeSlot: appliedSlot, isLive: false});
+			this.checker.startAfter(Math.max(0, position - this.#backlog));
+			if (position < this.#seenPosition)
+				this.#simulation.cover('a client moved to a replica that was behind it');
+		}
+
+		const facts = this.#connections.get(connection);
+		this.checker.onWire(json, facts?.welcomeSlot ?? 0);
+		if (event === 'readMarks') {
+			const areOwn = (data as ReadMarks).every(([room]) =>
+				this.device.person.id.startsWith(room.slice(1, 9)),
+			);
+			demand(areOwn, 'privacy', () => `${this.name} was sent the read marks of somebody else`);
+		}
+
+		if (event === 'messages') this.#coverPage(data as EncodedMessagePage, facts!);
+	}
+
+	#coverPage({after, end, isLive}: EncodedMessagePage, facts: ConnectionFacts): void {
+		const simulation = this.#simulation;
+		if (!isLive)
+			simulation.cover(
+				facts.isLive ? 'a live subscriber fell back to pages' : 'a subscriber caught up in several pages',
+			);
+		facts.isLive = isLive;
+		const {lostAt = Number.POSITIVE_INFINITY, person} = this.device;
+		for (const {audience, slot} of this.#transcript.entries.slice(after, end))
+			if (slot > lostAt && typeof audience !== 'string' && audience.includes(person))
+				simulation.cover('a private message was withheld from a device that had lost access');
+	}
+
+	#onMessage(message: ChatMessage): void {
+		demand(!this.isClosed, 'delivery', () => `${this.name} got a message after it was closed`);
+		const entry = this.checker.onMessage(message);
+		this.#seenPosition = entry.position;
+		if (this.device.person.nick === 'reader') this.#simulation.cover('a read-only guest received a message');
+		for (const seat of this.seats) this.#onShown(seat, entry);
+	}
+
+	#onShown({contacts, device}: Seat, {audience, author, intent}: Entry): void {
+		const simulation = this.#simulation;
+		if (typeof audience === 'string' || !audience.includes(device.person)) return;
+		if (device !== this.device) simulation.cover('a private message reached a person behind a gateway');
+		if (device.id !== device.person.id) simulation.cover('a private message reached a linked device');
+		if (intent.kind === 'reply' || intent.kind === 'edit')
+			simulation.cover(`a private ${intent.kind} was delivered`);
+		if (intent.kind !== 'private') return;
+		if (intent.nick !== audience[1]!.nick)
+			simulation.cover('a private message was addressed to a former nick');
+		if (author === device.person) contacts.set(intent.nick, audience[1]!);
+	}
+
+	/** Runs a check inside a callback of the client, which must not see the exception. */
+	#guard(check: () => void): void {
+		try {
+			check();
+		} catch (error) {
+			this.#simulation.fail(error as Error);
+		}
+	}
+
+	#trace(line: () => string): void {
+		this.#simulation.trace.add('client', () => `${this.name} ${line()}`);
+	}
+}
+
+/** Whether the chat keeps fewer sessions than the people of a run open. */
+export const evictsSessions = ({cluster}: Simulation): boolean => cluster.sessions < 100;
+
+/** Returns a random replica, with a bias toward the one that is furthest behind. */
+export function chooseReplica({ids, machines, random}: Simulation): number {
+	const slots = machines.map(({core}) => core?.learner.deliveredSlot ?? Number.POSITIVE_INFINITY);
+	return random.chance(0.5) ? random.pick(ids) : slots.indexOf(Math.min(...slots));
+}
+
+function send(session: Session, {intent, text}: Submission): Promise<SubmitResult> {
+	switch (intent.kind) {
+		case 'public':
+			return session.submit(text, intent.room === '#main' ? undefined : {room: intent.room});
+		case 'private':
+			return session.submit(text, {room: `@${intent.nick}`});
+		case 'reply':
+			return session.reply(intent.original.position, text);
+		case 'edit':
+			return session.edit(intent.original.position, text);
+		case 'delete':
+			return session.delete(intent.original.position);
+		case 'react':
+			return session.react(intent.original.position, intent.emoji);
+	}
+}

@@ -1,0 +1,194 @@
+import type {SubmitResult} from '../../../source/chat/client/session.ts';
+import type {ChatMessage, EmojiName, Request} from '../../../source/chat/state/types.ts';
+import type {Slot} from '../../../source/consensus/index.ts';
+import {InvariantViolation} from '../invariant-checker.ts';
+import {type Device, hasAccessAt, type Person} from './people.ts';
+
+/** What a user wants to say, and to whom. */
+export type Intent =
+	| {readonly kind: 'public'; readonly room: string}
+	/** `known` is the person whom the sender knows by that nick. Without one, the nick's owner is meant. */
+	| {readonly kind: 'private'; readonly nick: string; readonly known: Person | undefined}
+	| {readonly kind: 'reply' | 'edit' | 'delete'; readonly original: Entry}
+	| {readonly kind: 'react'; readonly original: Entry; readonly emoji: EmojiName};
+
+/** One call of `submit`. */
+export type Submission = {
+	readonly number: number;
+	readonly device: Device;
+	readonly intent: Intent;
+	readonly text: string;
+	result?: SubmitResult;
+	entry?: Entry;
+};
+
+/** A submission that has been given a position. */
+export type Entry = Pick<Submission, 'intent' | 'text'> & {
+	readonly position: number;
+	readonly slot: Slot;
+	readonly author: Person;
+	/** A room, or the sender and the recipient of a private message. */
+	readonly audience: string | readonly Person[];
+	/** The edits, deletions and reactions that refer to this entry, in order. */
+	readonly amendments: Entry[];
+	isRedacted: boolean;
+};
+
+type Rule = 'privacy' | 'delivery' | 'liveness';
+
+/** Throws a violation of `rule` unless the condition holds. */
+export function demand(condition: unknown, rule: Rule, problem: () => string): asserts condition {
+	if (!condition) throw new InvariantViolation(rule, problem());
+}
+
+/** Whether an entry is a message of its own, as opposed to a change to another. */
+export const isShown = ({intent}: Entry): boolean => ['public', 'private', 'reply'].includes(intent.kind);
+
+export const isFor = ({audience}: Entry, person: Person): boolean =>
+	typeof audience === 'string' || audience.includes(person);
+
+const isErased = ({amendments, isRedacted}: Entry): boolean =>
+	isRedacted || amendments.some(({intent}) => intent.kind === 'delete');
+
+/** Returns the texts that an entry has had since the chat reached `position`, ending with its final one. */
+export function textsSince(entry: Entry, position: number): readonly string[] {
+	const versions = [entry, ...entry.amendments.filter(({intent}) => intent.kind !== 'react')];
+	const current = versions.findLastIndex(version => version.position <= position);
+	const texts = versions.slice(Math.max(0, current)).map(({text}) => text);
+	if (!isErased(entry.intent.kind === 'edit' ? entry.intent.original : entry)) return texts;
+	// Erasing a message erases its edits, so a reader who has not reached the deletion may have missed them.
+	return texts[0] === '' ? texts : [...versions.map(({text}) => text), ''];
+}
+
+/** Returns the positions of the reactions that an entry has in the end. A repeated one undoes the first. */
+export function finalReactions(entry: Entry): readonly number[] {
+	const reactions = new Map<string, number>();
+	for (const {author, intent, position} of isErased(entry) ? [] : entry.amendments)
+		if (intent.kind === 'react' && !reactions.delete(author.id + intent.emoji))
+			reactions.set(author.id + intent.emoji, position);
+	return [...reactions.values()];
+}
+
+/**
+ * The chat as its users meant it. The log contributes only which requests succeeded and in what order. Texts,
+ * authors and audiences come from what the users asked for.
+ */
+export class Transcript {
+	readonly entries: Entry[] = [];
+	readonly people: Person[] = [];
+	/** The ids of the devices whose session was ended by a late copy of an earlier opening. */
+	readonly interrupted = new Set<string>();
+	/** The nonces that clients have sent, in order. */
+	readonly sentNonces: string[] = [];
+	/** For each session, the highest index in `sentNonces` of an opening that has succeeded. */
+	readonly #openings = new Map<string, number>();
+	readonly #submissions: Submission[] = [];
+	readonly #isOpen: boolean;
+
+	constructor(isOpen: boolean) {
+		this.#isOpen = isOpen;
+	}
+
+	/** Returns the last person who was given this nick. */
+	ownerOf(nick: string): Person | undefined {
+		return this.people.findLast(({nicks}) => nicks.includes(nick));
+	}
+
+	/** Records a submission. Its text starts with a unique mark, by which it is recognized anywhere. */
+	submit(device: Device, intent: Intent, words: string): Submission {
+		const number = this.#submissions.length;
+		const text = intent.kind === 'delete' || intent.kind === 'react' ? '' : `<${number}> ${words}`;
+		const submission = {number, device, intent, text};
+		this.#submissions.push(submission);
+		return submission;
+	}
+
+	/** Returns the submissions whose marks occur in `data`. */
+	quotedIn(data: string): readonly Submission[] {
+		return Array.from(data.matchAll(/<(\d+)>/g), ([, number]) => this.#submissions[Number(number)]!);
+	}
+
+	/** Whether the person has a deletion or reaction under way that a second one could be confused with. */
+	isAmending(person: Person, original: Entry): boolean {
+		return this.#findTextless(person.id, original.position) !== undefined;
+	}
+
+	onLogged({author, position, slot, target, text}: ChatMessage): void {
+		const [submission = this.#findTextless(author, target?.reference?.position)] = this.quotedIn(text);
+		demand(submission, 'delivery', () => `nobody has asked for #${position}`);
+		const {device, intent, number, result} = submission;
+		const {person} = device;
+		demand(!submission.entry, 'delivery', () => `<${number}> is in the chat twice`);
+		demand(result?.status !== 'failed', 'delivery', () => `<${number}> has failed, but is in the chat`);
+		demand(hasAccessAt(device, slot), 'privacy', () => `<${number}> is from a device without access`);
+		const entry = {
+			intent,
+			text: submission.text,
+			position,
+			slot,
+			author: person,
+			audience: this.#audienceOf(submission),
+			amendments: [],
+			isRedacted: false,
+		};
+		submission.entry = entry;
+		this.entries.push(entry);
+		demand(isFor(entry, person), 'privacy', () => `<${number}> intrudes on a private conversation`);
+		if (!('original' in intent) || intent.kind === 'reply') return;
+		const mayAmend = intent.kind === 'react' || intent.original.author === person;
+		demand(mayAmend, 'delivery', () => `<${number}> changes somebody else's message`);
+		intent.original.amendments.push(entry);
+	}
+
+	/** Records the meaning of a request other than a message, which has succeeded in `slot`. */
+	onGranted(request: Request, slot: Slot): void {
+		if (request.type === 'openSession') {
+			const index = this.sentNonces.indexOf(request.nonce);
+			if (index > (this.#openings.get(request.client) ?? -1)) this.#openings.set(request.client, index);
+			else this.interrupted.add(request.opener!.device);
+		}
+
+		const devices = this.people.flatMap(person => person.devices);
+		const lockOut = (lost: readonly Device[]) => {
+			for (const device of lost) device.lostAt ??= slot;
+		};
+		if (request.type === 'removeDevice') lockOut(devices.filter(({id}) => id === request.removed));
+		else if (request.type === 'redact') this.entries[request.position - 1]!.isRedacted = true;
+		// In an open chat, a revoked person loses their names, and reads on as a guest.
+		else if (request.type === 'revoke' && !this.#isOpen) lockOut(this.ownerOf(request.nick)!.devices);
+		else if (request.type === 'invite' && request.access === 'recovery') {
+			const person = this.ownerOf(request.nick)!;
+			lockOut(person.devices);
+			person.nicks.push(request.nick);
+		} else if (request.type === 'openSession' && request.opener?.intent === 'rename')
+			devices.find(({id}) => id === request.opener?.device)!.person.nicks.push(request.nick);
+	}
+
+	onResult(submission: Submission, result: SubmitResult): void {
+		submission.result = result;
+		if (result.status === 'unknown') return;
+		const {entry, number} = submission;
+		demand(
+			entry?.position === (result.status === 'ok' ? result.position : undefined),
+			'delivery',
+			() => `<${number}> has the position ${entry?.position}, but the result ${JSON.stringify(result)}`,
+		);
+	}
+
+	#findTextless(author: string, position: number | undefined): Submission | undefined {
+		return this.#submissions.find(
+			({device, entry, intent, result}) =>
+				(intent.kind === 'delete' || intent.kind === 'react') &&
+				intent.original.position === position &&
+				device.person.id === author &&
+				!entry &&
+				result?.status !== 'failed',
+		);
+	}
+
+	#audienceOf({device, intent}: Submission): Entry['audience'] {
+		if (intent.kind === 'public') return intent.room;
+		if (intent.kind === 'private') return [device.person, intent.known ?? this.ownerOf(intent.nick)!];
+		return intent.original.audience;
+	}
+}
