@@ -606,6 +606,64 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	],
 );
 
+/** Bugs on the way from one client to another. */
+const peopleMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/endpoint/log-reader.ts', [
+		'the read of a slot includes the private messages of others',
+		'simulation people',
+		'messages: messages.filter(mayRead), slot',
+		'messages, slot',
+	]),
+	...mutantsOf('source/chat/endpoint/subscriptions.ts', [
+		'a page of history includes the private messages of others',
+		'simulation people',
+		'\t\t\tmessages: messagesFor(subscriber, messages),\n',
+		'\t\t\tmessages,\n',
+	]),
+	...mutantsOf('source/chat/client/requests-in-flight.ts', [
+		'a gateway subscribes before it has attached its people',
+		'simulation people',
+		'.filter(({session}) => session.credentials)',
+		'.filter(() => false)',
+	]),
+	...mutantsOf('source/chat/client/subscription.ts', [
+		'a page that overlaps the last one is delivered whole',
+		'simulation people',
+		'rangeAfter(range, after));',
+		'{...range, after});',
+	]),
+	...mutantsOf('source/chat/client/client.ts', [
+		'a denial leaves reads waiting',
+		'simulation people',
+		'this.#reads.fail(error);',
+		"if (code === 'closed') this.#reads.fail(error);",
+	]),
+	...mutantsOf('source/chat/client/log-reads.ts', [
+		'a replica that is behind the subscription answers reads',
+		'simulation people',
+		'if (this.#isBehind())',
+		'if (false)',
+	]),
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
+		'a replica that has missed a link serves the new device',
+		'simulation people',
+		'members.mayBeLinked(device, invitation)',
+		'members.mayBeLinked(device, null)',
+	]),
+	...mutantsOf('source/chat/state/redaction.ts', [
+		'the blanks in a fetched log are sent as texts',
+		'simulation people',
+		'redacted.has(message.slot) &&',
+		'false &&',
+	]),
+	...mutantsOf('source/chat/client/replica-selector.ts', [
+		'a removed device stays with an isolated replica',
+		'simulation people',
+		'if (this.denial !== null && this.connection)',
+		'if (false)',
+	]),
+];
+
 const referenceMutants: readonly Mutant[] = mutantsOf(
 	'source/chat/state/references.ts',
 	[
@@ -1369,6 +1427,7 @@ export const mutants: readonly Mutant[] = [
 	...consensusMutants,
 	...chatMutants,
 	...clientMutants,
+	...peopleMutants,
 	...delayMutants,
 	...referenceMutants,
 	...lookupMutants,

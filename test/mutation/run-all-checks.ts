@@ -4,7 +4,7 @@ import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
 import {runInterruptedHandOver} from '../simulation/reconfiguration/interrupted-hand-over.ts';
-import {type ProfileName, simulate, type Variant} from '../simulation/run.ts';
+import {type ProfileName, profileNames, simulate, type Variant} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
 /**
@@ -46,7 +46,9 @@ const checkScope = async (name: string): Promise<string | undefined> => {
 /** Tries seeds until one fails. No seed is fixed, because any code change alters which ones fail. */
 const checkSimulation = async (name: string): Promise<string | undefined> => {
 	const [profile, variant] = name.split(' ') as [ProfileName | '', Variant?];
-	for (let seed = 0; seed < seedCount; seed++) {
+	for (let index = 0; index < seedCount; index++) {
+		// Runs with people start with the seeds that the default campaign gives them.
+		const seed = profile === 'people' ? index * profileNames.length + profileNames.indexOf(profile) : index;
 		const {ok, failure} = await simulate({seed, ...(profile && {profile}), ...(variant && {variant})});
 		if (!ok) return failure!;
 	}

@@ -13,6 +13,7 @@ import {
 	invitationHashOf,
 	newWord,
 } from '../../../source/chat/protocol/identity.ts';
+import {healthyState} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
@@ -250,4 +251,12 @@ test('a client can neither raise the log version nor claim its own privileges', 
 	expect(requests).toMatchObject([
 		{opener: {device: deviceIdOf(credentials.identity.publicKey), nameKey: 'allce'}},
 	]);
+});
+
+test('a replica does not deny a message whose session it has not reached', async () => {
+	const {port} = await startEndpoint({handlers: {serviceState: () => ({...healthyState, appliedSlot: 5})}});
+	const client = await connectClient(port);
+	client.attachSessions('a');
+	client.submit(...[5, 6].map(session => ({...createRequest('a', 1), session, target: {room: '@newcomer'}})));
+	expect(await client.next('results')).toMatchObject([{status: 'refused'}, {status: 'busy'}]);
 });

@@ -1,0 +1,38 @@
+import {describe, expect, test} from '@jest/globals';
+import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {OwnMessages} from '../../../source/chat/client/own-messages.ts';
+import {Session} from '../../../source/chat/client/session.ts';
+
+describe('Session', () => {
+	test('reopens after the refusal of a retried message, so that the next one leaves no gap', async () => {
+		const nonce = 'ab'.repeat(16);
+		const session = new Session(
+			{store: new ClientStore(), newNonce: () => nonce, sendRequest() {}, onSessionIdChanged() {}},
+			'ada',
+		);
+		const refused = session.submit('first', {room: '@bob'});
+		void session.submit('second');
+		session.onSent(0);
+		session.onResult({status: 'opened', sessionIndex: 0, nonce, session: 5, sequence: 0});
+		for (const replica of [0, 1]) session.onSent(replica);
+		session.onResult({status: 'refused', sessionIndex: 0, session: 5, sequence: 1, reason: 'nameUnknown'});
+		expect(await refused).toMatchObject({status: 'unknown'});
+		expect(session.request).toMatchObject({type: 'openSession'});
+	});
+});
+
+describe('OwnMessages', () => {
+	test.each([
+		['#ops', 1],
+		['@bob', 0],
+	])('counts a withheld message to %s as %d mismatches', (room, count) => {
+		const mismatches: string[] = [];
+		const own = new OwnMessages(reason => mismatches.push(reason));
+		own.onAcknowledged(
+			{type: 'message', client: 'a', session: 1, sequence: 1, nick: 'ada', text: 'hi', target: {room}},
+			1,
+		);
+		own.onMessages({after: 0, end: 1, messages: []});
+		expect(mismatches).toHaveLength(count);
+	});
+});
