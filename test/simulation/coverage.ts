@@ -34,6 +34,7 @@ export const coveragePoints = [
 	'a paused leader resumed in a stale view',
 	'a late request was broadcast',
 	'a request was retried at another replica',
+	'a late result arrived while the next message was in flight',
 	'a request was decided twice and applied once',
 	'a retry was answered from the session table',
 	'a retry was answered from a recovered session table',

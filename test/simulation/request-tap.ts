@@ -12,6 +12,8 @@ type RequestObserver = {
 	onRequest(request: ClientRequest): void;
 	/** Called when an unanswered request is sent again, to another replica than the first time. */
 	onFailover(): void;
+	/** Called when an earlier message of a session is acknowledged while a later one is unanswered. */
+	onLateResult(): void;
 	/** Called with the first final result of a request, before the client handles it. */
 	onResult(request: ClientRequest, result: IndexedResult): void;
 };
@@ -42,6 +44,8 @@ export function tapRequests(host: ClientHost, observer: RequestObserver): void {
 		if (event !== 'results') return;
 		for (const result of decodeResults(data)!) {
 			const request = pending.get(attached.get(connection)!.get(result.sessionIndex)!)?.request;
+			if (request?.type === 'message' && result.status === 'ok' && result.sequence < request.sequence)
+				observer.onLateResult();
 			if (!request || !isFinalResultOf(request, result)) continue;
 			pending.delete(request.client);
 			observer.onResult(request, result);

@@ -351,6 +351,8 @@ class SimulationRun {
 		for (const client of this.#clients) {
 			client.competesForName = true;
 			client.roams = random.chance(0.7);
+			client.burstChance = 0.5;
+			client.host.delay = [1, random.pick([3, 10])];
 			client.plainCount = 0;
 			client.changesDevices = config.seed % 2 === 0;
 			client.deletesMessages = config.seed % 3 === 0;

@@ -49,6 +49,11 @@ export class SimulatedClient {
 	 * same request.
 	 */
 	roams = false;
+	/**
+	 * The probability that a chatting client follows an acknowledged message with the next one at once, so that
+	 * late duplicates of the result find another request in flight.
+	 */
+	burstChance = 0;
 	/** The longest wait for a result so far, in units of simulated time. */
 	longestAnsweredWait = 0;
 	/** The replicas that accept this client's connections. */
@@ -79,6 +84,7 @@ export class SimulatedClient {
 		tapRequests(this.host, {
 			onRequest: request => this.#onRequest(request),
 			onFailover: () => simulation.cover('a request was retried at another replica'),
+			onLateResult: () => simulation.cover('a late result arrived while the next message was in flight'),
 			onResult: (request, result) => this.#onResult(request, result),
 		});
 		this.#device = this.#newDevice();
@@ -225,6 +231,8 @@ export class SimulatedClient {
 
 		this.longestAnsweredWait = this.longestWait;
 		this.#text = undefined;
+		const mayBurst = result.status === 'ok' && this.submittedCount < this.#chatUntilCount;
+		if (mayBurst && this.burstChance > 0 && simulation.random.chance(this.burstChance)) this.submit();
 	}
 
 	#competeForName(): void {
