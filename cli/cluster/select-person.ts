@@ -46,8 +46,9 @@ function fetchProfile(
 		credentials,
 		via,
 		onProfile: resolve,
-		onConnectionStatus({state, isDenied}) {
-			if (isDenied || state === 'offline') resolve(undefined);
+		onConnectionStatus({state}) {
+			// The profile comes with the welcome, so there is nothing to wait for after that.
+			if (state !== 'connecting') resolve(undefined);
 		},
 	});
 	return promise.finally(() => client.close());
