@@ -111,7 +111,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
 	if (stored) writeKnownReplicas(knownReplicasPath(data), stored);
-	const retiredAliases = isOlder ? state.members.names.retired.map(({text}) => text).sort() : [];
+	const retiredAliases = isOlder ? state.members.names.retired.map(({nick}) => nick).sort() : [];
 	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members, retiredAliases};
 }
 

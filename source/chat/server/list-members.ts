@@ -16,7 +16,7 @@ export function listMembers(members: Members, time: number): MemberList {
 			.filter(each => !invitationDenial(each, time))
 			.map(each => {
 				const expiresAt = each.madeAt + each.validForMs;
-				if (each.access !== 'link') return {name: each.name.text, kind: each.access, expiresAt};
+				if (each.access !== 'link') return {name: each.name.nick, kind: each.access, expiresAt};
 				return {
 					name: members.namesOf(each.person).nick,
 					kind: each.madeBy === null ? 'recovery' : 'link',

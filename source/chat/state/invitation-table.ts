@@ -65,12 +65,12 @@ export class InvitationTable {
 	}
 
 	/** Like `NameTable.spelledLike`, for the names of the unused invitations for new members. */
-	spelledLike(text: string): readonly Name[] {
-		const spelling = toRoomName(text);
+	spelledLike(nick: string): readonly Name[] {
+		const spelling = toRoomName(nick);
 		return [...this.#named.values()]
 			.filter(
 				({access, name, usedBy}) =>
-					usedBy === null && access !== 'read' && toRoomName(name.text) === spelling,
+					usedBy === null && access !== 'read' && toRoomName(name.nick) === spelling,
 			)
 			.map(({name}) => name);
 	}

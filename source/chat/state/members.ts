@@ -135,7 +135,7 @@ export class Members {
 	}
 
 	namesOf(person: string): PersonNames {
-		const names = this.#names.namesOf(person).map(({text}) => text);
+		const names = this.#names.namesOf(person).map(({nick}) => nick);
 		return {person, nick: names.at(-1) ?? null, formerNicks: names.slice(0, -1)};
 	}
 
@@ -262,7 +262,7 @@ export class Members {
 		if (typeof grant === 'string') return grant;
 		const {person} = grant;
 		this.#keep(person);
-		if (grant.effect === 'setNick') this.#setNick(person, {key: opener.nameKey, text: nick});
+		if (grant.effect === 'setNick') this.#setNick(person, {key: opener.nameKey, nick});
 		if (grant.effect !== 'redeem') return undefined;
 		const {invitation} = grant;
 		// If the clock was set back, the name may have been claimed while its invitation seemed to have expired.
@@ -300,7 +300,7 @@ export class Members {
 			this.#invitations.remove(this.#invitations.issuedFor(nameKey).filter(each => each.access !== 'read'));
 		}
 
-		const name = {key: nameKey, text: request.nick};
+		const name = {key: nameKey, nick: request.nick};
 		this.#invitations.add({hash, madeAt: time, validForMs, usedBy: null, access, name});
 		const {device, inviter, inviterKey} = request;
 		// The invitation stands even if the operator's nick is denied.

@@ -4,7 +4,7 @@ import {toRoomName} from './rooms.ts';
  * A name as it is written, with the key by which it is compared; see `nameKeyOf`. Keys come from the log,
  * because the confusables table differs between versions.
  */
-export type Name = {readonly key: string; readonly text: string};
+export type Name = {readonly key: string; readonly nick: string};
 
 /** The serializable form of `NameTable`. */
 export type NameTableState = {
@@ -20,7 +20,7 @@ export class NameTable {
 	/** The owners and the retired names, by name key. */
 	readonly #owners = new Map<string, string>();
 	readonly #retired: Map<string, Name>;
-	/** The owned and the retired names, by `toRoomName` of their text. */
+	/** The owned and the retired names, by `toRoomName` of their nick. */
 	readonly #bySpelling = new Map<string, readonly Name[]>();
 
 	constructor({owned, retired}: NameTableState) {
@@ -42,9 +42,9 @@ export class NameTable {
 		return this.#retired.has(key);
 	}
 
-	/** Returns the owned and the retired names that differ from `text` at most in case and Unicode form. */
-	spelledLike(text: string): readonly Name[] {
-		return this.#bySpelling.get(toRoomName(text)) ?? [];
+	/** Returns the owned and the retired names that differ from `nick` at most in case and Unicode form. */
+	spelledLike(nick: string): readonly Name[] {
+		return this.#bySpelling.get(toRoomName(nick)) ?? [];
 	}
 
 	/** Returns a person's former nicks, followed by their nick. */
@@ -79,12 +79,12 @@ export class NameTable {
 	}
 
 	#index(name: Name): void {
-		this.#bySpelling.set(toRoomName(name.text), [...this.spelledLike(name.text), name]);
+		this.#bySpelling.set(toRoomName(name.nick), [...this.spelledLike(name.nick), name]);
 	}
 
-	#unindex({key, text}: Name): void {
-		const others = this.spelledLike(text).filter(name => name.key !== key);
-		if (others.length > 0) this.#bySpelling.set(toRoomName(text), others);
-		else this.#bySpelling.delete(toRoomName(text));
+	#unindex({key, nick}: Name): void {
+		const others = this.spelledLike(nick).filter(name => name.key !== key);
+		if (others.length > 0) this.#bySpelling.set(toRoomName(nick), others);
+		else this.#bySpelling.delete(toRoomName(nick));
 	}
 }

@@ -55,7 +55,7 @@ export function decodeState(data: unknown): StateContent | undefined {
 
 const text = v.string();
 const count = v.custom<number>(isCount);
-const name = v.object({key: text, text});
+const name = v.object({key: text, nick: text});
 const people = v.array(v.tuple([text, count, count]));
 
 const token = {hash: text, madeAt: count, validForMs: count, usedBy: v.nullable(text)};

@@ -157,7 +157,8 @@ test.each([[[]], [[2, 4]]])(
 		expect(await restoreFrom(source)).toMatchObject({...whole, messages: 3});
 		const {members, rooms} = (await start(2)).state();
 		expect({members, rooms}).toEqual({members: chat.members.state(), rooms: chat.rooms.state()});
-		expect(members.members).toEqual([[hash('alice'), 3, ['alice', expect.any(String), 'nick']]]);
+		expect(members.members).toEqual([[hash('alice'), 3, 0]]);
+		expect(members.names.owned).toContainEqual([hash('alice'), [{key: 'alice', nick: 'alice'}]]);
 		expect(rooms).toMatchObject([{topic: 'on call: eve'}, {name: '#ops'}]);
 	},
 );

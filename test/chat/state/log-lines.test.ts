@@ -36,7 +36,7 @@ const state: StateContent = {
 	members: {
 		members: [['b0b', 0, 1]],
 		strangers: [['a11', 8, 0]],
-		names: {owned: [['b0b', [{key: 'bob', text: 'Bob'}]]], retired: [{key: 'dan', text: 'Dan'}]},
+		names: {owned: [['b0b', [{key: 'bob', nick: 'Bob'}]]], retired: [{key: 'dan', nick: 'Dan'}]},
 		gateways: ['b0b'],
 		renamed: ['b0b'],
 		devices: {people: [], retired: ['01d'], unlinked: []},
@@ -47,7 +47,7 @@ const state: StateContent = {
 				access: 'read',
 				madeAt: 5000,
 				validForMs: 1000,
-				name: {key: 'bob', text: 'Bob'},
+				name: {key: 'bob', nick: 'Bob'},
 				usedBy: null,
 			},
 		],

@@ -40,7 +40,7 @@ describe('names', () => {
 		const members = new Members({
 			...noMembers,
 			members: [['alice', 0, 0]],
-			names: {owned: [['alice', [{key: programNameKey, text: 'system'}]]], retired: []},
+			names: {owned: [['alice', [{key: programNameKey, nick: 'system'}]]], retired: []},
 		});
 		for (const person of ['alice', 'eve']) {
 			const claim = opener(person, {standing: 'open', nameKey: programNameKey});

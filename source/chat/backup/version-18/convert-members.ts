@@ -12,7 +12,7 @@ export function convertMembers(old: OldMembers, invitedNames: ReadonlyMap<string
 	const isNamed = (person: string) => names.namesOf(person).length > 0;
 	const invitations: StoredInvitation[] = [];
 	for (const [hash, {access, madeAt, nameKey: key, usedBy, validForMs}] of old.invitations) {
-		const name = {key, text: invitedNames.get(key) ?? key};
+		const name = {key, nick: invitedNames.get(key) ?? key};
 		invitations.push({hash, madeAt, validForMs, usedBy, access, name});
 		// A load session could redeem an invitation without claiming a name.
 		if (usedBy && old.members.has(usedBy) && !isNamed(usedBy) && !names.ownerOf(key))
@@ -46,7 +46,7 @@ export function convertMembers(old: OldMembers, invitedNames: ReadonlyMap<string
 
 function convertNames({members, strangers}: OldMembers): NameTable {
 	const all = [...members, ...strangers].flatMap(([person, {names}]) =>
-		names.map(([key, text, kind]) => ({person, kind, name: {key, text}})),
+		names.map(([key, nick, kind]) => ({person, kind, name: {key, nick}})),
 	);
 	const ofKind = (wanted: string) => all.filter(({kind}) => kind === wanted);
 	const table = new NameTable({owned: [], retired: ofKind('alias').map(({name}) => name)});
