@@ -38,6 +38,8 @@ export const slowFiles: readonly string[] = [
 	'web/lesson.test.ts',
 	'simulation/partial-connectivity.test.ts',
 	'simulation/diagnosis.test.ts',
+	'simulation/slow-clients.test.ts',
+	'chat/endpoint/sockets/keep-alive.test.ts',
 	'node/members.test.ts',
 	'chat/log/power-cuts.test.ts',
 	'simulation/directed-runs.test.ts',

@@ -74,7 +74,7 @@ export type TuiOptions = {
 	readonly load?: RunningLoad;
 };
 
-/** Number of messages loaded at startup; older ones are loaded as the user scrolls back. */
+/** The most messages loaded at startup; older ones are loaded as the user scrolls back. */
 const initialMessageCount = 500;
 const missedPageMessages = 500;
 /** How long to wait for the replicas at startup before showing connection problems. */
@@ -130,7 +130,7 @@ export class Application {
 					void replicas.checkOwner().catch(this.#reportError);
 				if (isDenied && !this.#client.wasReached) this.#exit.reject(new UserError(description));
 			},
-			subscribeFrom: options.initialView === 'batch' ? null : {last: initialMessageCount},
+			subscribeFrom: options.initialView === 'batch' ? null : {recent: initialMessageCount},
 			onMismatch: this.#notify,
 			onReplicas: known => rememberReplicas(cluster, known),
 		});

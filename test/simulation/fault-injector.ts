@@ -342,8 +342,10 @@ const faultActions: Readonly<
 	'client cut'(simulation, {id}) {
 		const {clients, random} = simulation;
 		const {host} = random.pick(clients);
-		if (random.chance(0.5)) host.cut([id]);
-		else host.stopReading();
+		const kind = random.pick(['cut', 'unread', 'uplink', 'downlink'] as const);
+		if (kind === 'cut') host.cut([id]);
+		else if (kind === 'unread') host.stopReading();
+		else host[kind].kilobitsPerSecond = random.pick([4, 16, 64]);
 		return scheduleFault(simulation, random.between(20, 800), () => host.heal());
 	},
 

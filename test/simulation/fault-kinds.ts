@@ -51,7 +51,7 @@ const suddenFaults = {
 	'compaction during an election': 'a replica truncates its journal while another one collects promises',
 	skip: 'the leader is told to skip a slot',
 	'client disconnect': 'a client loses its connection, and with it the requests and results in transit',
-	'client cut': 'the traffic between a client and one replica is held up, or all traffic to the client',
+	'client cut': 'a client is cut off from one replica, stops reading, or has its link narrowed',
 	'client restart': 'a client restarts, keeping only its secret',
 } as const;
 export type SuddenFault = keyof typeof suddenFaults;

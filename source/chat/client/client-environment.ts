@@ -30,6 +30,8 @@ export type Channel = {
 export type ChannelListener = {
 	/** Called after each step of opening the connection, such as reaching the host. */
 	onProgress(): void;
+	/** Called whenever data arrives on the open connection, even if it completes no event. */
+	onBytes(count: number): void;
 	/** Called with each event from the replica. Neither argument has been validated. */
 	onEvent(name: string, value: unknown): void;
 	onClosed(failure: ConnectionFailure): void;

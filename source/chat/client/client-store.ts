@@ -215,6 +215,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 			this.#readPosition = next;
 			count += range.messages.filter(message => part?.includes(message) ?? true).length;
 			this.#insert(range, part);
+			this.notifySoon();
 			next = by < 0 ? range.after : range.end + 1;
 		}
 	}
@@ -373,6 +374,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 	append(range: MessageRange): void {
 		const isFirst = this.receivedPosition === 0;
 		this.#history.append(range);
+		// The first range may have been collected from several pages, with redactions in between.
+		if (isFirst) this.#history.redact(this.#redacted);
 		for (const message of range.messages) {
 			if (message.target) this.#rooms.apply(message);
 			this.correspondents.add(message, true);

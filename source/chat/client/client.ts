@@ -1,5 +1,5 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import {randomId} from '../../replication/index.ts';
+import {type Clock, randomId} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protocol/events.ts';
 import {createIdentity, newWord} from '../protocol/identity.ts';
@@ -61,7 +61,7 @@ export class Client {
 		this.#options = options;
 		this.#requestTimeoutMs = requestTimeoutMs;
 		this.#ticker = new Ticker(environment.clock, () => this.#tick());
-		this.#reads = new LogReads(options);
+		this.#reads = new LogReads(options, environment.clock);
 		this.store = new ClientStore(
 			request => this.#unlessClosed(() => this.#reads.read(request)),
 			environment.clock,
@@ -70,7 +70,9 @@ export class Client {
 		this.#ownMessages = options.subscribeFrom
 			? new OwnMessages(reason => options.onMismatch?.(reason))
 			: null;
-		this.#subscription = options.subscribeFrom ? this.#createSubscription(options.subscribeFrom) : null;
+		this.#subscription = options.subscribeFrom
+			? this.#createSubscription(options.subscribeFrom, environment.clock)
+			: null;
 		this.#requests = new RequestsInFlight({
 			environment,
 			ticker: this.#ticker,
@@ -315,14 +317,14 @@ export class Client {
 
 	#tick(): 'idle' | 'busy' {
 		this.#failover.tick();
-		const {connection, status} = this.#failover;
+		const {backlogMs, connection, status} = this.#failover;
 		// New calls fail at the next tick rather than at once, so that a caller's retry loop cannot spin.
 		if (status?.isDenied) this.#fail(new ClientError('denied', status.description));
 		if (connection !== null) {
 			this.#requests.retryBusyRequests();
 			for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#ticker.now);
-			this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs);
-			this.#reads.check(this.#ticker.now);
+			this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs + backlogMs);
+			this.#reads.check(this.#ticker.now, backlogMs);
 		}
 
 		this.#checkTimeout();
@@ -346,12 +348,16 @@ export class Client {
 		onTimeout?.(this.#failover.wasReached ? 'no quorum' : 'unreachable');
 	}
 
-	#createSubscription(from: SubscriptionStart): Subscription {
+	#createSubscription(from: SubscriptionStart, clock: Clock): Subscription {
 		return new Subscription({
 			from,
-			now: () => this.#ticker.now,
-			subscribe: (after, hasLoads) =>
-				void this.#failover.connection?.emit('subscribe', hasLoads ? {after, hasLoads} : {after}),
+			now: () => clock.now(),
+			read: this.store.read,
+			subscribe: (after, hasLoads) => {
+				const {connection} = this.#failover;
+				connection?.emit('subscribe', {after, ...(hasLoads && {hasLoads}), ...connection.pageSize.limit});
+			},
+			onAnswered: ({messages}, ms) => this.#failover.connection?.pageSize.onPage(messages, ms),
 			onMessages: range => {
 				this.#ownMessages?.onMessages(range);
 				this.store.append(range);

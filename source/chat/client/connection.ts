@@ -9,14 +9,18 @@ import {
 	type ClientToServer,
 	type Hello,
 	protocolVersion,
+	type Status,
 	secretDiffers,
 	type Welcome,
 } from '../protocol/events.ts';
+import {Receipts} from '../protocol/slow-links.ts';
+import {withChanges} from '../protocol/status-changes.ts';
 import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {EncodedRequest} from '../state/requests.ts';
 import type {Channel, ClientEnvironment} from './client-environment.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from './credentials.ts';
+import {PageSize} from './page-size.ts';
 import {systemClientEnvironment} from './system-client-environment.ts';
 
 type Decoders = typeof serverDecoders;
@@ -24,7 +28,10 @@ type DecodedEvent = {
 	[Name in keyof Decoders]: {readonly name: Name; readonly data: NonNullable<ReturnType<Decoders[Name]>>};
 }[keyof Decoders];
 /** A validated and decoded event that a replica sends after its welcome. */
-export type ServerEvent = Exclude<DecodedEvent, {name: 'challenge' | 'welcome' | 'refused'}>;
+export type ServerEvent = Exclude<
+	DecodedEvent,
+	{name: 'challenge' | 'welcome' | 'refused' | 'received' | 'statusChanges'}
+>;
 
 export type ReplicaConnectionOptions = {
 	/** Default: the system's. */
@@ -48,6 +55,8 @@ export type ReplicaConnectionOptions = {
 	readonly validateReplica?: (challenge: Challenge, welcome: Welcome | null) => string | undefined;
 	readonly onWelcome: (welcome: Welcome) => void;
 	readonly onServerEvent: (event: ServerEvent) => void;
+	/** Called whenever data arrives after the welcome, even if it completes no event. */
+	readonly onBytes?: (count: number) => void;
 	/** Called once when the connection fails or ends, but not after `close`. */
 	readonly onClosed: (failure: ConnectionFailure) => void;
 };
@@ -71,6 +80,12 @@ export class ReplicaConnection {
 	challenge: Challenge | null = null;
 	/** Number of valid events received. */
 	eventCount = 0;
+	/** The bytes known to have arrived at either end since the welcome. */
+	carriedBytes = 0;
+	readonly pageSize = new PageSize();
+	readonly #receipts = new Receipts();
+	/** The status that the next `statusChanges` refers to. */
+	#status: Status | null = null;
 	readonly #options: ReplicaConnectionOptions;
 	readonly #environment: ClientEnvironment;
 	readonly #channel: Channel;
@@ -98,6 +113,7 @@ export class ReplicaConnection {
 			{version: protocolVersion, ...(nonce && {nonce})},
 			{
 				onProgress: () => this.#restartTimer(),
+				onBytes: count => this.#onBytes(count),
 				onEvent: (name, value) => this.#onEvent(name, value),
 				onClosed: ({reason, kind}) => this.fail(reason, kind),
 			},
@@ -217,6 +233,14 @@ export class ReplicaConnection {
 		else this.fail(`rejected: ${reason}`);
 	}
 
+	#onBytes(count: number): void {
+		if (this.#state !== 'open') return;
+		this.carriedBytes += count;
+		const bytes = this.#receipts.add(count, this.#environment.clock.now());
+		if (bytes !== undefined) this.emit('received', {bytes});
+		this.#options.onBytes?.(count);
+	}
+
 	#onEvent(name: string, value: unknown): void {
 		if (this.#state === 'closed' || !Object.hasOwn(serverDecoders, name)) return;
 		const data = serverDecoders[name as keyof Decoders](value);
@@ -227,9 +251,13 @@ export class ReplicaConnection {
 
 		this.eventCount++;
 		const event = {name, data} as DecodedEvent;
+		if (event.name === 'status') this.#status = event.data;
+		if (event.name === 'hash') this.#receipts.reset();
 		if (event.name === 'challenge') this.#onChallenge(event.data);
 		else if (event.name === 'welcome') this.#onWelcome(event.data);
 		else if (event.name === 'refused') this.#onRefused(event.data);
+		else if (event.name === 'received') this.carriedBytes += event.data.bytes;
+		else if (event.name === 'statusChanges') this.#onEvent('status', withChanges(this.#status, event.data));
 		else if (this.#state === 'open') this.#options.onServerEvent(event);
 	}
 

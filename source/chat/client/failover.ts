@@ -1,6 +1,7 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../protocol/events.ts';
+import {maxBacklogMs, minBytesPerMs} from '../protocol/slow-links.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientStore, ConnectionStatus} from './client-store.ts';
@@ -20,7 +21,7 @@ type FailoverOptions = Pick<ClientOptions, 'cluster' | 'via' | 'onReplicas' | 'o
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
 	readonly credentials: Credentials;
-	/** Milliseconds without an event after which a probed replica counts as silent. */
+	/** Milliseconds without a sign of life after which a probed replica counts as silent. */
 	readonly silenceMs: number;
 	readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
 	readonly requests: Pick<RequestsInFlight, 'hasOverdueRequest' | 'resendAll' | 'onDisconnected'>;
@@ -41,12 +42,15 @@ export class Failover {
 	/** The slot of the last known change to the replica list. */
 	#replicasSlot = 0;
 	#seenEventCount = 0;
+	#seenBytes = 0;
 	#lastSeenAt = 0;
+	/** How long the last answered probe was held up by other data. */
+	#lastBacklogMs = 0;
 	#serviceState: ServiceState | null = null;
 	/** When the replica's current stall began, in the ticker's time; null if it is not stalled. */
 	#stalledSince: number | null = null;
 	/** The outstanding hash request, which serves as a liveness probe and measures the round-trip time. */
-	#probe: {readonly slot: number; readonly at: number} | null = null;
+	#probe: {readonly slot: number; readonly at: number; readonly carriedBytes: number} | null = null;
 	#probedAt = Number.NEGATIVE_INFINITY;
 	#roundTrip = new RoundTrip();
 	#isSilent = false;
@@ -104,6 +108,25 @@ export class Failover {
 		return this.#status?.state === 'online' && (this.#probe === null || this.#probedAt === this.#ticker.now);
 	}
 
+	/**
+	 * How many milliseconds requests and their answers currently wait behind other data on the link. Timeouts are
+	 * extended by this, because neither a retry nor another replica would be faster.
+	 */
+	get backlogMs(): number {
+		return Math.max(this.#lastBacklogMs, this.#probeBacklogMs);
+	}
+
+	/** The age of the outstanding probe, as far as the bytes carried in the meantime account for it. */
+	get #probeBacklogMs(): number {
+		if (this.#probe === null || this.connection === null) return 0;
+		const bytes = this.connection.carriedBytes - this.#probe.carriedBytes;
+		return Math.min(this.#ticker.now - this.#probedAt, bytes / minBytesPerMs, maxBacklogMs);
+	}
+
+	get #hasOverdueRequest(): boolean {
+		return this.#options.requests.hasOverdueRequest(this.backlogMs);
+	}
+
 	start(): void {
 		this.#selector.start();
 	}
@@ -127,14 +150,16 @@ export class Failover {
 	#onConnected(connection: ReplicaConnection, welcome: Welcome): void {
 		this.#wasReached = true;
 		this.#seenEventCount = 0;
+		this.#seenBytes = 0;
+		this.#lastBacklogMs = 0;
 		this.#isSilent = false;
 		this.#lastSeenAt = this.#ticker.now;
 		this.#probe = null;
 		this.#probedAt = Number.NEGATIVE_INFINITY;
 		this.#roundTrip = new RoundTrip();
 		this.#onServiceState(welcome.serviceState, welcome.hasFaultInjection);
-		this.#options.onConnected(connection, welcome);
 		this.#sendProbe(connection);
+		this.#options.onConnected(connection, welcome);
 		this.#updateStatus();
 	}
 
@@ -146,7 +171,7 @@ export class Failover {
 	}
 
 	#onNoBetterReplica(): void {
-		if (this.#options.requests.hasOverdueRequest()) this.#options.requests.resendAll();
+		if (this.#hasOverdueRequest) this.#options.requests.resendAll();
 		this.#updateStatus();
 	}
 
@@ -172,7 +197,10 @@ export class Failover {
 		if (state !== null && appliedSlot > state.appliedSlot)
 			this.#onServiceState({...state, appliedSlot, position: position ?? state.position});
 		if (this.#probe?.slot !== slot) return;
-		this.#roundTrip.add(this.#options.environment.clock.now() - this.#probe.at);
+		const ms = this.#options.environment.clock.now() - this.#probe.at;
+		this.#roundTrip.add(ms);
+		this.connection?.pageSize.onRoundTrip(ms);
+		this.#lastBacklogMs = this.#probeBacklogMs;
 		this.#probe = null;
 	}
 
@@ -186,6 +214,9 @@ export class Failover {
 	}
 
 	#checkConnection(connection: ReplicaConnection): void {
+		const earnedMs = (connection.carriedBytes - this.#seenBytes) / minBytesPerMs;
+		this.#seenBytes = connection.carriedBytes;
+		this.#lastSeenAt = Math.min(this.#ticker.now, this.#lastSeenAt + earnedMs);
 		if (connection.eventCount !== this.#seenEventCount) {
 			this.#seenEventCount = connection.eventCount;
 			this.#lastSeenAt = this.#ticker.now;
@@ -195,13 +226,16 @@ export class Failover {
 			this.#sendProbe(connection);
 		this.#isSilent = this.#probe !== null && this.#ticker.now - this.#lastSeenAt > this.#options.silenceMs;
 		if (this.#isSilent) this.#selector.search(true);
-		else if (this.#serviceState?.hasQuorum === false || this.#options.requests.hasOverdueRequest())
-			this.#selector.search(false);
+		else if (this.#serviceState?.hasQuorum === false || this.#hasOverdueRequest) this.#selector.search(false);
 		else this.#selector.keepCurrent();
 	}
 
 	#sendProbe(connection: ReplicaConnection): void {
-		this.#probe = {slot: this.#serviceState?.appliedSlot ?? 0, at: this.#options.environment.clock.now()};
+		this.#probe = {
+			slot: this.#serviceState?.appliedSlot ?? 0,
+			at: this.#options.environment.clock.now(),
+			carriedBytes: connection.carriedBytes,
+		};
 		this.#probedAt = this.#ticker.now;
 		connection.emit('hash', {slot: this.#probe.slot});
 	}
@@ -229,8 +263,7 @@ export class Failover {
 				isStallPersistent:
 					this.#stalledSince !== null && this.#ticker.now - this.#stalledSince >= minReportedMs,
 				// A slow disk stays reported until it is fast again, so that the state does not change with every sync.
-				isDelayed:
-					last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#options.requests.hasOverdueRequest()),
+				isDelayed: last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#hasOverdueRequest),
 				dialing: selector.dialing?.id ?? null,
 				attempts: selector.attempts,
 				denial: selector.denial,

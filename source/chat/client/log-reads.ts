@@ -1,4 +1,5 @@
 import {assert} from '../../consensus/index.ts';
+import type {Clock} from '../../replication/index.ts';
 import {clientDecoders} from '../protocol/client-codec.ts';
 import {
 	type MessageRange,
@@ -34,14 +35,17 @@ type PendingRead = {
 	readonly result: PromiseWithResolvers<MessageRange>;
 	/** `behind`: the replica did not have the messages yet, so the next `check` asks again. */
 	state: 'unsent' | 'sent' | 'behind';
+	/** When the read was last sent, according to `Clock.now`. */
+	sentAt?: number;
 };
 
 /**
  * A client's read requests. Up to `maxConcurrentReads` are outstanding, so that a long search does not hold
- * up other reads. If the oldest gets no answer, all are retried on a new connection, and it fails after
- * `maxAttempts`. Time spent offline does not count.
+ * up other reads, but only one on a narrow link. If the oldest gets no answer, all are retried on a new
+ * connection, and it fails after `maxAttempts`. Time spent offline does not count.
  */
 export class LogReads {
+	readonly #clock: Clock;
 	readonly #timeoutMs: number;
 	readonly #onFailed: LogReadsOptions['onReadFailed'];
 	#connection: ReplicaConnection | null = null;
@@ -54,7 +58,8 @@ export class LogReads {
 	/** When the oldest read times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
 
-	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions) {
+	constructor({readTimeoutMs = 10_000, onReadFailed}: LogReadsOptions, clock: Clock) {
+		this.#clock = clock;
 		this.#timeoutMs = readTimeoutMs;
 		this.#onFailed = onReadFailed;
 	}
@@ -99,10 +104,13 @@ export class LogReads {
 
 	/** Sends the unsent reads for which the connection has room. */
 	#send(): void {
-		for (const read of this.#waiting.slice(0, maxConcurrentReads)) {
+		if (this.#connection === null) return;
+		const {isNarrow, limit} = this.#connection.pageSize;
+		for (const read of this.#waiting.slice(0, isNarrow ? 1 : maxConcurrentReads)) {
 			if (read.state !== 'unsent') continue;
+			read.sentAt = this.#clock.now();
 			if (this.#isBehind()) read.state = 'behind';
-			else if (this.#connection?.emit('read', read.request)) read.state = 'sent';
+			else if (this.#connection.emit('read', {...read.request, ...limit})) read.state = 'sent';
 		}
 
 		if (this.#attempts === 0 && (this.#waiting[0]?.state ?? 'unsent') !== 'unsent') this.#attempts = 1;
@@ -111,12 +119,13 @@ export class LogReads {
 	onAnswer(id: number, part: MessageRange): void {
 		const index = this.#waiting.findIndex(({request}) => request.id === id);
 		const read = this.#waiting[index];
-		if (!read) return;
+		if (read?.sentAt === undefined) return;
 		if (part.end === part.after && read.request.before !== undefined) {
 			read.state = 'behind';
 			return;
 		}
 
+		this.#connection?.pageSize.onPage(part.messages, this.#clock.now() - read.sentAt);
 		this.#waiting.splice(index, 1);
 		if (index === 0) [this.#attempts, this.#deadline] = [0, null];
 		read.result.resolve(part);
@@ -125,12 +134,12 @@ export class LogReads {
 
 	/**
 	 * Enforces the read timeout, and retries a request for messages that the replica did not have yet. Call it
-	 * periodically while connected, with the client's clock in milliseconds.
+	 * periodically while connected, with the client's clock and `Failover.backlogMs`.
 	 */
-	check(now: number): void {
+	check(now: number, backlogMs: number): void {
 		if (this.#waiting.length === 0 || this.#connection === null) return;
 		this.#deadline ??= now + this.#timeoutMs;
-		if (now >= this.#deadline) {
+		if (now >= this.#deadline + backlogMs) {
 			this.#connection.fail('did not answer a read request');
 			return;
 		}

@@ -150,12 +150,12 @@ export class RequestsInFlight {
 		}
 	}
 
-	/** Whether any request is unanswered after its timeout, which is extended after a `busy` result. */
-	hasOverdueRequest(): boolean {
+	/** Whether any request is unanswered after its timeout, which is extended by `graceMs` and after `busy`. */
+	hasOverdueRequest(graceMs = 0): boolean {
 		for (const {session, sentAt} of this.#byId.values()) {
 			if (sentAt === null) continue;
 			const factor = session.busyCount > 0 ? maxTimeoutFactor : this.#timeoutFactor;
-			if (this.#ticker.now - sentAt > this.#options.timeoutMs * factor) return true;
+			if (this.#ticker.now - sentAt > this.#options.timeoutMs * factor + graceMs) return true;
 		}
 
 		return false;

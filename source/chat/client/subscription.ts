@@ -1,13 +1,27 @@
 import type {MessagePage, MessageRange} from '../protocol/events.ts';
+import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
 
-/** Where a subscription starts: after a position, at the last `last` messages, or at the next new message. */
-export type SubscriptionStart = {readonly after: number} | {readonly last: number} | 'now';
+/**
+ * Where a subscription starts: after a position, at the last `last` messages, or at the next new message.
+ * `recent` is like `last`, but settles for the newest messages that arrive within about a second.
+ */
+export type SubscriptionStart =
+	| {readonly after: number}
+	| {readonly last: number}
+	| {readonly recent: number}
+	| 'now';
+
+/** How long a subscription from `recent` messages keeps asking for older ones. */
+const recentMs = 700;
 
 export type SubscriptionOptions = {
 	readonly from: SubscriptionStart;
 	/** Returns the current time in milliseconds. */
 	readonly now: () => number;
 	readonly subscribe: (after: number, hasLoads: boolean) => void;
+	readonly read: ReadPart;
+	/** Called with the answer to a `subscribe` and the milliseconds that it took, before the next request. */
+	readonly onAnswered: (page: MessageRange, elapsedMs: number) => void;
 	/** Called with new messages, exactly once and in order. Each range directly follows the previous one. */
 	readonly onMessages: (range: MessageRange) => void;
 };
@@ -18,13 +32,14 @@ export type SubscriptionOptions = {
  */
 export class Subscription {
 	readonly #options: SubscriptionOptions;
-	/** The position of the last delivered message, or null before the first connection. */
+	/** The position of the last delivered message, or null until the start is known. */
 	#position: number | null = null;
 	/** True from a `subscribe` request until the replica reports that the subscription is live. */
 	#isRequesting = false;
 	/** When the last request was sent or the last page was received. */
 	#activeAt = 0;
 	#hasLoads = false;
+	#isReadingRecent = false;
 
 	constructor(options: SubscriptionOptions) {
 		this.#options = options;
@@ -48,8 +63,14 @@ export class Subscription {
 
 	/** Resumes on a new connection, to a replica whose last message is at position `end`. */
 	onConnected(end: number): void {
+		if (this.#isReadingRecent) return;
 		if (this.#position === null) {
 			const {from} = this.#options;
+			if (typeof from === 'object' && 'recent' in from) {
+				void this.#startWithRecent(Math.max(0, end - from.recent), end);
+				return;
+			}
+
 			const last = typeof from === 'object' && 'last' in from ? from.last : 0;
 			this.#position = Math.max(0, end - last);
 		}
@@ -57,8 +78,39 @@ export class Subscription {
 		this.resubscribe();
 	}
 
+	/** Reads backward from `end` until the time is up, delivers the result, and subscribes to what follows. */
+	async #startWithRecent(after: number, end: number): Promise<void> {
+		const {now, onMessages, read} = this.#options;
+		const deadline = now() + recentMs;
+		// An empty text matches everything except load tests.
+		const filter = this.#hasLoads ? {} : {text: ''};
+		let recent = emptyRange(end);
+		this.#isReadingRecent = true;
+		try {
+			for await (const part of readParts(read, {
+				...filter,
+				after,
+				before: end + 1,
+				by: -1,
+				limit: end - after,
+			})) {
+				recent = {after: part.after, end, messages: [...part.messages, ...recent.messages]};
+				if (now() >= deadline) break;
+			}
+		} catch {
+			// Deliver no messages, because the client may have been closed. `LogReads` reports other failures.
+			recent = emptyRange(end);
+		}
+
+		this.#isReadingRecent = false;
+		this.#position = end;
+		this.resubscribe();
+		if (end > 0) onMessages(recent);
+	}
+
 	onMessages({isLive, ...range}: MessagePage): void {
 		if (this.#position === null) return;
+		if (this.#isRequesting) this.#options.onAnswered(range, this.#options.now() - this.#activeAt);
 		this.#activeAt = this.#options.now();
 		const isNew = range.end > this.#position;
 		if (isNew && range.after > this.#position) {
@@ -82,7 +134,7 @@ export class Subscription {
 	 * Resubscribes if a request is unanswered, or messages up to `lastPosition` are missing, after `timeoutMs`.
 	 */
 	check(lastPosition: number, timeoutMs: number): void {
-		if (this.#options.now() - this.#activeAt <= timeoutMs) return;
+		if (this.#position === null || this.#options.now() - this.#activeAt <= timeoutMs) return;
 		if (this.#isRequesting || this.position < lastPosition) this.resubscribe();
 	}
 

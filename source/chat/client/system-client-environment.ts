@@ -1,9 +1,12 @@
 import {randomBytes} from 'node:crypto';
+import type {Duplex} from 'node:stream';
+import {TLSSocket} from 'node:tls';
 import {noAnswer, notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
 import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
 import {explainDialProblem} from '../advice.ts';
 import {paths} from '../protocol/events.ts';
+import {keepAliveMs, tlsRecordBytes} from '../protocol/slow-links.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import {type ConnectionFailure, notRunning} from './connection-failure.ts';
 import {systemClock} from './system-clock.ts';
@@ -19,8 +22,14 @@ export const systemClientEnvironment: ClientEnvironment = {
 	clock: systemClock,
 	random: () => Math.random(),
 	randomBytes,
-	dial(address, query, {onProgress, onEvent, onClosed}) {
-		const socket = dial(address, {path: paths.clients, query, maxFrameBytes, onReached: onProgress});
+	dial(address, query, {onProgress, onBytes, onEvent, onClosed}) {
+		const socket = dial(address, {
+			path: paths.clients,
+			query,
+			maxFrameBytes,
+			onReached: onProgress,
+			onConnected: stream => watch(stream, onBytes),
+		});
 		filterFrames(socket, () => onClosed({kind: 'other', reason: 'sent an invalid frame'}));
 		socket.io.on('open', onProgress);
 		socket.on('connect_error', error => onClosed(dialFailureOf(error)));
@@ -34,6 +43,17 @@ export const systemClientEnvironment: ClientEnvironment = {
 		};
 	},
 };
+
+/** Reports the bytes that arrive, and closes the connection if not even the replica's pings do. */
+function watch(stream: Duplex, onBytes: (count: number) => void): void {
+	if (stream instanceof TLSSocket) stream.setMaxSendFragment(tlsRecordBytes);
+	const keepAlive = setTimeout(() => stream.destroy(), keepAliveMs).unref();
+	stream.once('close', () => clearTimeout(keepAlive));
+	stream.on('data', ({length}: Buffer) => {
+		keepAlive.refresh();
+		onBytes(length);
+	});
+}
 
 const dialFailureKinds: Readonly<Record<string, ConnectionFailure['kind']>> = {
 	[noAnswer]: 'noAnswer',

@@ -1,5 +1,6 @@
 import {networksOf} from '../../common/local-address.ts';
 import type {ResultRow} from '../protocol/events.ts';
+import {Receipts} from '../protocol/slow-links.ts';
 import {chooseVersion} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
@@ -50,6 +51,7 @@ export class ClientConnection implements ConnectionUsage {
 	/** Whether an administrative command from this connection is in progress. */
 	isExecutingCommand = false;
 	pausedUntil = 0;
+	readonly receipts = new Receipts();
 
 	readonly socket: ClientSocket;
 	readonly #onRefused: (reason: string) => void;

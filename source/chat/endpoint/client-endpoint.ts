@@ -154,9 +154,14 @@ export class ClientEndpoint {
 				(rows, {sessionIds}) => decodeRequests(rows, sessionIds),
 				(connection, requests) => this.#onSubmit(connection, requests),
 			),
-			subscribe: createEventHandler(['client'], clientDecoders.subscribe, (connection, {after, hasLoads}) =>
-				this.#subscriptions.subscribe(connection, after, hasLoads),
+			subscribe: createEventHandler(
+				['client'],
+				clientDecoders.subscribe,
+				(connection, {after, hasLoads, bytes}) =>
+					this.#subscriptions.subscribe(connection, after, hasLoads, bytes),
 			),
+			// The arrival of this event is all that matters: it keeps the connection alive.
+			received: createEventHandler(allRoles, clientDecoders.received, () => {}),
 			read: createEventHandler(['client'], clientDecoders.read, (connection, request) => {
 				void this.#logReader.answer(connection, request);
 			}),
@@ -166,7 +171,8 @@ export class ClientEndpoint {
 			readMarks: createEventHandler(['client'], clientDecoders.readMarks, ({visitor}, marks) =>
 				this.readMarks.addFromClient(visitor!, marks),
 			),
-			hash: createEventHandler(allRoles, clientDecoders.hash, ({socket}, {slot}) => {
+			hash: createEventHandler(allRoles, clientDecoders.hash, ({receipts, socket}, {slot}) => {
+				receipts.reset();
 				socket.emit('hash', this.#handlers.hash(slot));
 			}),
 			confirm: createEventHandler(['monitor'], clientDecoders.confirm, (connection, {round}) => {
@@ -290,6 +296,7 @@ export class ClientEndpoint {
 		socket.emit('challenge', this.#challengeFor(connection));
 		return {
 			usage: connection,
+			onBytes: count => this.#onBytes(connection, count),
 			onEvent: (event, payload) => this.#onEvent(connection, event, payload),
 			onLimit: reason => connection.refuse(reason),
 			onClose: () => this.#onDisconnect(connection),
@@ -311,6 +318,12 @@ export class ClientEndpoint {
 		this.#sessionRouter.detach(connection);
 		connection.cancelConfirm();
 		if (connection.role === 'client') this.#clients--;
+	}
+
+	#onBytes({receipts, role, socket}: ClientConnection, count: number): void {
+		if (role !== 'client') return;
+		const bytes = receipts.add(count, this.#options.host.clock.now());
+		if (bytes !== undefined) socket.emit('received', {bytes});
 	}
 
 	#onEvent(connection: ClientConnection, event: unknown, payload: unknown): void {
@@ -491,7 +504,7 @@ export class ClientEndpoint {
 			this.#checkAccess(connection);
 		}
 
-		this.#subscriptions.retry();
+		this.#subscriptions.sweep();
 		const now = this.#options.host.clock.now();
 		// A client that saw a new nick in the presence list first would take its owner for somebody else.
 		if (this.#profiles.publishRoster(this.#clients, now)) this.#presence.publish();

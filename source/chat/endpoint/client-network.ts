@@ -52,7 +52,7 @@ export type ClientSocket = {
 	whenDrained(callback: () => void): void;
 	/** Applies the limits of an authenticated connection. Called again periodically, as its usage may change. */
 	admit(): void;
-	/** Advances the timers of the send queue, and destroys the connection if the queue has stalled. */
+	/** Advances the timers, and destroys the connection if it is silent or its send queue has stalled. */
 	advanceTime(elapsedMs: number): void;
 	/** Calls `onClose`, and closes the connection gracefully, allowing time for sent events to arrive. */
 	close(): void;
@@ -60,6 +60,8 @@ export type ClientSocket = {
 
 export type SocketListener = {
 	readonly usage: ConnectionUsage;
+	/** Called whenever data arrives, even if it completes no event. */
+	onBytes(count: number): void;
 	/** Called for each received event. Both arguments are untrusted. */
 	onEvent(event: unknown, data: unknown): void;
 	/** Called if the connection has exceeded a limit. The listener sends the reason and closes the socket. */

@@ -7,6 +7,7 @@ import {
 	type ReadRequest,
 	type SlotReport,
 } from '../protocol/events.ts';
+import {estimateBytes} from '../protocol/slow-links.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
 import {createEditTest, createPattern, createTest, decodeCandidates} from '../state/message-filter.ts';
 import {type ReadableLines, readableLines} from '../state/readable-lines.ts';
@@ -14,7 +15,7 @@ import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNewcomerShare} from './fair-share.ts';
 import type {EndpointLimits} from './limits.ts';
-import {estimateBytes, type ReadMessages} from './subscriptions.ts';
+import type {ReadMessages} from './subscriptions.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
 /** The raw lines of the messages at the positions in (`after`, `end`]. */
@@ -77,11 +78,11 @@ export class LogReader {
 		reads.delete(read);
 	}
 
-	async #answer(connection: ClientConnection, {id, ...request}: NumberedRead): Promise<void> {
+	async #answer(connection: ClientConnection, {id, bytes, ...request}: NumberedRead): Promise<void> {
 		try {
 			const {limit, slot} = request;
 			const range = await (slot === undefined
-				? this.#read(connection, request)
+				? this.#read(connection, request, bytes)
 				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
 			connection.socket.emit('read', {...encodeMessagePage({...range, isLive: false}), id});
 		} catch (error) {
@@ -108,13 +109,14 @@ export class LogReader {
 	async #read(
 		connection: ClientConnection,
 		{after, before, by, limit, ...wanted}: ReadRequest,
+		maxBytes = Number.POSITIVE_INFINITY,
 	): Promise<MessageRange> {
 		const {lastEditOf, limits, ownerOf, readSection} = this.#options;
 		const filter = {...wanted, author: wanted.from === undefined ? undefined : ownerOf(wanted.from)};
 		const [pattern, passes, editPasses] = [createPattern(filter), createTest(filter), createEditTest(filter)];
 		const messages: ChatMessage[] = [];
 		let [messageBytes, searchedBytes] = [0, 0];
-		const isFull = () => messages.length >= limit || messageBytes >= limits.pageBytes;
+		const isFull = () => messages.length >= limit || messageBytes >= Math.min(maxBytes, limits.pageBytes);
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
 		const scanned = new SectionBuffer(readSection, connection);
 		const edits = new SectionBuffer(readSection, connection);

@@ -1,4 +1,5 @@
 import type {KnownReplicas, ReplicaEvent, ServiceState, Status} from '../protocol/events.ts';
+import {changesBetween} from '../protocol/status-changes.ts';
 import {noChange} from '../state/replica-list.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Rooms} from '../state/rooms.ts';
@@ -29,6 +30,8 @@ export class Publisher {
 	/** The service state that was last sent, and the current one. */
 	#sentState: ServiceState | undefined;
 	#state: ServiceState | undefined;
+	/** The status that each monitor was last sent. */
+	readonly #sentStatuses = new WeakMap<ClientConnection, Status>();
 	#sentRooms: Rooms | undefined;
 	#sentVersion = 0;
 	#pausedUntil = 0;
@@ -43,7 +46,8 @@ export class Publisher {
 	}
 
 	/** Sends the initial state to a connection that has just completed the handshake. */
-	greet({role, socket}: ClientConnection): void {
+	greet(connection: ClientConnection): void {
+		const {role, socket} = connection;
 		if (this.#replicas.places.length > 0) socket.emit('replicas', this.#replicas);
 		if (role === 'client') {
 			socket.join('clients');
@@ -52,7 +56,7 @@ export class Publisher {
 			if (redacted.size > 0) socket.emit('redacted', [...redacted].slice(-latestRedactions));
 		} else if (role === 'monitor') {
 			socket.join('monitors');
-			socket.emit('status', this.#options.status());
+			this.#sendStatusTo([connection], this.#options.status());
 			if (this.#recentEvents.length > 0) socket.emit('events', this.#recentEvents);
 		}
 	}
@@ -80,7 +84,22 @@ export class Publisher {
 
 	/** Sends a status to the monitors. Slow monitors are skipped, since the next status supersedes this one. */
 	sendStatus(status: Status): void {
-		this.#options.network.publish(['monitors'], 'status', status, this.#slowMonitors());
+		const monitors = [...this.#options.connections].filter(each => each.role === 'monitor' && !each.isSlow);
+		this.#sendStatusTo(monitors, status);
+	}
+
+	/** Sends only what has changed, because the whole statuses of three idle replicas take 100 kbit/s. */
+	#sendStatusTo(monitors: readonly ClientConnection[], current: Status): void {
+		const {network} = this.#options;
+		// Copy the status, because its counters keep changing.
+		const status = structuredClone(current);
+		for (const [sent, group] of Map.groupBy(monitors, monitor => this.#sentStatuses.get(monitor))) {
+			const ids = group.map(({socket}) => socket.id);
+			const changes = sent && changesBetween(sent, status);
+			if (changes) network.publish(ids, 'statusChanges', changes);
+			else network.publish(ids, 'status', status);
+			for (const monitor of group) this.#sentStatuses.set(monitor, status);
+		}
 	}
 
 	/** Sends replica events to all monitors except slow ones. */

@@ -29,10 +29,10 @@ export class SubscriberGroups {
 	}
 
 	/** See `Subscriptions.subscribe`. */
-	subscribe(connection: ClientConnection, after: number, hasLoads?: boolean): void {
+	subscribe(connection: ClientConnection, after: number, hasLoads?: boolean, bytes?: number): void {
 		const group = this.#groupOf.get(connection) ?? this.#groupWithRoom();
 		this.#groupOf.set(connection, group);
-		group.subscribe(connection, after, hasLoads);
+		group.subscribe(connection, after, hasLoads, bytes);
 	}
 
 	unsubscribe(connection: ClientConnection): void {
@@ -57,9 +57,9 @@ export class SubscriberGroups {
 		this.#messages = isNext ? [...this.#messages, ...messages].slice(-maxKeptMessages) : messages;
 	}
 
-	/** Retries the reads of subscribers that are waiting for the log. Call periodically. */
-	retry(): void {
-		for (const group of this.#groups) group.retry();
+	/** See `Subscriptions.sweep`. */
+	sweep(): void {
+		for (const group of this.#groups) group.sweep();
 	}
 
 	#publishTo(group: Subscriptions): void {

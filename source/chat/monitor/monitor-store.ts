@@ -6,6 +6,7 @@ import {type ConnectionFailure, isRefusal} from '../client/connection-failure.ts
 import {RoundTrip} from '../client/round-trip.ts';
 import {Store} from '../client/store.ts';
 import type {ReplicaEvent, Status} from '../protocol/events.ts';
+import {minBytesPerMs} from '../protocol/slow-links.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 
 export type MonitoredReplica = {
@@ -23,7 +24,7 @@ export type MonitoredReplica = {
 	readonly sinceMs: number;
 	/** The last status received, which is kept while the replica is down. */
 	readonly status: Status | null;
-	/** When `status` was received, in Unix milliseconds. */
+	/** When `status` was received, or data that the next one waits behind, in Unix milliseconds. */
 	readonly lastSeenAt: number | null;
 	readonly roundTripMs: number | null;
 	/** Whether a connection is open. This can be true for a replica that is `down` because it is silent. */
@@ -203,6 +204,12 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 			this.#appliedMarks.push({at: now, appliedSlot: status.appliedSlot});
 		this.#messageCount = Math.max(this.#messageCount ?? 0, status.messages);
 		this.refresh(now);
+	}
+
+	/** Counts arriving data as a sign of life, for as long as it takes at the minimum rate. */
+	onBytes(id: ReplicaId, count: number, now: number): void {
+		const replica = this.#find(id);
+		if (replica?.lastSeenAt) replica.lastSeenAt = Math.min(now, replica.lastSeenAt + count / minBytesPerMs);
 	}
 
 	/** Records that the connection to a replica was lost or could not be opened. */

@@ -399,6 +399,7 @@ class ReplicaMonitor {
 				this.#isOpen = true;
 				this.#failures = 0;
 			},
+			onBytes: count => this.#store.onBytes(this.id, count, now()),
 			onServerEvent: event => this.#onServerEvent(event),
 			onClosed: failure => {
 				this.refusal = isRefusal(failure) || failure.kind === 'otherSecret' ? failure : undefined;

@@ -96,7 +96,7 @@ export type EncodedMessagePage = FromServer['messages'];
  * of the log), searching backward (`by` is -1) or forward (1). The response covers the part of the range
  * searched so far, and is empty if the replica's log does not reach it yet; the client requests the rest.
  */
-export type ReadRequest = Omit<NumberedRead, 'id'>;
+export type ReadRequest = Omit<NumberedRead, 'id' | 'bytes'>;
 export type NumberedRead = FromClient['read'];
 /** The number of reads that a connection may have outstanding. A replica ignores further ones. */
 export const maxConcurrentReads = 8;

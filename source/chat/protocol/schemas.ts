@@ -150,6 +150,10 @@ export const revisions = object({
 	isDeleted: v.exactOptional(v.literal(true)),
 });
 
+/** The approximate size of the page that the client's link can take. Default: the replica's limit. */
+const pageBytes = v.exactOptional(positiveInteger);
+/** Reports this many more bytes as received; see `Receipts`. */
+const received = object({bytes: count});
 const page = {after: count, end: count, messages: rows<MessageRow>(), isLive: v.boolean()};
 
 const slotReport = object({
@@ -215,9 +219,11 @@ export const clientEvents = {
 	/** Submits the batch of requests from one event loop turn. */
 	submit: rows<EncodedRequest<number>>(),
 	/** Subscribes to all messages after a position, including those of load tests if `hasLoads` is set. */
-	subscribe: object({after: count, hasLoads: v.exactOptional(v.literal(true))}),
+	subscribe: object({after: count, hasLoads: v.exactOptional(v.literal(true)), bytes: pageBytes}),
+	received,
 	read: object({
 		...rangeRequest,
+		bytes: pageBytes,
 		/** The answer carries the same id. */
 		id: count,
 		/** If set, requests the first messages of this slot and a `SlotReport` instead of a range. */
@@ -301,6 +307,9 @@ export const serverEvents = {
 	redacted: list<readonly [position: number, by: string]>(v.tuple([positiveInteger, checkedName])),
 	/** Sent to monitors five times per second, or half as often while nothing changes. */
 	status,
+	/** Takes the place of a `status` that differs from the previous one in these fields; see `withChanges`. */
+	statusChanges: v.record(v.string(), v.unknown()),
+	received,
 	events: knownItems(replicaEvent),
 	hash: object({
 		slot: count,

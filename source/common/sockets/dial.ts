@@ -1,5 +1,6 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
+import type {Duplex} from 'node:stream';
 import type {TLSSocket} from 'node:tls';
 import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
 import {type Address, formatAddress, noAnswer, notEncrypted, otherCertificate} from './address.ts';
@@ -21,19 +22,23 @@ type DialOptions = {
 	readonly maxFrameBytes: number;
 	/** Called once the TCP connection is established, before any handshake. */
 	onReached?(): void;
+	/** Called with the underlying TCP or TLS socket once socket.io has connected. */
+	onConnected?(stream: Duplex): void;
 };
 
 /** Opens a socket.io connection over a WebSocket. It never reconnects. */
 export function dial(
 	{certificate, ...address}: DialAddress,
-	{path, query, maxFrameBytes, onReached}: DialOptions,
+	{path, query, maxFrameBytes, onReached, onConnected}: DialOptions,
 ): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
 	const {createConnection} = agent;
+	let stream: Duplex | null | undefined;
 	agent.createConnection = (...given) => {
 		const socket = createConnection.apply(agent, given)?.once('connect', () => onReached?.());
 		if (certificate !== undefined)
 			socket?.once('secureConnect', () => verifyServer(socket as TLSSocket, certificate));
+		stream = socket;
 		return socket;
 	};
 	const options = {
@@ -57,7 +62,10 @@ export function dial(
 			rejectUnauthorized: false,
 		}),
 	} as unknown as Partial<ManagerOptions & SocketOptions>;
-	return io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options);
+	return io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options).once(
+		'connect',
+		() => onConnected?.(stream!),
+	);
 }
 
 /**

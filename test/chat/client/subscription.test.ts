@@ -212,6 +212,8 @@ describe('Subscription', () => {
 				const subscription = new Subscription({
 					from: {after},
 					now: () => 0,
+					read: () => Promise.reject(new Error('unexpected read')),
+					onAnswered() {},
 					subscribe: position => requests.push(position),
 					onMessages: ({messages}) => received.push(...positions(messages)),
 				});

@@ -800,19 +800,19 @@ describe('ClientEndpoint: connections that do not read', () => {
 	test('skips status updates for a monitor until it has read the queued ones', async () => {
 		const {endpoint, port} = await startEndpoint({
 			limits: {softPackets: 20},
-			handlers: {status: () => ({now: 0}) as Status},
+			handlers: {status: () => ({now: 0, hash: ''}) as Status},
 		});
 		const silentSocket = await openRawClient(port, 'monitor');
 		const seen: number[] = [];
 		silentSocket.on('message', data => {
 			const frame = String(data);
-			if (frame.startsWith('42["status"')) seen.push(JSON.parse(frame.slice(2))[1].now);
+			if (frame.startsWith('42["statusChanges"')) seen.push(JSON.parse(frame.slice(2))[1].now);
 		});
 		const monitor = await connectMonitor(port);
-		const hash = 'f'.repeat(100_000);
 		const show = async (now: number) => {
+			const hash = String(now).padEnd(100_000);
 			endpoint.publisher.sendStatus({now, hash} as Status);
-			expect((await monitor.next('status')).now).toBe(now);
+			expect((await monitor.next('statusChanges')).now).toBe(now);
 		};
 
 		expect((await monitor.next('status')).now).toBe(0);

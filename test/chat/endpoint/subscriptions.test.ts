@@ -163,7 +163,7 @@ class LogSimulation {
 	}
 
 	retry(): void {
-		this.#subscriptions.retry();
+		this.#subscriptions.sweep();
 	}
 
 	#read(after: number, limit: number): MessageRange {

@@ -4,6 +4,7 @@ import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
 import type {World} from '../world.ts';
+import {Bottleneck} from './bottleneck.ts';
 import {SimulatedConnection} from './simulated-connection.ts';
 
 type WireTap = (event: string, data: unknown, connection: SimulatedConnection) => void;
@@ -15,6 +16,8 @@ export class ClientHost {
 	readonly environment: ClientEnvironment;
 	/** The least and the most time that a packet takes, in units of simulated time. */
 	delay: readonly [least: number, most: number] = [1, 3];
+	readonly uplink = new Bottleneck();
+	readonly downlink = new Bottleneck();
 	/** Called with each event that a client sends. */
 	onSent: WireTap = () => {};
 	/** Called with each event from a replica, before the client handles it. */
@@ -75,8 +78,9 @@ export class ClientHost {
 		this.#isReading = false;
 	}
 
-	/** Undoes `cut` and `stopReading`. */
+	/** Undoes `cut` and `stopReading`, and lifts the limits on bandwidth. */
 	heal(): void {
+		for (const link of [this.uplink, this.downlink]) link.kilobitsPerSecond = Number.POSITIVE_INFINITY;
 		this.#cuts.clear();
 		this.#isReading = true;
 		for (const connection of this.#connections) connection.resume();

@@ -35,10 +35,14 @@ export class SimulatedConnection implements Channel {
 		const link = {eventQueue, delay: () => random.between(...host.delay), onTimeout: () => this.break()};
 		this.toReplica = new Pipe({
 			...link,
+			bottleneck: host.uplink,
+			onBytes: count => this.#socket?.onBytes(count),
 			isBlocked: () => host.isCutFrom(replica) || clientNetwork.isSilent(replica),
 		});
 		this.toClient = new Pipe({
 			...link,
+			bottleneck: host.downlink,
+			onBytes: count => this.#listener?.onBytes(count),
 			isBlocked: () => host.isCutFrom(replica) || !host.isReading,
 			onDrained: () => this.#socket?.onDrained(),
 		});

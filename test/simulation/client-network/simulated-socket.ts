@@ -71,6 +71,10 @@ export class SimulatedSocket implements ClientSocket {
 		this.#isConnected = false;
 	}
 
+	onBytes(count: number): void {
+		this.#ifOpen(() => this.#listener!.onBytes(count));
+	}
+
 	onEvent(event: string, data: unknown): void {
 		this.#ifOpen(() => this.#listener!.onEvent(event, data));
 	}

@@ -1,6 +1,8 @@
+import {TLSSocket} from 'node:tls';
 import type {Socket} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
+import {keepAliveMs, minBytesPerMs, tlsRecordBytes} from '../../protocol/slow-links.ts';
 import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
 import {type EngineConnection, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 
@@ -40,6 +42,8 @@ export class MeteredSocket implements ClientSocket {
 	readonly #broadcastBytes = {recent: 0, earlier: 0};
 	/** How long the send queue has been non-empty without making progress. */
 	#stalledMs = 0;
+	/** The time since the last packet, less the time that the bytes since then take at the minimum rate. */
+	#silentMs = 0;
 	#onDrained: (() => void) | undefined;
 	/** Upper bound on the memory held for a partially received packet. */
 	#partialBytes = 0;
@@ -53,15 +57,19 @@ export class MeteredSocket implements ClientSocket {
 		this.#quota = quota;
 		this.#limits = limits;
 		const {conn} = socket;
+		if (conn.request.socket instanceof TLSSocket) conn.request.socket.setMaxSendFragment(tlsRecordBytes);
 		let lastBytes = 0;
 		conn.request.socket.on('data', ({length}: Buffer) => {
 			lastBytes = length + partBytes;
 			this.#partialBytes += lastBytes;
+			this.#silentMs = Math.max(0, this.#silentMs - length / minBytesPerMs);
 			this.#resize();
+			this.#listener?.onBytes(length);
 		});
 		// The last chunk may also contain the start of the next packet, so keep counting it.
 		conn.on('packet', () => {
 			this.#partialBytes = lastBytes;
+			this.#silentMs = 0;
 		});
 		conn.on('packetCreate', ({data, options}: {data?: unknown; options: {preEncoded?: boolean}}) =>
 			this.#onQueued(data, options.preEncoded === true),
@@ -116,7 +124,8 @@ export class MeteredSocket implements ClientSocket {
 
 	advanceTime(elapsedMs: number): void {
 		this.#stalledMs = this.#queuedPackets > 0 ? this.#stalledMs + elapsedMs : 0;
-		if (this.#stalledMs > this.#limits.stallMs) this.#destroy();
+		this.#silentMs += elapsedMs;
+		if (this.#stalledMs > this.#limits.stallMs || this.#silentMs >= keepAliveMs) this.#destroy();
 		this.#broadcastBytes.earlier = this.#broadcastBytes.recent;
 		this.#broadcastBytes.recent = 0;
 		this.#resize();

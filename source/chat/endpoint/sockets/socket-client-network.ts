@@ -3,6 +3,7 @@ import type {Server} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
 import {createSocketServer} from '../../../common/sockets/socket-server.ts';
 import {paths, type ServerToClient} from '../../protocol/events.ts';
+import {maxBacklogMs} from '../../protocol/slow-links.ts';
 import type {
 	ClientNetwork,
 	ClientSocket,
@@ -41,6 +42,8 @@ export class SocketClientNetwork implements ClientNetwork {
 			path: paths.clients,
 			maxHttpBufferSize: limits.packetBytes,
 			connectTimeout: limits.helloTimeoutMs,
+			// A ping may wait behind other data, so `MeteredSocket` detects silence instead.
+			pingTimeout: maxBacklogMs,
 			allowRequest: (request, decide) => {
 				const reason = this.#validateConnection(request);
 				decide(reason, reason === undefined);

@@ -1,0 +1,46 @@
+import {estimatePageBytes} from '../protocol/slow-links.ts';
+import type {ChatMessage} from '../state/types.ts';
+
+/** How long a page should occupy the link, and thus how long it may hold up a result. */
+const targetMs = 400;
+const minBytes = 1024;
+const initialBytes = 4096;
+/** A link that carries less than this in `targetMs` is narrow. */
+const narrowBytes = 16_384;
+/** From this size on, only the replica's own limit applies. */
+const unlimitedBytes = 131_072;
+/** Growth is gradual, because a throttled link lets a short burst through at full speed. */
+const maxGrowth = 4;
+
+/** Fits the pages of messages that one connection requests to its link, much like TCP's slow start. */
+export class PageSize {
+	#bytes = initialBytes;
+	#minRoundTripMs: number | undefined;
+	#isNarrow = false;
+
+	/** The field that limits the answer to a `subscribe` or a `read`. */
+	get limit(): {readonly bytes?: number} {
+		return this.#bytes < unlimitedBytes ? {bytes: this.#bytes} : {};
+	}
+
+	/** Whether the link has proved so slow that pages should be requested one at a time. */
+	get isNarrow(): boolean {
+		return this.#isNarrow;
+	}
+
+	/** Records the time that a probe took, so that distance is not mistaken for a lack of bandwidth. */
+	onRoundTrip(ms: number): void {
+		this.#minRoundTripMs = Math.min(ms, this.#minRoundTripMs ?? ms);
+	}
+
+	/** Records a page that arrived `elapsedMs` after it was requested. */
+	onPage(messages: readonly ChatMessage[], elapsedMs: number): void {
+		const bytes = estimatePageBytes(messages);
+		const growth = (targetMs + (this.#minRoundTripMs ?? 0)) / Math.max(1, elapsedMs);
+		const fitting = Math.round(bytes * Math.min(maxGrowth, growth));
+		// A page that is mostly empty was not held up by its size, but for example by a search.
+		const isTooLarge = growth < 1 && bytes >= this.#bytes / maxGrowth;
+		this.#bytes = Math.min(unlimitedBytes, Math.max(isTooLarge ? minBytes : this.#bytes, fitting));
+		this.#isNarrow = (this.#isNarrow || isTooLarge) && this.#bytes < narrowBytes;
+	}
+}
