@@ -17,6 +17,8 @@ import type {ChatMessage, Destination} from '../chat/state/types.ts';
 import {addressedNicks} from '../chat/text/addressing.ts';
 import {AccessLog} from '../common/access-log.ts';
 import {ConnectionQuota} from '../common/connection-quota.ts';
+import type {Logger} from '../common/logger.ts';
+import {fitConnections} from '../common/open-files.ts';
 import {safeNick} from '../common/safe-text.ts';
 import {answerChatHistory} from './chat-history.ts';
 import {type CommandHost, ircCommands, sendWelcome} from './commands.ts';
@@ -56,15 +58,15 @@ export type IrcGatewayOptions = {
 	 */
 	readonly maxMissed?: number;
 	/** Writes a line to the operator's log. */
-	readonly log: (line: string) => void;
+	readonly log: Logger;
 };
 
 const minVersion = 'TLSv1.2';
 const maxConnections = 5000;
 /** Maximum connections per person. Exceeding it closes the oldest one of the device with the most. */
 const maxPerPerson = 20;
-/** Maximum number of connections that have not registered yet. */
-const maxUnregistered = 1000;
+/** The share of all connections that is set aside for those that have not registered yet. */
+const unregisteredShare = 0.2;
 /**
  * Number of recent messages fetched at startup: enough to include a public one, which fingerprints the chat.
  */
@@ -99,8 +101,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 	readonly #connections = new Set<IrcConnection>();
 	readonly accessLog: AccessLog;
 	readonly receipts = new DeliveryReceipts();
-	readonly #unregistered = new ConnectionQuota(maxUnregistered);
-	readonly #registered = new ConnectionQuota(maxConnections - maxUnregistered);
+	readonly #unregistered: ConnectionQuota;
+	readonly #registered: ConnectionQuota;
 	/** The delivery state of each logged-in connection. */
 	readonly #deliveries = new Map<IrcConnection, Delivery>();
 	readonly #presenceTimer: NodeJS.Timeout;
@@ -152,7 +154,12 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		this.#server = certificate
 			? createEncryptedServer({...certificate, ...timeout, minVersion}, onConnection)
 			: createServer(onConnection);
-		this.#server.maxConnections = maxConnections;
+		const connections = fitConnections(maxConnections, log);
+		const unregistered = Math.ceil(connections * unregisteredShare);
+		this.#unregistered = new ConnectionQuota(unregistered);
+		this.#registered = new ConnectionQuota(connections - unregistered);
+		// A connection has to be accepted before it can evict another.
+		this.#server.maxConnections = connections + 1;
 		this.#server.on('connection', socket => this.#unregistered.add(socket));
 		this.#presenceTimer = setInterval(() => this.#updatePeople(), presenceIntervalMs);
 	}

@@ -3,6 +3,9 @@ import {once} from 'node:events';
 import {createServer, type IncomingMessage, type ServerResponse} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {gzipSync} from 'node:zlib';
+import {ConnectionQuota} from '../../../source/common/connection-quota.ts';
+import {fitConnections} from '../../../source/common/open-files.ts';
+import {log} from '../../output.ts';
 
 export type WebServerOptions = {
 	/** The contents of the built playground.html. */
@@ -52,7 +55,8 @@ export class WebServer {
 			'/': gzipSync(page.replace('<html', '<html data-events="events"')),
 			'/playground': gzipSync(page),
 		};
-		this.#server.maxConnections = maxConnections;
+		const quota = new ConnectionQuota(fitConnections(maxConnections, log));
+		this.#server.on('connection', socket => quota.add(socket));
 	}
 
 	/** Starts listening, and resolves with the bound port. */

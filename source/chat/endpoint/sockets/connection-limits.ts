@@ -1,5 +1,6 @@
 import {UserError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
+import {describeFileLimit, maxOpenFiles} from '../../../common/open-files.ts';
 import type {ClusterConfig} from '../../cluster.ts';
 
 /**
@@ -10,15 +11,6 @@ const reservedFiles = 96;
 const minConnections = 32;
 /** Extra connections for holders of the cluster secret: replicas, administrators and load tests. */
 const trustedConnections = 1100;
-
-/** Returns this process's soft limit on open files, or Infinity if unknown. Takes a few milliseconds. */
-function maxOpenFiles(): number {
-	// Without this, the report makes a DNS query for each connection.
-	Object.assign(process.report, {excludeNetwork: true});
-	const {userLimits} = process.report.getReport() as {userLimits?: {open_files?: {soft?: unknown}}};
-	const limit = userLimits?.open_files?.soft;
-	return typeof limit === 'number' ? limit : Number.POSITIVE_INFINITY;
-}
 
 /** Limits on the number of connections that a replica accepts. */
 export type ConnectionLimits = {
@@ -46,10 +38,6 @@ export function chooseConnectionLimits(
 			2,
 		);
 	const untrusted = Math.max(1, Math.floor((connections * total) / wanted));
-	if (untrusted < connections)
-		log(
-			`the open file limit is ${files}: accepting ${untrusted} connections instead of ${connections}; raise it with ulimit -n`,
-			'warn',
-		);
+	if (untrusted < connections) log(describeFileLimit(files, untrusted, connections), 'warn');
 	return {untrusted, total};
 }
