@@ -3,8 +3,8 @@ import {toError, UserError} from './errors.ts';
 
 /** Advice for the user, by system error code. */
 const adviceByCode: Readonly<Record<string, string>> = {
-	ENOSPC: 'free some space on the disk',
-	EDQUOT: 'free some space on the disk',
+	ENOSPC: 'free some space or inodes on the disk',
+	EDQUOT: 'free some space or inodes on the disk',
 	EACCES: 'check its owner and permissions',
 	EPERM: 'check its owner and permissions',
 	EMFILE: 'raise the open file limit (ulimit -n)',

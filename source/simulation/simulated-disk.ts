@@ -193,6 +193,7 @@ export class SimulatedDisk implements Disk {
 	exists: Disk['exists'] = async path => this.#findInode(path) !== undefined;
 
 	freeBytes: Disk['freeBytes'] = async () => 2 ** 40;
+	freeInodes: Disk['freeInodes'] = async () => Number.POSITIVE_INFINITY;
 
 	isPrivateDirectory: Disk['isPrivateDirectory'] = this.exists;
 

@@ -188,7 +188,7 @@ describe('monitor, client and replica name the cause of an outage', () => {
 			},
 			afterMs: 1000,
 			code: 'fullDisk',
-			why: 'no space: the disks of r0 and r2 are nearly full; free some space there',
+			why: 'no space: the disks of r0 and r2 are nearly full; free some space or inodes there',
 		},
 		{
 			name: 'the leader skips a slot',

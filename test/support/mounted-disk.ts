@@ -43,6 +43,10 @@ export class MountedDisk {
 		await run('mount', ['-o', `remount,size=${kilobytes}k`, this.path]);
 	}
 
+	async limitInodes(count: number): Promise<void> {
+		await run('mount', ['-o', `remount,nr_inodes=${count}`, this.path]);
+	}
+
 	async unmount(): Promise<void> {
 		await run('umount', ['-l', this.path]);
 	}

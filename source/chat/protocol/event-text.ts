@@ -63,6 +63,8 @@ function sentenceOf(event: ReportedEvent, slotName: string, isPlural: boolean): 
 			return `${inflect('accepts nothing until its', 'accept nothing until their')} chat log is synced: the backlog is full`;
 		case 'diskSpaceLow':
 			return `${inflect('its disk has', 'their disks have')} ${event.freeBytes} bytes left, less than ${event.freeBytes < event.reserveBytes ? '' : 'twice '}reserveBytes (${event.reserveBytes}): free some space there`;
+		case 'inodesLow':
+			return `${inflect('its disk is', 'their disks are')} running out of inodes (${event.freeInodes} left): delete some files there`;
 		case 'diskSpaceFreed':
 			return `${inflect('its disk has', 'their disks have')} enough space again: ${event.freeBytes} bytes`;
 		case 'diskSlow':
@@ -165,6 +167,7 @@ const warnings: ReadonlySet<ReportedEvent['type']> = new Set([
 	'queueFull',
 	'backlogFull',
 	'diskSpaceLow',
+	'inodesLow',
 	'diskSlow',
 	'messagesRefused',
 	'clientLimited',
@@ -198,6 +201,7 @@ const eventKinds = {
 	queueFull: 'busy',
 	backlogFull: 'busy',
 	diskSpaceLow: 'busy',
+	inodesLow: 'busy',
 	diskSpaceFreed: 'busy',
 	diskSlow: 'busy',
 	diskFast: 'busy',
@@ -227,7 +231,7 @@ export const writersOfReserve = 'members and holders of the cluster secret';
 export function describeFullDisks(replicas: readonly ReplicaId[], f: number): string {
 	const ids = joinWithAnd(replicas.map(id => `r${id}`));
 	const disks = replicas.length === 1 ? `the disk of ${ids} is` : `the disks of ${ids} are`;
-	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space there`;
+	return `${disks} nearly full${replicas.length > f ? '' : ' and too few others are connected'}; free some space or inodes there`;
 }
 
 /** Describes a slow sync, phrased to follow the name of a disk. */

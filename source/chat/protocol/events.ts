@@ -122,7 +122,7 @@ export type ReplicaEvent = FromServer['events'][number];
 export type ReportedEvent = Without<ReplicaEvent, 'replica' | 'at'>;
 type EventOf<Type extends ReportedEvent['type']> = Extract<ReportedEvent, {type: Type}>;
 export type DiskSpaceEvent = EventOf<
-	'diskSpaceLow' | 'diskSpaceFreed' | 'messagesRefused' | 'messagesAccepted'
+	'diskSpaceLow' | 'inodesLow' | 'diskSpaceFreed' | 'messagesRefused' | 'messagesAccepted'
 >;
 export type ClientLimitedEvent = EventOf<'clientLimited'>;
 export type FaultEvent = EventOf<'faultInjected' | 'lossInjected' | 'skipRequested'>;

@@ -150,6 +150,7 @@ export const replicaEvent = variant('type', [
 	v.object({...reported, type: v.literal('clockDiffers'), differenceMs: v.pipe(v.number(), v.safeInteger())}),
 	// New messages are refused before a disk fills up; see `DiskSpace`.
 	v.object({...reported, type: v.literal('diskSpaceLow'), freeBytes: count, reserveBytes: count}),
+	v.object({...reported, type: v.literal('inodesLow'), freeInodes: count}),
 	v.object({...reported, type: v.literal('diskSpaceFreed'), freeBytes: count}),
 	// Connections from a network are being refused or closed. The replica's log gives the reason.
 	v.object({

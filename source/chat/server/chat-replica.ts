@@ -78,7 +78,7 @@ export async function startChatReplica(
 	const replica: RunningChat = await startReplica(setup, async ({start, disk, transfers, guard, fail}) => {
 		const {clock} = environment;
 		// Measure before listening, so that a replica with a full disk never accepts a message.
-		if (cluster.reserveBytes > 0) initialFreeBytes = await freeBytesIn(disk, directory);
+		if (cluster.reserveBytes > 0) initialFreeBytes = await measure(disk, 'freeBytes', directory);
 		const {state, founding, chatLog} = await recoverChat({
 			disk,
 			paths: directory,
@@ -109,8 +109,8 @@ export async function startChatReplica(
 	return new ChatReplica({environment, directory, cluster, replica, initialFreeBytes, log});
 }
 
-const freeBytesIn = (disk: Disk, {path}: ReplicaDirectory): Promise<number> =>
-	disk.freeBytes(path).catch((error: unknown) => {
+const measure = (disk: Disk, what: 'freeBytes' | 'freeInodes', {path}: ReplicaDirectory): Promise<number> =>
+	disk[what](path).catch((error: unknown) => {
 		throw toUserError(path, error);
 	});
 
@@ -161,7 +161,8 @@ export class ChatReplica {
 			f: () => core.voters.majority - 1,
 			now: environment.clock.now,
 			initialFreeBytes,
-			freeBytes: () => freeBytesIn(environment.disk, directory),
+			freeBytes: () => measure(environment.disk, 'freeBytes', directory),
+			freeInodes: () => measure(environment.disk, 'freeInodes', directory),
 			onChange: () => replica.peers.setFreeReserves(diskSpace.freeReserves),
 			report: event => this.onEvents([{...event, view: core.view}]),
 		});

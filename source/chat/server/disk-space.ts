@@ -20,6 +20,8 @@ export type DiskSpaceOptions = {
 	readonly initialFreeBytes?: number;
 	/** Measures the free space on this replica's disk. */
 	freeBytes(): Promise<number>;
+	/** Measures how many more files the disk can hold. Default: unlimited. */
+	freeInodes?(): Promise<number>;
 	/** Called when `freeReserves` has changed and should be sent to the peers. */
 	onChange(): void;
 	/** Called once whenever this disk's state changes, or messages start or stop being refused. */
@@ -35,8 +37,10 @@ const idleIntervalMs = 5000;
  * refused; with none, all writes are refused.
  */
 const allReserves = 2;
-const reservesIn = (freeBytes: number, reserveBytes: number): number =>
-	reserveBytes === 0 ? allReserves : Math.min(allReserves, Math.floor(freeBytes / reserveBytes));
+/** Each reserve also includes this many inodes, for new journals and snapshots. */
+const reserveInodes = 64;
+const reservesIn = (free: number, reserve: number): number =>
+	reserve === 0 ? allReserves : Math.min(allReserves, Math.floor(free / reserve));
 
 /**
  * Decides whether to refuse new messages because disks are nearly full. A replica exits when its disk is
@@ -91,13 +95,15 @@ export class DiskSpace {
 
 	/** Measures the free space, unless a measurement is still in progress. Rejects on a disk error. */
 	async measure(): Promise<void> {
-		const {id, reserveBytes, freeBytes, onChange, report} = this.#options;
+		const {id, reserveBytes, freeBytes, freeInodes, onChange, report} = this.#options;
 		if (reserveBytes === 0 || this.#isMeasuring) return;
 		this.#isMeasuring = true;
 		this.#measuredAtMs = this.#options.now();
 		try {
 			const free = await freeBytes();
-			const freeReserves = reservesIn(free, reserveBytes);
+			const inodes = (await freeInodes?.()) ?? Number.POSITIVE_INFINITY;
+			const byteReserves = reservesIn(free, reserveBytes);
+			const freeReserves = Math.min(byteReserves, reservesIn(inodes, reserveInodes));
 			if (freeReserves !== this.freeReserves) {
 				this.#freeReserves.set(id, freeReserves);
 				onChange();
@@ -105,11 +111,9 @@ export class DiskSpace {
 
 			if (freeReserves === this.#reportedReserves) return;
 			this.#reportedReserves = freeReserves;
-			report(
-				freeReserves === allReserves
-					? {type: 'diskSpaceFreed', freeBytes: free}
-					: {type: 'diskSpaceLow', freeBytes: free, reserveBytes},
-			);
+			if (freeReserves === allReserves) report({type: 'diskSpaceFreed', freeBytes: free});
+			else if (freeReserves < byteReserves) report({type: 'inodesLow', freeInodes: inodes});
+			else report({type: 'diskSpaceLow', freeBytes: free, reserveBytes});
 		} finally {
 			this.#isMeasuring = false;
 		}

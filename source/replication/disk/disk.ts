@@ -14,6 +14,8 @@ export type Disk = FileOperations &
 		readPrivateFile(path: string): Promise<{text: string; isPrivate: boolean} | undefined>;
 		/** Returns the free space, in bytes, of the file system that holds this path. */
 		freeBytes(path: string): Promise<number>;
+		/** Returns how many more files that file system can hold; Infinity if it has no such limit. */
+		freeInodes(path: string): Promise<number>;
 	};
 
 /** Keeps other users, processes and machines out of a directory. */

@@ -117,6 +117,11 @@ export const systemDisk: Disk = {
 		const {bavail, bsize} = await statfs(path);
 		return bavail * bsize;
 	},
+	freeInodes: async path => {
+		const {files, ffree} = await statfs(path);
+		// File systems that allocate inodes on demand, such as Btrfs, report a total of zero.
+		return files === 0 ? Number.POSITIVE_INFINITY : ffree;
+	},
 };
 
 /** Makes the creation, renaming and removal of a directory's entries durable. */

@@ -572,8 +572,8 @@ describe('Client', () => {
 		r0.setServiceState({fullDisks: []});
 		await until('it is online again', () => connectionOf(client).state === 'online');
 		expect(descriptions.slice(-3)).toEqual([
-			'no space: the disks of r0 and r2 are nearly full; free some space there; messages are queued',
-			'no space: the disk of r2 is nearly full and too few others are connected; free some space there; messages are queued',
+			'no space: the disks of r0 and r2 are nearly full; free some space or inodes there; messages are queued',
+			'no space: the disk of r2 is nearly full and too few others are connected; free some space or inodes there; messages are queued',
 			'online via r0',
 		]);
 	});

@@ -328,7 +328,7 @@ describe('ChatLog on a failing disk', () => {
 	test.each([
 		{
 			outcome: Object.assign(new Error('ENOSPC: no space left on device'), {code: 'ENOSPC'}),
-			advice: 'free some space on the disk',
+			advice: 'free some space or inodes on the disk',
 		},
 		{outcome: 0, advice: 'check the disk'},
 	])(

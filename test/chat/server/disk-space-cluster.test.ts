@@ -2,8 +2,10 @@ import {describe, expect, test} from '@jest/globals';
 import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
-import {closeAfterTest} from '../../support/cleanup.ts';
-import {waitTimeoutMs} from '../../support/wait.ts';
+import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
+import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {pollUntil, waitTimeoutMs} from '../../support/wait.ts';
 import {connectClient, createOpenRequest, createRequest, type TestClient} from '../endpoint/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
@@ -57,7 +59,7 @@ describe('a cluster with nearly full disks', () => {
 		await cluster.untilLogged(0, 'its disk has 999 bytes left');
 		await untilReported(monitor, 'messages are accepted, but the disk of r0 is nearly full');
 		freeBytes[2] = 10;
-		const reason = 'the disks of r0 and r2 are nearly full; free some space there';
+		const reason = 'the disks of r0 and r2 are nearly full; free some space or inodes there';
 		await untilDescribed(bob, text => text === `no space: ${reason}; messages are queued`);
 		await untilReported(monitor, `no space: ${reason}`);
 		connection.submit({...createRequest('dave', 2), session});
@@ -119,7 +121,8 @@ describe('a cluster with nearly full disks', () => {
 		await cluster.runLoad(200);
 
 		await cluster.stop(1);
-		const reason = 'the disk of r2 is nearly full and too few others are connected; free some space there';
+		const reason =
+			'the disk of r2 is nearly full and too few others are connected; free some space or inodes there';
 		const bob = connect(cluster, 0);
 		await untilDescribed(bob, text => text === `no space: ${reason}; messages are queued`);
 		const waiting = cluster.runLoad(20);
@@ -138,10 +141,28 @@ describe('a cluster with nearly full disks', () => {
 		const {report, description} = await cluster.tryLoad(10, {timeoutMs: 1000});
 		expect([report.acknowledged, description]).toEqual([
 			0,
-			'no space: the disks of r0, r1 and r2 are nearly full; free some space there; messages are queued',
+			'no space: the disks of r0, r1 and r2 are nearly full; free some space or inodes there; messages are queued',
 		]);
 		freeBytes.fill(1000);
 		await cluster.runLoad(10);
 		expect(cluster.violations()).toEqual([]);
 	});
+});
+
+testOnMountedDisk('a replica warns and holds messages back before its disk runs out of inodes', async () => {
+	const disk = await MountedDisk.mount(temporaryDirectory(), 1024);
+	onCleanup(() => disk.unmount());
+	await disk.limitInodes(10);
+	const cluster = await InProcessCluster.create(0, {reserveBytes: 1000});
+	await cluster.start(0, {disk: {...systemDisk, freeInodes: () => systemDisk.freeInodes(disk.path)}});
+	await pollUntil(() => cluster.logText(0).includes('running out of inodes (9 left)'), 'the warning');
+	const client = connect(cluster, 0);
+	await untilDescribed(
+		client,
+		text =>
+			text ===
+			'no space: the disk of r0 is nearly full; free some space or inodes there; messages are queued',
+	);
+	await disk.limitInodes(1000);
+	await untilDescribed(client, text => text === 'online via r0');
 });

@@ -30,13 +30,17 @@ describe('replica processes on a real full disk', () => {
 			await cluster.runLoad(1000);
 			expect((await replica.exited).code).toBe(1);
 			const last = replica.stderr.trimEnd().split('\n').at(-1);
-			expect(last).toMatch(/ ERROR paxos-chat: .*ENOSPC: .*free some space on the disk, then start again$/);
+			expect(last).toMatch(
+				/ ERROR paxos-chat: .*ENOSPC: .*free some space or inodes on the disk, then start again$/,
+			);
 			expect(replica.stderr).not.toMatch(/^\s+at |internal error/m);
 
 			// A restart fails with the same error while the disk is still full.
 			const stillFull = cluster.spawn(limited);
 			expect((await stillFull.exited).code).toBe(1);
-			expect(stillFull.stderr).toMatch(/ENOSPC: .*free some space on the disk, then start again\n$/);
+			expect(stillFull.stderr).toMatch(
+				/ENOSPC: .*free some space or inodes on the disk, then start again\n$/,
+			);
 
 			await disk.resize(16_384);
 			const again = await cluster.spawn(limited).untilListening();
@@ -72,7 +76,7 @@ describe('replica processes on a real full disk', () => {
 			});
 			expect(report.acknowledged).toBeGreaterThan(100);
 			expect(description).toMatch(
-				/^no space: the disks of (?:r\d, )?r\d and r\d are nearly full; free some space there/,
+				/^no space: the disks of (?:r\d, )?r\d and r\d are nearly full; free some space or inodes there/,
 			);
 
 			let lines = 0;

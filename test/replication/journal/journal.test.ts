@@ -226,7 +226,7 @@ describe('Journal after a disk error', () => {
 
 	test.each<[string, (files: SimulatedDisk) => unknown, string]>([
 		['a sync fails, even if the next would succeed', files => files.planFaults({syncsUntilError: 0}), 'EIO'],
-		['the disk is full', files => files.planFaults({freeBytes: 0}), 'free some space on the disk'],
+		['the disk is full', files => files.planFaults({freeBytes: 0}), 'free some space or inodes on the disk'],
 		[
 			'the disk takes a part of a write and is then full',
 			files => files.planFaults({freeBytes: 99}),
