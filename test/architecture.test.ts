@@ -201,7 +201,7 @@ test('clients and endpoints reach the system only through adapters, so that the 
 		/(?<![.#])\b(?:Date|Math\.random|performance|process|crypto|set(?:Timeout|Interval|Immediate)|AbortSignal\.timeout)\b|\bnewWord\(\)/;
 	const importedNames = /^import \{[^}]*\b(?:random(?:Bytes|Int|UUID)|newNonce|systemHost|systemDisk)\b/m;
 	const modules =
-		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!address|key-pin)/;
+		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!address|connect-steps|key-pin)/;
 	const parts = [
 		'client',
 		'endpoint',

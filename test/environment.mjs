@@ -27,6 +27,8 @@ export default class Environment extends TestEnvironment {
 		for (const variables of [this.global.process.env, process.env]) {
 			variables.HOME = this.#home;
 			for (const kind of ['CACHE', 'CONFIG', 'DATA', 'STATE']) delete variables[`XDG_${kind}_HOME`];
+			for (const name of Object.keys(variables))
+				if (/^(?:https|all|no)_proxy$/i.test(name)) delete variables[name];
 		}
 	}
 

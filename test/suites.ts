@@ -33,6 +33,8 @@ export const slowFiles: readonly string[] = [
 	'supervisor/supervisor.test.ts',
 	'cli/invocation.test.ts',
 	'cli/signals.test.ts',
+	'cli/open-files.test.ts',
+	'chat/client/connecting.test.ts',
 	'cli/installed.test.ts',
 	'cli/executable.test.ts',
 	'web/lesson.test.ts',

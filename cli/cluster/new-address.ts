@@ -1,15 +1,21 @@
 import {randomUUID} from 'node:crypto';
 import {once} from 'node:events';
-import {connect, createServer} from 'node:net';
+import {createServer} from 'node:net';
+import {addAbortSignal} from 'node:stream';
 import {text} from 'node:stream/consumers';
 import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {formatAddress} from '../../source/common/sockets/address.ts';
+import {type Address, formatAddress} from '../../source/common/sockets/address.ts';
+import {connectDirectly, withStepTimeout} from '../../source/common/sockets/connect.ts';
 import {codeOf} from '../../source/common/system-errors.ts';
 import {challengeAt} from './cluster-probe.ts';
 
-const timeoutMs = 3000;
+const timeoutMs = 4000;
+
+/** Connects as a replica would, without a proxy. */
+const connect = (address: Address) =>
+	withStepTimeout(timeoutMs, control => connectDirectly(address, control));
 
 /**
  * Throws a UserError if a new replica could not work at this address. A closed port is fine, because the
@@ -27,12 +33,10 @@ export async function checkNewAddress(
 			`${name}: other machines cannot reach a loopback address; use the name of the machine`,
 			2,
 		);
-	const socket = connect(address.port, address.host);
-	const code = await once(socket, 'connect', {signal: AbortSignal.timeout(timeoutMs)}).then(
-		() => 'connected',
-		codeOf,
-	);
-	socket.destroy();
+	const code = await connect(address).then(socket => {
+		socket.destroy();
+		return 'connected';
+	}, codeOf);
 	if (code === 'ECONNREFUSED') return;
 	if (code === 'connected') {
 		const id = (await challengeAt(address))?.id;
@@ -61,7 +65,8 @@ export async function isOwnAddress({host, port}: Pick<ReplicaAddress, 'host' | '
 	const server = createServer(socket => socket.on('error', () => {}).end(token));
 	try {
 		await once(server.listen(port), 'listening');
-		return (await text(connect({host, port, signal: AbortSignal.timeout(timeoutMs)}))) === token;
+		const socket = await connect({host, port});
+		return (await text(addAbortSignal(AbortSignal.timeout(timeoutMs), socket))) === token;
 	} catch {
 		return false;
 	} finally {

@@ -1,13 +1,15 @@
 import {once} from 'node:events';
 import {
 	createServer,
+	request as httpRequest,
 	type IncomingMessage,
-	request as requestPlain,
 	type Server,
 	type ServerResponse,
 } from 'node:http';
-import {createServer as createEncryptedServer, request as requestEncrypted} from 'node:https';
+import {createServer as createEncryptedServer} from 'node:https';
 import {formatAddress} from '../common/sockets/address.ts';
+import {connectDirectly, startTls, withStepTimeout} from '../common/sockets/connect.ts';
+import {describeStall} from '../common/sockets/connect-steps.ts';
 import {certificateProblem} from '../common/sockets/dial.ts';
 import {codeOf} from '../common/system-errors.ts';
 import {peersPath} from '../replication/index.ts';
@@ -80,20 +82,19 @@ export class HttpJoinChannel implements JoinChannel {
 		});
 	}
 
-	#post(address: string, body: string, timeoutMs: number): Promise<JoinResponse> {
+	async #post(address: string, body: string, timeoutMs: number): Promise<JoinResponse> {
 		const {tls} = this.#options;
-		const url = new URL(path, `${tls ? 'https' : 'http'}://${address}`);
-		const options = {method: 'POST', signal: AbortSignal.timeout(timeoutMs)};
+		const {host, port} = parseAddress(address);
+		const socket = await withStepTimeout(timeoutMs, async control => {
+			const tcp = await connectDirectly({host, port}, control);
+			if (!tls) return tcp;
+			return startTls(tcp, host, {ca: [tls.ca ?? tls.cert], checkServerIdentity: () => undefined}, control);
+		});
+		const options = {host, port, path, method: 'POST', signal: AbortSignal.timeout(timeoutMs)};
 		return new Promise((resolve, reject) => {
 			const onResponse = (response: IncomingMessage) =>
 				readBody(response).then(text => resolve({status: response.statusCode ?? 0, body: text}), reject);
-			const request = tls
-				? requestEncrypted(
-						url,
-						{...options, ca: [tls.ca ?? tls.cert], checkServerIdentity: () => undefined},
-						onResponse,
-					)
-				: requestPlain(url, options, onResponse);
+			const request = httpRequest({...options, createConnection: () => socket}, onResponse);
 			request.on('error', reject);
 			request.end(body);
 		});
@@ -102,6 +103,7 @@ export class HttpJoinChannel implements JoinChannel {
 
 function describeRequestError(error: Error): string {
 	if (error.name === 'AbortError') return 'no answer, perhaps because it has no quorum';
+	if (codeOf(error) === 'EAI_AGAIN') return describeStall({name: 'lookup'});
 	const isAboutTls = codeOf(error) === 'ECONNRESET' || certificateProblem(codeOf(error)) !== undefined;
 	return `${error.message.trim()}${isAboutTls ? '; do all nodes have `tls`, with the same certificate authority?' : ''}`;
 }

@@ -36,6 +36,7 @@ export type JoinChannel = {
 	listen(answer: (body: string) => Promise<JoinResponse>): Promise<void>;
 	/**
 	 * Sends a request to `host:port`. Rejects, with a reason for the operator, if there is no response in time.
+	 * `timeoutMs` applies to each step after the lookup.
 	 */
 	post(address: string, body: string, timeoutMs: number): Promise<JoinResponse>;
 };

@@ -19,7 +19,7 @@ test.each([
 		prefix: ['sh', '-c', 'ulimit -n 200; exec "$@"', 'sh'],
 	});
 	onCleanup(() => server.stop('SIGKILL'));
-	await server.waitForLog(/Ctrl\+C/);
+	await server.waitForLog(/IRC clients connect|can open it/);
 	const connectFrom = (localAddress: string) => {
 		const socket = connect({host: '127.0.0.1', port, localAddress}).on('error', () => {});
 		onCleanup(() => socket.destroy());

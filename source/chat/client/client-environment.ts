@@ -1,3 +1,4 @@
+import type {ConnectStep} from '../../common/sockets/connect-steps.ts';
 import type {Host} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
@@ -28,8 +29,8 @@ export type Channel = {
 
 /** Receives what happens on a `Channel`. Calls after the channel has closed are ignored. */
 export type ChannelListener = {
-	/** Called after each step of opening the connection, such as reaching the host. */
-	onProgress(): void;
+	/** Called when a step of opening the connection begins. */
+	onProgress(step: ConnectStep): void;
 	/** Called whenever data arrives on the open connection, even if it completes no event. */
 	onBytes(count: number): void;
 	/** Called with each event from the replica. Neither argument has been validated. */

@@ -1,9 +1,10 @@
 /** Why a connection has failed or ended. Programs decide by `kind`, and `reason` is for people. */
 export type ConnectionFailure = {
-	/** `denied` means that the user has no read access. */
+	/** `denied` means that the user has no read access, and `slowLookup` that DNS may still answer. */
 	readonly kind:
 		| 'notRunning'
 		| 'noAnswer'
+		| 'slowLookup'
 		| 'otherCertificate'
 		| 'notEncrypted'
 		| 'otherSecret'

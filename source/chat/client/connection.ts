@@ -1,4 +1,4 @@
-import {noAnswer} from '../../common/sockets/address.ts';
+import {type ConnectStep, describeStall, lookupTimeoutMs} from '../../common/sockets/connect-steps.ts';
 import {type Cancel, isValidProof, randomId} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {challengeHandshake, clusterIdOf} from '../protocol/authentication.ts';
@@ -37,10 +37,10 @@ export type ReplicaConnectionOptions = {
 	/** Default: the system's. */
 	readonly environment?: ClientEnvironment;
 	readonly address: ReplicaAddress;
-	/**
-	 * The timeout for each step of the handshake: reaching the host, opening the connection, and each reply.
-	 */
+	/** The timeout for each step after the lookup: TCP, TLS, and each reply in the handshake. */
 	readonly connectTimeoutMs: number;
+	/** How long to wait for the lookup, which continues for later attempts. Default: as long as DNS may take. */
+	readonly lookupTimeoutMs?: number;
 	/**
 	 * The cluster secret. Without TLS, the replica must prove that it knows the secret before the hello is
 	 * sent.
@@ -65,11 +65,16 @@ export type ReplicaConnectionOptions = {
 const maxSubmitBytes = 131_072;
 const requestOverheadBytes = 160;
 
+const maxConnectTimeoutMs = 4000;
+/** Replaces `maxConnectTimeoutMs` for a proxy, which needs time for a lookup of its own. */
+const maxProxyTimeoutMs = 15_000;
+
 /**
  * Returns the timeout for each handshake step, in milliseconds. It grows with the number of failures, because
  * clients that give up early and redial would keep an overloaded replica overloaded.
  */
-export const connectTimeoutAfter = (failures: number): number => Math.min(4000, 1000 * 2 ** failures);
+export const connectTimeoutAfter = (failures: number): number =>
+	Math.min(maxConnectTimeoutMs, 1000 * 2 ** failures);
 
 /**
  * A single connection to one replica. It ignores events with unknown names, ends on a malformed event, and
@@ -95,6 +100,7 @@ export class ReplicaConnection {
 	 */
 	readonly #secret: Buffer | undefined;
 	readonly #nonce: string;
+	#step: ConnectStep = {name: 'tcp'};
 	/** Cancels the handshake timeout. */
 	#cancelTimer: Cancel | undefined;
 	/** A welcome is ignored until the hello has been sent, because the replica may not be authenticated yet. */
@@ -112,13 +118,13 @@ export class ReplicaConnection {
 			options.address,
 			{version: protocolVersion, ...(nonce && {nonce})},
 			{
-				onProgress: () => this.#restartTimer(),
+				onProgress: step => this.#beginStep(step),
 				onBytes: count => this.#onBytes(count),
 				onEvent: (name, value) => this.#onEvent(name, value),
 				onClosed: ({reason, kind}) => this.fail(reason, kind),
 			},
 		);
-		this.#restartTimer();
+		this.#beginStep(this.#step);
 	}
 
 	/**
@@ -167,24 +173,29 @@ export class ReplicaConnection {
 		this.#channel.close();
 	}
 
-	/**
-	 * Restarts the handshake timeout. Each step gets the full time, so that high latency alone causes no
-	 * failure.
-	 */
-	#restartTimer(): void {
+	/** Gives up on connecting, and reports the step that has stalled through `onClosed`. */
+	timeOut(): void {
+		this.fail(describeStall(this.#step), this.#step.name === 'lookup' ? 'slowLookup' : 'noAnswer');
+	}
+
+	#beginStep(step: ConnectStep): void {
 		if (this.#state !== 'dialing') return;
+		this.#step = step;
 		this.#cancelTimer?.();
-		this.#cancelTimer = this.#environment.clock.schedule(
-			() => this.fail(noAnswer, 'noAnswer'),
-			this.#options.connectTimeoutMs,
-		);
+		this.#cancelTimer = this.#environment.clock.schedule(() => this.timeOut(), this.#timeoutOf(step));
+	}
+
+	#timeoutOf({name}: ConnectStep): number {
+		const {connectTimeoutMs} = this.#options;
+		if (name === 'lookup') return this.#options.lookupTimeoutMs ?? lookupTimeoutMs;
+		return name === 'proxy' && connectTimeoutMs >= maxConnectTimeoutMs ? maxProxyTimeoutMs : connectTimeoutMs;
 	}
 
 	#onChallenge(challenge: Challenge): void {
 		const {address} = this.#options;
 		if (this.challenge !== null) return;
 		this.challenge = challenge;
-		this.#restartTimer();
+		this.#beginStep({name: 'handshake'});
 		const {id, version} = challenge;
 		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, 'otherVersion');
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);

@@ -26,6 +26,8 @@ export type ReplicaSelectorOptions = {
 /** The delay after a failed round: exponential backoff with full jitter. */
 const minRoundPauseMs = 50;
 const maxRoundPauseMs = 2000;
+/** The number of rounds for which a pending lookup keeps the client from calling itself offline. */
+const lookupRounds = 3;
 /** If a connection lasts less than this, the current round continues with the remaining replicas. */
 const shortLivedMs = 1000;
 /**
@@ -55,6 +57,7 @@ export class ReplicaSelector {
 	#isSearching = false;
 	#acceptsAnyReplica = true;
 	#failedRounds = 0;
+	#hasTriedAll = false;
 	#connectedAt = 0;
 	#now = 0;
 	#clusterId: string | null = null;
@@ -83,7 +86,7 @@ export class ReplicaSelector {
 
 	/** Whether a whole round of attempts has failed since the last working connection. */
 	get hasTriedAll(): boolean {
-		return this.#failedRounds > 0;
+		return this.#hasTriedAll;
 	}
 
 	/** Looks for another replica, which must have a quorum unless `acceptsAnyReplica` is set. */
@@ -121,6 +124,7 @@ export class ReplicaSelector {
 	keepCurrent(): void {
 		if (this.connection === null || this.#requestedReplica !== null) return;
 		this.#failedRounds = 0;
+		this.#hasTriedAll = false;
 		if (!this.#isSearching) return;
 		this.#isSearching = false;
 		this.nextRoundAt = null;
@@ -175,6 +179,8 @@ export class ReplicaSelector {
 			environment: this.#options.environment,
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failedRounds),
+			// One slow name must not keep the client from the other replicas.
+			lookupTimeoutMs: connectTimeoutAfter(this.#failedRounds),
 			secret: this.#options.credentials.secret,
 			hello: challenge => helloOf('client', this.#options.credentials, challenge, address.certificate),
 			validateReplica: () => (this.#isOtherCluster(connection) ? 'it belongs to another cluster' : undefined),
@@ -247,6 +253,10 @@ export class ReplicaSelector {
 		this.#requestedReplica = null;
 		const pauseMs = Math.min(maxRoundPauseMs, minRoundPauseMs * 2 ** this.#failedRounds);
 		this.#failedRounds++;
+		const isLookingUp = [...this.attempts.values()].some(
+			each => 'kind' in each && each.kind === 'slowLookup',
+		);
+		this.#hasTriedAll ||= !isLookingUp || this.#failedRounds >= lookupRounds;
 		this.nextRoundAt = this.#now + this.#options.environment.random() * pauseMs;
 		if (this.connection === null) this.#options.onChange();
 		else this.#options.onNoBetterReplica();

@@ -1,7 +1,8 @@
 import {randomBytes} from 'node:crypto';
 import type {Duplex} from 'node:stream';
 import {TLSSocket} from 'node:tls';
-import {noAnswer, notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
+import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
+import {type ConnectStep, withProxyProblem} from '../../common/sockets/connect-steps.ts';
 import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
 import {explainDialProblem} from '../advice.ts';
@@ -23,16 +24,24 @@ export const systemClientEnvironment: ClientEnvironment = {
 	random: () => Math.random(),
 	randomBytes,
 	dial(address, query, {onProgress, onBytes, onEvent, onClosed}) {
+		let proxyProblem: string | undefined;
+		const onStep = (step: ConnectStep) => {
+			proxyProblem = step.proxyProblem;
+			onProgress(step);
+		};
 		const socket = dial(address, {
 			path: paths.clients,
 			query,
 			maxFrameBytes,
-			onReached: onProgress,
+			usesProxy: true,
+			onStep,
 			onConnected: stream => watch(stream, onBytes),
 		});
 		filterFrames(socket, () => onClosed({kind: 'other', reason: 'sent an invalid frame'}));
-		socket.io.on('open', onProgress);
-		socket.on('connect_error', error => onClosed(dialFailureOf(error)));
+		socket.on('connect_error', error => {
+			const {kind, reason} = dialFailureOf(error);
+			onClosed({kind, reason: withProxyProblem(reason, proxyProblem)});
+		});
 		socket.on('disconnect', () => onClosed({kind: 'other', reason: 'connection lost'}));
 		socket.onAny(onEvent);
 		return {
@@ -56,7 +65,6 @@ function watch(stream: Duplex, onBytes: (count: number) => void): void {
 }
 
 const dialFailureKinds: Readonly<Record<string, ConnectionFailure['kind']>> = {
-	[noAnswer]: 'noAnswer',
 	[otherCertificate]: 'otherCertificate',
 	[notEncrypted]: 'notEncrypted',
 };

@@ -97,6 +97,11 @@ export class AdminClient {
 			});
 			this.#pendingCommands.add(end);
 			const timer = setTimeout(() => {
+				if (!isReached) {
+					connection.timeOut();
+					return;
+				}
+
 				const target = `replica ${id} (${formatAddress(address)})`;
 				end({
 					ok: false,

@@ -125,6 +125,8 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	#countedAt = 0;
 	#countedMessages = 0;
 	#throughputHistory: readonly number[] = [];
+	/** When the first attempt to connect to each replica was last seen to be under way. */
+	readonly #firstAttemptAt = new Map<ReplicaId, number>();
 
 	constructor(replicas: readonly ReplicaPlace[], now: number) {
 		super();
@@ -296,18 +298,26 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		};
 	}
 
+	/** Keeps a replica `unknown` for a while longer, because the first attempt to connect is still under way. */
+	onFirstAttempt(id: ReplicaId, now: number): void {
+		this.#firstAttemptAt.set(id, now);
+	}
+
 	#find(id: ReplicaId): ReplicaRecord | undefined {
 		return this.#replicas.find(replica => replica.id === id);
 	}
 
 	#assess(
-		{status, lastSeenAt, failure, killedBy, state, description}: ReplicaRecord,
+		{id, status, lastSeenAt, failure, killedBy, state, description}: ReplicaRecord,
 		now: number,
 	): {state: MonitoredReplica['state']; description: string} {
 		// Connections drop while this process is suspended, so keep the old state until the next attempt.
 		const isReconnecting = failure !== null && killedBy === null && now - this.#resumedAt <= downMs;
 		if (isReconnecting && state !== 'unknown') return {state, description};
-		const isEarly = status === null && now - Math.max(this.#startedAt, this.#resumedAt) <= unknownMs;
+		// An attempt on a silent replica lasts `downMs`, which must not add to the wait.
+		const attemptedAt = (this.#firstAttemptAt.get(id) ?? this.#startedAt) - downMs;
+		const isEarly =
+			status === null && now - Math.max(this.#startedAt, this.#resumedAt, attemptedAt) <= unknownMs;
 		if (isEarly && (failure === null || failure.kind === 'noAnswer'))
 			return {state: 'unknown', description: 'no status received yet'};
 		if (failure !== null || killedBy !== null)

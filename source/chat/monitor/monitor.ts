@@ -72,9 +72,9 @@ export class Monitor {
 	}
 
 	/**
-	 * Reports the current state of the cluster. Waits up to three seconds until no replica is `unknown`, and up
-	 * to two more if a replica is behind, there is no leader, or a slot is a hole. Rejects with a ClientError if
-	 * the monitor is closed.
+	 * Reports the current state of the cluster. Waits until no replica is `unknown`, which takes up to three
+	 * seconds unless the network is slow, and up to two more if a replica is behind, there is no leader, or a slot
+	 * is a hole. Rejects with a ClientError if the monitor is closed.
 	 */
 	async once(): Promise<MonitorReport> {
 		await this.#waitUntil(Number.POSITIVE_INFINITY, () =>
@@ -340,6 +340,7 @@ class ReplicaMonitor {
 
 	tick(nowMs: number): void {
 		if (nowMs >= this.#dialAt) this.dial();
+		if (!this.#isOpen && this.#failures === 0) this.#store.onFirstAttempt(this.id, nowMs);
 		if (!this.#isOpen || nowMs - this.#probedAt < probeIntervalMs) return;
 		this.#probedAt = nowMs;
 		const sentAt = performance.now();

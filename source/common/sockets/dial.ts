@@ -1,11 +1,15 @@
 import {Agent as HttpAgent} from 'node:http';
 import {Agent as HttpsAgent} from 'node:https';
+import type {Socket as TcpSocket} from 'node:net';
 import type {Duplex} from 'node:stream';
 import type {TLSSocket} from 'node:tls';
 import {io, type ManagerOptions, type Socket, type SocketOptions} from 'socket.io-client';
-import {type Address, formatAddress, noAnswer, notEncrypted, otherCertificate} from './address.ts';
+import {type Address, formatAddress, notEncrypted, otherCertificate} from './address.ts';
+import {type ConnectControl, connectDirectly, startTls} from './connect.ts';
+import {type ConnectStep, describeStall} from './connect-steps.ts';
 import {pinOf} from './key-pin.ts';
 import {parser} from './packet-parser.ts';
+import {connectWithProxy} from './proxy.ts';
 
 export type DialAddress = Address & {
 	/**
@@ -20,8 +24,10 @@ type DialOptions = {
 	readonly query: Readonly<Record<string, string | number>>;
 	/** The maximum size of a frame from the server. A longer one closes the connection. */
 	readonly maxFrameBytes: number;
-	/** Called once the TCP connection is established, before any handshake. */
-	onReached?(): void;
+	/** Whether to honor `HTTPS_PROXY`. Default: false. */
+	readonly usesProxy?: boolean;
+	/** Called when a step begins, but not before `dial` returns. Timeouts are left to the caller. */
+	onStep(step: ConnectStep): void;
 	/** Called with the underlying TCP or TLS socket once socket.io has connected. */
 	onConnected?(stream: Duplex): void;
 };
@@ -29,17 +35,23 @@ type DialOptions = {
 /** Opens a socket.io connection over a WebSocket. It never reconnects. */
 export function dial(
 	{certificate, ...address}: DialAddress,
-	{path, query, maxFrameBytes, onReached, onConnected}: DialOptions,
+	{path, query, maxFrameBytes, usesProxy, onStep, onConnected}: DialOptions,
 ): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
-	const {createConnection} = agent;
-	let stream: Duplex | null | undefined;
-	agent.createConnection = (...given) => {
-		const socket = createConnection.apply(agent, given)?.once('connect', () => onReached?.());
-		if (certificate !== undefined)
-			socket?.once('secureConnect', () => verifyServer(socket as TLSSocket, certificate));
-		stream = socket;
-		return socket;
+	const attempt = new AbortController();
+	const control = {signal: attempt.signal, onStep};
+	const open = async () => {
+		attempt.signal.throwIfAborted();
+		const tcp = await (usesProxy ? connectWithProxy : connectDirectly)(address, control);
+		const stream =
+			certificate === undefined ? tcp : await startPinnedTls(tcp, address.host, certificate, control);
+		onStep({name: 'handshake'});
+		socket.once('connect', () => onConnected?.(stream));
+		return stream;
+	};
+	agent.createConnection = (_options, done: (error: Error | null, stream?: Duplex) => void) => {
+		queueMicrotask(() => open().then(stream => done(null, stream), done));
+		return undefined;
 	};
 	const options = {
 		path,
@@ -49,33 +61,36 @@ export function dial(
 		parser,
 		reconnection: false,
 		forceNew: true,
+		timeout: false,
 		// The library's types allow neither `perMessageDeflate: false` nor `maxPayload`.
 		perMessageDeflate: false,
 		maxPayload: maxFrameBytes,
 		// An unfinished closing handshake must not keep this process alive.
 		autoUnref: true,
-		// Disable the built-in checks: `verifyServer` authenticates the server by key, regardless of its host
-		// name.
-		...(certificate !== undefined && {
-			ca: [certificate],
-			checkServerIdentity: () => undefined,
-			rejectUnauthorized: false,
-		}),
 	} as unknown as Partial<ManagerOptions & SocketOptions>;
-	return io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options).once(
-		'connect',
-		() => onConnected?.(stream!),
-	);
+	const socket = io(`${certificate === undefined ? 'ws' : 'wss'}://${formatAddress(address)}`, options);
+	socket.io.on('open', () => onStep({name: 'handshake'}));
+	socket.io.on('close', () => attempt.abort());
+	return socket;
 }
 
 /**
- * Closes the connection before any data is read, unless the server has the expected certificate's key or a
- * certificate signed by it. The key is pinned so that expiry and renewal do not lock clients out.
+ * Runs the TLS handshake, and rejects unless the server has the expected certificate's key or a certificate
+ * signed by it. The key is pinned so that expiry and renewal do not lock clients out.
  */
-function verifyServer(socket: TLSSocket, expected: string): void {
+async function startPinnedTls(
+	tcp: TcpSocket,
+	host: string,
+	expected: string,
+	control: ConnectControl,
+): Promise<TLSSocket> {
+	// Disable the built-in checks, because the server is authenticated by key, regardless of its host name.
+	const options = {ca: [expected], checkServerIdentity: () => undefined, rejectUnauthorized: false};
+	const socket = await startTls(tcp, host, options, control);
 	const presented = socket.getPeerX509Certificate()?.toString();
-	if (socket.authorized || (presented !== undefined && pinOf(presented) === pinOf(expected))) return;
-	socket.destroy(Object.assign(new Error(otherCertificate), {code: socket.authorizationError}));
+	if (socket.authorized || (presented !== undefined && pinOf(presented) === pinOf(expected))) return socket;
+	socket.destroy();
+	throw Object.assign(new Error(otherCertificate), {code: socket.authorizationError});
 }
 
 /**
@@ -84,7 +99,7 @@ function verifyServer(socket: TLSSocket, expected: string): void {
 export const causeOf = (error: unknown): DialCause | undefined =>
 	(error as {description?: {error?: DialCause}}).description?.error;
 
-type DialCause = {readonly code?: unknown; readonly errors?: unknown; readonly message?: unknown};
+type DialCause = {readonly code?: unknown; readonly message?: unknown};
 
 const dialErrors: Readonly<Record<string, string>> = {
 	ECONNREFUSED: 'refused',
@@ -92,8 +107,8 @@ const dialErrors: Readonly<Record<string, string>> = {
 	EHOSTUNREACH: 'unreachable',
 	ENETUNREACH: 'unreachable',
 	ENOTFOUND: 'no such host',
-	EAI_AGAIN: 'no such host',
-	ETIMEDOUT: noAnswer,
+	EAI_AGAIN: describeStall({name: 'lookup'}),
+	ETIMEDOUT: describeStall({name: 'tcp'}),
 };
 
 /** Describes why a connection attempt failed, phrased to follow the replica's name. */
@@ -106,7 +121,7 @@ export function describeDialError(error: unknown): string {
 	if (String(code).startsWith('HPE_') || (code === undefined && message === 'websocket error'))
 		return 'is a different program';
 	if (typeof code === 'string') return dialErrors[code] ?? certificateProblem(code) ?? code;
-	return message === 'timeout' ? noAnswer : message;
+	return message;
 }
 
 /** Describes a TLS error code, phrased to follow the replica's name; undefined for any other code. */

@@ -1,4 +1,5 @@
 import {noAnswer} from '../../common/sockets/address.ts';
+import {describeStall} from '../../common/sockets/connect-steps.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Cancel, Clock, Environment} from '../environment.ts';
 import {randomId} from '../environment.ts';
@@ -24,8 +25,8 @@ import {
 	olderCopy,
 } from './handshake.ts';
 
-/** The time allowed from dialing a peer to receiving its welcome. */
-const handshakeTimeoutMs = 5000;
+/** The time allowed for each step of connecting. A slower lookup continues, and serves the next attempt. */
+const stepTimeoutMs = 5000;
 /** Reconnect backoff: the first retry is immediate, then the delay doubles, with up to 50% jitter. */
 const minReconnectMs = 20;
 const maxReconnectMs = 500;
@@ -152,6 +153,7 @@ export class PeerConnection<Message> {
 				if (this.#connection === connection) run(...args);
 			};
 		const connection: OutgoingConnection = environment.network.dial(this.#link.peer, version, {
+			onStep: ifCurrent(step => this.#startDeadline(describeStall(step))),
 			onOpen: ifCurrent(() => {
 				this.isRefused = false;
 			}),
@@ -163,11 +165,15 @@ export class PeerConnection<Message> {
 		this.#handshake = undefined;
 		this.#founding = null;
 		this.#protocolErrors = 0;
+		this.#startDeadline(noAnswer);
+	}
+
+	#startDeadline(problem: string): void {
 		this.#cancelTimer?.();
 		this.#cancelTimer = this.#clock.schedule(() => {
-			this.problem = noAnswer;
+			this.problem = problem;
 			this.#reconnect();
-		}, handshakeTimeoutMs);
+		}, stepTimeoutMs);
 	}
 
 	#onError({kind, text}: DialError): void {

@@ -1,3 +1,4 @@
+import type {ConnectStep} from '../../common/sockets/connect-steps.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 
 /** The address at which a replica accepts connections. */
@@ -50,6 +51,8 @@ export type IncomingConnection = {
 };
 
 export type DialListener = ConnectionListener & {
+	/** Called when a step of opening the connection begins. */
+	onStep(step: ConnectStep): void;
 	onOpen(): void;
 	/** Called if the connection could not be opened, or the server sent an invalid frame. */
 	onError(error: DialError): void;

@@ -84,7 +84,7 @@ export class SocketNetwork implements Network {
 	}
 
 	dial(address: PeerAddress, version: number, listener: DialListener): OutgoingConnection {
-		const socket = dial(address, {path: peersPath, query: {version}, maxFrameBytes});
+		const socket = dial(address, {path: peersPath, query: {version}, onStep: listener.onStep, maxFrameBytes});
 		socket.on('connect', () => listener.onOpen());
 		socket.on('connect_error', error => listener.onError(toDialError(error)));
 		socket.on('disconnect', () => listener.onClose());
@@ -163,12 +163,5 @@ function toDialError(error: unknown): DialError {
 	const cause = causeOf(error);
 	const text = describeDialError(error);
 	if (certificateProblem(cause?.code) !== undefined) return {kind: 'certificate', text};
-	// A host name with several addresses counts as refused only if all of them refuse.
-	const attempts: ReadonlyArray<{code?: unknown} | undefined> = Array.isArray(cause?.errors)
-		? cause.errors
-		: [cause];
-	return {
-		kind: attempts.every(attempt => attempt?.code === 'ECONNREFUSED') ? 'refused' : 'unreachable',
-		text,
-	};
+	return {kind: cause?.code === 'ECONNREFUSED' ? 'refused' : 'unreachable', text};
 }
