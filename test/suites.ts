@@ -42,6 +42,7 @@ export const slowFiles: readonly string[] = [
 	'simulation/diagnosis.test.ts',
 	'simulation/slow-clients.test.ts',
 	'chat/endpoint/sockets/keep-alive.test.ts',
+	'simulation/slow-links.test.ts',
 	'node/members.test.ts',
 	'chat/log/power-cuts.test.ts',
 	'simulation/directed-runs.test.ts',

@@ -8,8 +8,6 @@ import type {
 } from '../replication/index.ts';
 import type {Timeline} from './timeline.ts';
 
-/** As in socket.io, a connection that has been silent for this long is closed. */
-const keepAliveMs = 10_000;
 /** As in TCP, an unanswered connection request is retransmitted after this long. */
 const connectRetryMs = 1000;
 
@@ -19,9 +17,16 @@ export type Links = {
 	transmit(from: string, to: string, bytes: number, arrive: () => void): void;
 	/**
 	 * Carries a packet of protocol messages, as JSON. The protocol must tolerate worse than TCP, so `arrive`
-	 * may be called any number of times, in any order, and with parts of the packet.
+	 * may be called any number of times, in any order, and with parts of the packet. A slow link calls `onBytes`
+	 * while the packet is arriving.
 	 */
-	carry(from: string, to: string, packet: string, arrive: (packet: string) => void): void;
+	carry(
+		from: string,
+		to: string,
+		packet: string,
+		arrive: (packet: string) => void,
+		onBytes: (count: number) => void,
+	): void;
 };
 
 /** Runs a callback in a process: later if the process is paused, and never if it has exited. */
@@ -94,14 +99,11 @@ export class NetworkInterface implements Network {
 	 * Ends all connections. If `isNoticed` is false the host has lost power, and its peers have to time out.
 	 */
 	shutDown(isNoticed: boolean): void {
-		const {servers, silentHosts, timeline} = this.network;
+		const {servers, silentHosts} = this.network;
 		this.#isShutDown = true;
 		if (servers.get(this.host) === this) servers.delete(this.host);
-		if (!isNoticed) silentHosts.set(this.host, this);
-		for (const socket of [...this.sockets]) {
-			if (isNoticed) socket.close();
-			else timeline.after(keepAliveMs, () => socket.peer?.onClosed());
-		}
+		if (isNoticed) for (const socket of [...this.sockets]) socket.close();
+		else silentHosts.set(this.host, this);
 	}
 
 	#connect(socket: Socket, version: number, listener: DialListener): void {
@@ -144,14 +146,14 @@ export class NetworkInterface implements Network {
 /**
  * Data that has been sent and not delivered yet. `run` is called once it and all earlier data have arrived.
  */
-type Segment = {readonly sentAtMs: number; readonly run: () => void; hasArrived: boolean};
+type Segment = {readonly run: () => void; hasArrived: boolean};
 
 /** One end of a connection. */
 class Socket {
 	readonly owner: NetworkInterface;
 	readonly remoteHost: string;
 	peer: Socket | undefined;
-	listener: ConnectionListener | undefined;
+	listener: (ConnectionListener & Partial<DialListener>) | undefined;
 	rooms: readonly string[] = [];
 	readonly #inFlight: Segment[] = [];
 
@@ -167,21 +169,28 @@ class Socket {
 
 	send(event: string, json: string): void {
 		if (!this.#isOpen) return;
-		const {links, timeline} = this.owner.network;
+		let earlyBytes = 0;
+		const onBytes = (count: number) => {
+			const {peer} = this;
+			earlyBytes += count;
+			peer?.ifOpen(() => peer.listener?.onBytes?.(count));
+		};
 		const deliver = (data: string) => {
 			const {peer} = this;
-			peer?.ifOpen(() => peer.listener?.onEvent(event, JSON.parse(data)));
+			const lastBytes = Math.max(1, data.length - earlyBytes);
+			peer?.ifOpen(() => {
+				peer.listener?.onBytes?.(lastBytes);
+				peer.listener?.onEvent(event, JSON.parse(data));
+			});
 		};
-		if (timeline.now() - (this.#inFlight[0]?.sentAtMs ?? timeline.now()) > keepAliveMs) {
-			this.close();
-			this.peer?.onClosed();
-		} else if (event === 'message') {
+		if (event === 'message') {
 			// A message may overtake other messages, but not the handshake.
 			const before = this.#inFlight.at(-1);
-			links.carry(this.owner.host, this.remoteHost, json, packet => {
+			const arrive = (packet: string) => {
 				if (before && this.#inFlight.includes(before)) this.#enqueue(() => deliver(packet)).hasArrived = true;
 				else deliver(packet);
-			});
+			};
+			this.owner.network.links.carry(this.owner.host, this.remoteHost, json, arrive, onBytes);
 		} else this.transmit(json.length, () => deliver(json));
 	}
 
@@ -216,7 +225,7 @@ class Socket {
 	}
 
 	#enqueue(run: () => void): Segment {
-		const segment = {sentAtMs: this.owner.network.timeline.now(), run, hasArrived: false};
+		const segment = {run, hasArrived: false};
 		this.#inFlight.push(segment);
 		return segment;
 	}

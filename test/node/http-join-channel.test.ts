@@ -11,7 +11,7 @@ test('a node whose replica has not started yet is not mistaken for a different p
 	await channel.listen(async () => ({status: 503, body: '{}'}));
 	onCleanup(() => network.close());
 	const {promise, resolve} = Promise.withResolvers<unknown>();
-	const listener = {onStep() {}, onOpen() {}, onEvent() {}, onClose() {}, onError: resolve};
+	const listener = {onStep() {}, onOpen() {}, onBytes() {}, onEvent() {}, onClose() {}, onError: resolve};
 	const connection = network.dial({id: 0, host: '127.0.0.1', port}, 1, listener);
 	onCleanup(() => connection.close());
 	expect(await promise).toEqual({kind: 'unreachable', text: 'is not ready yet'});

@@ -3,6 +3,7 @@ import type {NodeOptions} from '../../source/node/options.ts';
 import {recoverDirectory} from '../../source/node/recovery.ts';
 import type {RunningNode} from '../../source/node/running-node.ts';
 import type {Recovery} from '../../source/node/types.ts';
+import type {Settings} from '../../source/replication/settings.ts';
 import {noFaults} from '../simulation/fault-kinds.ts';
 import {hostOf} from '../simulation/faulty-links.ts';
 import {JoinNetwork} from '../simulation/reconfiguration/join-channel.ts';
@@ -11,9 +12,6 @@ import {defaultSettings, toLibrarySettings} from '../simulation/simulation.ts';
 import {msPerUnit, World} from '../simulation/world.ts';
 
 type Options = Partial<NodeOptions<unknown, unknown, unknown>>;
-
-/** The simulated time within which an awaited condition must hold. */
-const patienceMs = 30_000;
 
 export const addressOf = (machine: number): string => `${hostOf(machine)}:1`;
 
@@ -28,9 +26,13 @@ export class SimulatedNodes extends World {
 	readonly lines = this.ids.map((): string[] => []);
 	/** The errors that were passed to `onStop`, by machine. */
 	readonly stops = new Map<number, Error>();
+	/** The simulated time within which an awaited condition must hold. */
+	patienceMs = 30_000;
+	readonly #settings: Settings;
 
-	constructor(machines: number) {
+	constructor(machines: number, settings = toLibrarySettings(defaultSettings)) {
 		super(1, machines, noFaults);
+		this.#settings = settings;
 	}
 
 	/** Starts a node in a new process. With an empty directory, it joins machine 0 unless told otherwise. */
@@ -40,7 +42,7 @@ export class SimulatedNodes extends World {
 		const process = machine.spawn();
 		const environment = {
 			...process.environment,
-			settings: toLibrarySettings(defaultSettings),
+			settings: this.#settings,
 			joinChannel: this.joinNetwork.channelOf(process),
 		};
 		let count = 0;
@@ -93,7 +95,7 @@ export class SimulatedNodes extends World {
 
 	/** Runs the simulation until the condition holds. Rejects if that takes too long. */
 	async until(condition: () => boolean): Promise<void> {
-		const end = this.eventQueue.now + patienceMs / msPerUnit;
+		const end = this.eventQueue.now + this.patienceMs / msPerUnit;
 		while (!condition()) {
 			if (this.eventQueue.now > end) throw new Error(`still waiting for ${condition}`);
 			await this.advance(2);

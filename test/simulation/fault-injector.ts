@@ -269,8 +269,8 @@ const faultActions: Readonly<
 	},
 
 	'narrow link'(simulation, {id}) {
-		const {random, links, ids} = simulation;
-		for (const peer of ids) links.bandwidths.set(`${peer}>${id}`, 50);
+		const {random, links} = simulation;
+		links.narrowAtRandom(id, 50);
 		return scheduleFault(simulation, random.between(200, 1500), () => links.bandwidths.clear());
 	},
 

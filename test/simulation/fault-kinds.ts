@@ -40,7 +40,7 @@ const suddenFaults = {
 	reconnect: 'all links are restored',
 	flap: 'a link goes down and comes up repeatedly',
 	'slow link': 'a link is thirty times slower for a while',
-	'narrow link': 'the links to a replica carry only 10 KB a second for a while',
+	'narrow link': 'the links to a replica, those from it, or all links carry only 10 KB a second for a while',
 	'inbound cut': 'a replica can send but not receive for a while',
 	'outbound cut': 'a replica can receive but not send for a while',
 	'quorum loss': 'all replicas are connected only to one hub (Omni-Paxos, figure 1a)',

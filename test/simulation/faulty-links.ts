@@ -28,6 +28,9 @@ type Link = {
 /** A message on the wire: its type, followed by its fields. */
 type Row = readonly [type: string, ...fields: unknown[]];
 
+/** A narrow link delivers a packet in TCP segments of this size. */
+const segmentBytes = 1448;
+
 /** The host name of a simulated machine. */
 export const hostOf = (machine: number): string => String(machine);
 
@@ -108,6 +111,18 @@ export class FaultyLinks implements Links {
 		for (const [a, b] of links) this.connect(a, b);
 	}
 
+	/** Limits the links from some machines to others to this many bytes per time unit. */
+	narrow(from: readonly ReplicaId[], to: readonly ReplicaId[], bandwidth: number): void {
+		for (const a of from) for (const b of to) this.bandwidths.set(this.#links[a]![b]!.name, bandwidth);
+	}
+
+	/** Narrows the links to a machine, those from it, or all links. */
+	narrowAtRandom(id: ReplicaId, bandwidth: number): void {
+		const {ids, random} = this.#world;
+		const direction = random.pick(['to', 'from', 'all']);
+		this.narrow(direction === 'from' ? [id] : ids, direction === 'to' ? [id] : ids, bandwidth);
+	}
+
 	/** Restores all cut links, and clears their slowdowns, bandwidth limits and loss of proposals. */
 	heal(): void {
 		this.restoreAll();
@@ -133,7 +148,13 @@ export class FaultyLinks implements Links {
 		eventQueue.schedule(Math.max(delay, link.lastArrival - eventQueue.now), attempt);
 	}
 
-	carry(from: string, to: string, packet: string, arrive: (packet: string) => void): void {
+	carry(
+		from: string,
+		to: string,
+		packet: string,
+		arrive: (packet: string) => void,
+		onBytes: (count: number) => void,
+	): void {
 		const {faults, random} = this.#world;
 		const link = this.#linkOf(from, to);
 		if (link.isCut) return;
@@ -142,7 +163,7 @@ export class FaultyLinks implements Links {
 		const losesProposals = this.proposalReceivers?.includes(link.to) === false;
 		const isFiltered = isHeartbeatsOnly || losesProposals || this.messageFaults.length > 0;
 		if (loss + faults.duplicate + faults.late === 0 && !isFiltered) {
-			this.#send(link, packet, arrive);
+			this.#send(link, packet, arrive, onBytes);
 			return;
 		}
 
@@ -153,10 +174,10 @@ export class FaultyLinks implements Links {
 			else if (isHeartbeatsOnly && type !== 'heartbeat') continue;
 			else if (losesProposals && type === 'accept') continue;
 			else if (!this.#applyMessageFault(link, type, () => this.#deliver(link, single, 1, arrive))) {
-				this.#send(link, single, arrive);
+				this.#send(link, single, arrive, onBytes);
 				if (!random.chance(faults.duplicate)) continue;
 				this.#world.cover('fault: duplicate');
-				this.#send(link, single, arrive);
+				this.#send(link, single, arrive, onBytes);
 			}
 		}
 	}
@@ -175,13 +196,27 @@ export class FaultyLinks implements Links {
 		return Math.floor(link.busyUntil - eventQueue.now) + latency * (this.slowdowns.get(link.name) ?? 1);
 	}
 
-	#send(link: Link, packet: string, arrive: (packet: string) => void): void {
+	#send(
+		link: Link,
+		packet: string,
+		arrive: (packet: string) => void,
+		onBytes: (count: number) => void,
+	): void {
 		const {eventQueue, faults, random} = this.#world;
 		const [least, most] = faults.messageDelay;
 		const isLate = random.chance(faults.late);
-		const delay = this.#delayOf(link, packet.length, random.between(least, isLate ? 200 : most));
+		const bandwidth = this.bandwidths.get(link.name);
+		let delay = this.#delayOf(link, packet.length, random.between(least, isLate ? 200 : most));
+		// The queue of a narrow link keeps the packets in order.
+		if (bandwidth !== undefined) delay = Math.max(delay, link.lastArrival - eventQueue.now);
 		if (isLate) this.#world.cover('fault: late');
 		else link.lastArrival = Math.max(link.lastArrival, eventQueue.now + delay);
+		if (bandwidth !== undefined)
+			for (let left = packet.length - segmentBytes; left > 0; left -= segmentBytes)
+				eventQueue.schedule(
+					Math.max(0, delay - Math.ceil(left / bandwidth)),
+					() => link.isCut || onBytes(segmentBytes),
+				);
 		this.#deliver(link, packet, delay, arrive);
 	}
 

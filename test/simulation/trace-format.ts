@@ -44,6 +44,7 @@ export function describeMessage(message: ChatPeerMessage): string {
 			return `log bytes ${message.fromByte} to ${message.fromByte + message.data.length} of ${message.logBytes}`;
 		case 'acceptedRequest':
 		case 'acceptedSlot':
+		case 'receipt':
 		case 'ping':
 		case 'pong':
 			return message.type;

@@ -6,8 +6,6 @@ export const minBytesPerMs = 2;
 export const keepAliveMs = 10_000;
 /** The longest that a probe or a ping may wait behind other data, however much of it arrives. */
 export const maxBacklogMs = 60_000;
-/** The size of a TLS record, none of whose bytes are visible to the receiver until it is complete. */
-export const tlsRecordBytes = 2048;
 
 const receiptIntervalMs = 400;
 

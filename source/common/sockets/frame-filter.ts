@@ -1,5 +1,8 @@
 import type {Socket} from 'socket.io-client';
 
+/** The longest ping timeout that a server may announce: one day, which in effect disables it. */
+export const maxPingTimeoutMs = 86_400_000;
+
 type Frame = {type: string; readonly data?: unknown};
 
 /**
@@ -27,7 +30,9 @@ function isOpenFrame({type, data}: Frame): boolean {
 	try {
 		const {sid, upgrades, pingInterval, pingTimeout} = JSON.parse(data);
 		if (typeof sid !== 'string' || !Array.isArray(upgrades) || upgrades.length > 0) return false;
-		return [pingInterval, pingTimeout].every(ms => Number.isSafeInteger(ms) && ms > 0 && ms <= 60_000);
+		return [pingInterval, pingTimeout].every(
+			ms => Number.isSafeInteger(ms) && ms > 0 && ms <= maxPingTimeoutMs,
+		);
 	} catch {
 		return false;
 	}

@@ -36,10 +36,8 @@ const commonOptions = {
 	serveClient: false,
 	perMessageDeflate: false,
 	httpCompression: false,
-	// Pings detect connections that broke silently. A failed leader is detected sooner, by its missing
-	// heartbeats.
+	// Pings keep bytes flowing on an idle connection, so that silence shows that it has broken.
 	pingInterval: 5000,
-	pingTimeout: 5000,
 };
 
 const servedPaths = new WeakMap<HttpServer, readonly string[]>();

@@ -32,16 +32,17 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 	readonly #logRates = new Map<ReplicaId, RateEstimator>();
 	readonly #stateRates = new Map<ReplicaId, RateEstimator>();
 
-	/** `now` returns monotonic time in milliseconds. */
+	/** `now` returns monotonic time in milliseconds. For `isReceivingFrom`, see `BusyLinks`. */
 	constructor(
 		transport: Transport<Message<Command> | Other>,
 		commands: CommandFunctions<Command>,
 		now: () => number,
+		isReceivingFrom?: (peer: ReplicaId) => boolean,
 	) {
 		this.#transport = transport;
 		this.#commands = commands;
 		this.#now = now;
-		this.#logSource = new TransferSource(now, sourceTimeoutMs);
+		this.#logSource = new TransferSource(now, sourceTimeoutMs, isReceivingFrom);
 	}
 
 	broadcast(messages: readonly (Message<Command> | Other)[]): void {

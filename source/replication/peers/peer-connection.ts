@@ -37,6 +37,12 @@ const stableConnectionMs = 100;
  * power.
  */
 const aliveMs = 2000;
+/**
+ * A connection is closed after 10 s without a byte; peers report at least every 5 s. The silence is counted in
+ * checks, so that a pause of this process does not close it.
+ */
+const silenceCheckMs = 2500;
+const maxSilentChecks = 4;
 /** The connection is closed after this many malformed events. */
 const maxProtocolErrors = 3;
 
@@ -71,6 +77,8 @@ type Link = {
 	storage(): StorageClaim;
 	/** Handles an event that is not part of the library's protocol. Returns false if it is malformed. */
 	onOtherEvent(event: unknown, data: unknown): boolean;
+	/** Called whenever data arrives from the authenticated peer. */
+	onBytes(count: number): void;
 	/** Called when `isConnected` or `isRefused` may have changed. */
 	onChange(): void;
 	/** Called when the handshake has failed for a reason that an operator has to fix. */
@@ -102,7 +110,7 @@ export class PeerConnection<Message> {
 	#connection: OutgoingConnection | undefined;
 	/** The handshake in progress; undefined until the challenge has arrived. */
 	#handshake: Handshake | undefined;
-	/** Cancels the pending timer: the handshake deadline while connecting, or else the next reconnect. */
+	/** Cancels the pending timer: the handshake deadline, the next check for silence, or the next reconnect. */
 	#cancelTimer: Cancel | undefined;
 	/** The founding that the peer has last reported on this connection. */
 	#founding: Founding = null;
@@ -110,6 +118,7 @@ export class PeerConnection<Message> {
 	#protocolErrors = 0;
 	#connectedAtMs = 0;
 	#heardAtMs = 0;
+	#silentChecks = 0;
 	#isClosed = false;
 
 	constructor(options: ConnectionOptions<Message>, link: Link) {
@@ -157,6 +166,7 @@ export class PeerConnection<Message> {
 			onOpen: ifCurrent(() => {
 				this.isRefused = false;
 			}),
+			onBytes: ifCurrent(count => this.#onBytes(count)),
 			onEvent: ifCurrent((event, data) => this.#onEvent(event, data)),
 			onError: ifCurrent(error => this.#onError(error)),
 			onClose: ifCurrent(() => this.#reconnect()),
@@ -188,10 +198,22 @@ export class PeerConnection<Message> {
 		else this.#reconnect();
 	}
 
+	#onBytes(count: number): void {
+		if (!this.isConnected) return;
+		this.#heardAtMs = this.#clock.now();
+		this.#silentChecks = 0;
+		this.#link.onBytes(count);
+	}
+
+	#checkForSilence(): void {
+		if (this.#silentChecks++ < maxSilentChecks)
+			this.#cancelTimer = this.#clock.schedule(() => this.#checkForSilence(), silenceCheckMs);
+		else this.#reconnect();
+	}
+
 	#onEvent(event: unknown, data: unknown): void {
 		const handshake = this.#handshake;
 		if (this.sender) {
-			this.#heardAtMs = this.#clock.now();
 			if (!this.#receive(this.sender, event, data) && ++this.#protocolErrors >= maxProtocolErrors)
 				this.#fail(notAPeer);
 		} else if (event === 'challenge' && !handshake) this.#onChallenge(data);
@@ -286,6 +308,8 @@ export class PeerConnection<Message> {
 			this.lastRun = storage.run;
 			this.#connectedAtMs = this.#clock.now();
 			this.#heardAtMs = this.#connectedAtMs;
+			this.#silentChecks = 0;
+			this.#checkForSilence();
 			this.#link.onChange();
 		}
 	}

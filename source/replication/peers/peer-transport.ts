@@ -82,6 +82,10 @@ type PeerTransportOptions<Message> = ConnectionOptions<Message> & {
 	durableRecords(): number;
 	/** Returns the timings for a report that is sent now. */
 	timings(): ReportedTimings;
+	/** Called when data arrives from a running, authenticated peer, before any event that it completes. */
+	onBytes(peer: ReplicaId, count: number): void;
+	/** Called when an event for the side channel has arrived. */
+	onSideEvent(peer: ReplicaId): void;
 	/** Called when a peer's process has exited: both connections are closed, and a new one is refused. */
 	onDisconnected(peer: ReplicaId): void;
 	/** See `ReplicaSetup.onPeerProblem`. */
@@ -264,7 +268,14 @@ export class PeerTransport<Message> implements Transport<Message> {
 			peer: address,
 			self: this.#ownAddress,
 			storage: () => this.#storage,
-			onOtherEvent: (event, data) => this.sideChannel?.receive(id, event, data) ?? false,
+			onOtherEvent: (event, data) => {
+				options.onSideEvent(id);
+				return this.sideChannel?.receive(id, event, data) ?? false;
+			},
+			onBytes: count => {
+				// The kernel keeps sending what a killed process has left in its buffers, but closes its idle connection.
+				if (peer.receiver) options.onBytes(id, count);
+			},
 			onChange: () => this.#onConnectionChange(peer),
 			onProblem: problem => this.#reportProblem(peer, problem),
 		});

@@ -1,13 +1,33 @@
-import type {CommandFunctions, Message, OutgoingMessage, ReplicaId, View} from '../../consensus/index.ts';
-import {noView, sizeOfValue} from '../../consensus/index.ts';
+import type {
+	CommandFunctions,
+	Message,
+	OutgoingMessage,
+	ReplicaId,
+	Slot,
+	View,
+} from '../../consensus/index.ts';
+import {noView} from '../../consensus/index.ts';
 import type {Probe} from '../wire/messages.ts';
+import {payloadBytesOf, payloadKeyOf} from './payload.ts';
 
+/** Retransmissions of up to this size need no probe, until they add up to `maxUnprobedBytes` for a peer. */
+const maxSmallBytes = 1024;
+const maxUnprobedBytes = 4096;
 /**
- * Retransmissions of up to this size per step are sent immediately, because a probe would save very little.
+ * A pong does not wait for the disk, so it overtakes the vote. Where a needless copy would be costly, because
+ * the probe took this many pings, the vote is given a few more heartbeats.
  */
-const maxUnprobedBytes = 8192;
+const slowProbePings = 10;
+const voteHeartbeats = 3;
 /** The maximum number of outstanding probes. An evicted probe is simply restarted. */
 const maxProbes = 64;
+
+type OutstandingProbe = {
+	readonly number: number;
+	pings: number;
+	/** The retransmissions that are still to be dropped; undefined until the probe is answered. */
+	skips: number | undefined;
+};
 
 type RetransmissionLimiterOptions<Command> = {
 	readonly self: ReplicaId;
@@ -17,7 +37,7 @@ type RetransmissionLimiterOptions<Command> = {
 };
 
 /**
- * Holds back large retransmissions while the first copy may still be in transit. The core retransmits pending
+ * Holds back retransmissions while the first copy may still be in transit. The core retransmits pending
  * proposals, commands and promises on every heartbeat. On a slow link the copies would be queued faster than
  * they can be sent, and the queue would never drain.
  *
@@ -27,7 +47,11 @@ type RetransmissionLimiterOptions<Command> = {
 export class RetransmissionLimiter<Command> {
 	readonly #options: RetransmissionLimiterOptions<Command>;
 	/** The outstanding probes, keyed by peer and retransmitted message, oldest first. */
-	readonly #probes = new Map<string, {readonly number: number; isAnswered: boolean}>();
+	readonly #probes = new Map<string, OutstandingProbe>();
+	/** The bytes that each peer has been sent again since it last answered a probe. */
+	readonly #unprobedBytes = new Map<ReplicaId, number>();
+	/** The first slot of the last log page for each peer. */
+	readonly #logPages = new Map<OutgoingMessage<Command>['to'], Slot>();
 	#lastNumber = 0;
 	/**
 	 * The first slots of the promise pages already sent, tracked here because the core does not mark them with
@@ -41,42 +65,78 @@ export class RetransmissionLimiter<Command> {
 
 	/** Returns the messages of one step without the retransmissions that have to wait. */
 	filter(messages: readonly OutgoingMessage<Command>[]): readonly OutgoingMessage<Command>[] {
-		const repeats = messages.filter(({message, isRepeat}) => isRepeat || this.#isRepeatedPromise(message));
-		const bytes = repeats.reduce((sum, {message}) => sum + this.#sizeOf(message), 0);
-		if (bytes <= maxUnprobedBytes) return messages;
+		const repeats = messages.filter(
+			outgoing =>
+				outgoing.isRepeat || this.#isRepeatedPromise(outgoing.message) || this.#isRepeatedLogPage(outgoing),
+		);
+		if (repeats.length === 0) return messages;
 
 		const {self, peers} = this.#options;
 		const allowed = messages.filter(outgoing => !repeats.includes(outgoing));
+		let isAnyHeld = false;
 		for (const group of Map.groupBy(repeats, ({message}) => message.type).values()) {
-			const subject = this.#subjectOf(group[0]!.message);
 			for (const peer of [self, ...peers()]) {
-				const addressed = group.filter(({to}) => to === 'all' || to === peer);
-				if (addressed.length === 0 || (peer !== self && !this.#probe(peer, subject))) continue;
-				for (const {message} of addressed) allowed.push({to: peer, message});
+				const addressed = group.filter(({to}) => to === 'all' || to === peer).map(({message}) => message);
+				if (addressed.length === 0) continue;
+				if (peer !== self && !this.#admit(peer, addressed)) isAnyHeld = true;
+				else for (const message of addressed) allowed.push({to: peer, message});
 			}
 		}
 
-		return allowed;
+		return isAnyHeld ? allowed : messages;
 	}
 
 	onProbe(from: ReplicaId, {type, number}: Probe): void {
-		if (type === 'ping') this.#options.send(from, {type: 'pong', number});
-		else for (const probe of this.#probes.values()) probe.isAnswered ||= probe.number === number;
+		if (type === 'ping') {
+			this.#options.send(from, {type: 'pong', number});
+			return;
+		}
+
+		for (const probe of this.#probes.values()) {
+			if (probe.number !== number || probe.skips !== undefined) continue;
+			probe.skips = probe.pings < slowProbePings ? 0 : voteHeartbeats;
+			this.#unprobedBytes.delete(from);
+		}
+	}
+
+	/** Returns whether these retransmissions, oldest first, may be sent to the peer now. */
+	#admit(peer: ReplicaId, messages: readonly Message<Command>[]): boolean {
+		const {commands} = this.#options;
+		const bytes = messages.reduce((sum, message) => sum + payloadBytesOf(message, commands), 0);
+		const unprobedBytes = (this.#unprobedBytes.get(peer) ?? 0) + bytes;
+		const key = `${peer} ${payloadKeyOf(messages[0]!, commands)}`;
+		if (bytes > maxSmallBytes || unprobedBytes > maxUnprobedBytes) return this.#probe(peer, key);
+		this.#probes.delete(key);
+		this.#unprobedBytes.set(peer, unprobedBytes);
+		return true;
 	}
 
 	/**
-	 * If the peer has answered the probe for this subject, consumes the answer and returns true. Otherwise
+	 * If the peer has answered the probe with this key, consumes the answer and returns true. Otherwise
 	 * sends the probe.
 	 */
-	#probe(peer: ReplicaId, subject: string): boolean {
-		const key = `${peer} ${subject}`;
-		const probe = this.#probes.get(key) ?? {number: ++this.#lastNumber, isAnswered: false};
+	#probe(peer: ReplicaId, key: string): boolean {
+		const probe = this.#probes.get(key) ?? {number: ++this.#lastNumber, pings: 0, skips: undefined};
 		this.#probes.delete(key);
-		if (probe.isAnswered) return true;
+		if (probe.skips === 0) return true;
 		this.#probes.set(key, probe);
+		if (probe.skips !== undefined) {
+			probe.skips--;
+			return false;
+		}
+
+		probe.pings++;
 		if (this.#probes.size > maxProbes) this.#probes.delete(this.#probes.keys().next().value!);
 		this.#options.send(peer, {type: 'ping', number: probe.number});
 		return false;
+	}
+
+	/** Only pages with a large first value count, because `FlowControl` fits the others to the link. */
+	#isRepeatedLogPage({to, message}: OutgoingMessage<Command>): boolean {
+		if (message.type !== 'logEntries') return false;
+		const isRepeated = this.#logPages.get(to) === message.fromSlot;
+		this.#logPages.set(to, message.fromSlot);
+		return isRepeated && payloadBytesOf(message, this.#options.commands) > maxUnprobedBytes;
 	}
 
 	#isRepeatedPromise(message: Message<Command>): boolean {
@@ -85,36 +145,5 @@ export class RetransmissionLimiter<Command> {
 		const isRepeated = this.#promised.pages.has(message.fromSlot);
 		this.#promised.pages.add(message.fromSlot);
 		return isRepeated;
-	}
-
-	/**
-	 * Returns a key for the oldest retransmitted message. The key keeps changing while the cluster makes
-	 * progress.
-	 */
-	#subjectOf(message: Message<Command>): string {
-		switch (message.type) {
-			case 'accept':
-				return `accept ${message.view} ${message.slot}`;
-			case 'promise':
-				return `promise ${message.view} ${message.fromSlot}`;
-			case 'request':
-				return `request ${this.#options.commands.keyOf(message.requests[0]!)}`;
-			default:
-				return message.type;
-		}
-	}
-
-	#sizeOf(message: Message<Command>): number {
-		const {commands} = this.#options;
-		switch (message.type) {
-			case 'accept':
-				return sizeOfValue(message.value, commands);
-			case 'promise':
-				return message.accepted.reduce((sum, {value}) => sum + sizeOfValue(value, commands), 0);
-			case 'request':
-				return message.requests.reduce((sum, command) => sum + commands.sizeOf(command), 0);
-			default:
-				return 0;
-		}
 	}
 }

@@ -13,12 +13,17 @@ const maxTimeoutGrowth = 4;
 export class TransferSource {
 	readonly #now: () => number;
 	readonly #minTimeoutMs: number;
+	readonly #isReceivingFrom: (peer: ReplicaId) => boolean;
 	#source: {readonly peer: ReplicaId; readonly pageAtMs: number; readonly timeoutMs: number} | undefined;
 	/** The position of the page that was last requested from the source. */
 	#requested: number | undefined;
 
-	/** `now` returns monotonic time in milliseconds. */
-	constructor(now: () => number, minTimeoutMs: number) {
+	/**
+	 * `now` returns monotonic time in milliseconds. If pages can be too large for the link, `isReceivingFrom`
+	 * must tell whether one may still be arriving.
+	 */
+	constructor(now: () => number, minTimeoutMs: number, isReceivingFrom = (_peer: ReplicaId) => false) {
+		this.#isReceivingFrom = isReceivingFrom;
 		this.#now = now;
 		this.#minTimeoutMs = minTimeoutMs;
 	}
@@ -28,7 +33,7 @@ export class TransferSource {
 	 */
 	tryRequest(peer: ReplicaId, position: number): boolean {
 		const active = this.#activePeer;
-		if (active === undefined) return true;
+		if (active === undefined) return !this.#isReceivingFrom(peer);
 		if (active !== peer || position === this.#requested) return false;
 		this.#requested = position;
 		return true;
@@ -48,6 +53,8 @@ export class TransferSource {
 
 	get #activePeer(): ReplicaId | undefined {
 		const source = this.#source;
-		return source && this.#now() - source.pageAtMs <= source.timeoutMs ? source.peer : undefined;
+		if (!source) return undefined;
+		const isRecent = this.#now() - source.pageAtMs <= source.timeoutMs;
+		return isRecent || this.#isReceivingFrom(source.peer) ? source.peer : undefined;
 	}
 }

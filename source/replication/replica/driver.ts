@@ -16,7 +16,7 @@ import type {
 import {assert} from '../../consensus/index.ts';
 import type {DurableLog} from '../journal/durable-log.ts';
 import type {Transport} from '../peers/transport.ts';
-import type {Tagged} from '../wire/messages.ts';
+import {isCoreMessage, type Tagged} from '../wire/messages.ts';
 
 /**
  * The driver's callbacks into the state machine and its clients. `Other` is the type of peer messages that
@@ -101,7 +101,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	receive(from: ReplicaId, messages: readonly (Message<Command> | Other)[]) {
 		const forCore: Message<Command>[] = [];
 		for (const message of messages) {
-			if (!isForCore(message)) this.#callbacks.onPeerMessage(from, message);
+			if (!isCoreMessage(message)) this.#callbacks.onPeerMessage(from, message);
 			else if (message.type === 'request')
 				forCore.push({...message, requests: this.#withoutObsolete(message.requests)});
 			else forCore.push(message);
@@ -130,6 +130,10 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	/** Tells the core that a page of a state transfer has arrived. */
 	onFetchProgress() {
 		this.#handle({type: 'snapshotProgress'});
+	}
+
+	onLinkBusy(peer: ReplicaId, direction: 'from' | 'to', ticks: number) {
+		this.#handle({type: 'linkBusy', peer, direction, ticks});
 	}
 
 	changeVoters(next: Configuration) {
@@ -239,16 +243,3 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		if (toSelf.length > 0) this.#step(this.#messagesInput(id, toSelf));
 	}
 }
-
-const coreMessages: Readonly<Record<Message<unknown>['type'], true>> = {
-	heartbeat: true,
-	prepare: true,
-	promise: true,
-	accept: true,
-	accepted: true,
-	request: true,
-	logRequest: true,
-	logEntries: true,
-	compacted: true,
-};
-const isForCore = <Command>(message: Tagged): message is Message<Command> => message.type in coreMessages;

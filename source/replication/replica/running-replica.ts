@@ -18,6 +18,7 @@ import {DecisionTimer} from '../latency/decision-timer.ts';
 import type {Durations} from '../latency/histogram.ts';
 import {PeerTimings} from '../latency/peer-timings.ts';
 import type {SlowSync} from '../latency/sync-timer.ts';
+import {BusyLinks} from '../peers/busy-links.ts';
 import {FlowControl} from '../peers/flow-control.ts';
 import {MessageBatching} from '../peers/message-batching.ts';
 import {NetworkFaults} from '../peers/network-faults.ts';
@@ -25,7 +26,7 @@ import {PeerTransport} from '../peers/peer-transport.ts';
 import {RetransmissionLimiter} from '../peers/retransmission-limiter.ts';
 import {toCoreOptions} from '../settings.ts';
 import type {Guard, ReplicaSet, StateMachine, TransferChannel} from '../state-machine.ts';
-import type {LibraryMessage, LogHash, PeerMessage, Probe, Tagged} from '../wire/messages.ts';
+import type {LibraryMessage, LogHash, PeerMessage, Probe, Receipt, Tagged} from '../wire/messages.ts';
 import {isLibraryMessage} from '../wire/messages.ts';
 import {createPacketCodec} from '../wire/packet-codec.ts';
 import type {PeerReport} from '../wire/peer-events.ts';
@@ -129,6 +130,7 @@ export class RunningReplica<
 	readonly #handOver: HandOver<PeerMessage<Command, Transfer>>;
 	readonly #flowControl: FlowControl<Command, LibraryMessage | Transfer>;
 	readonly #retransmissions: RetransmissionLimiter<Command>;
+	readonly #busyLinks: BusyLinks<Command>;
 	readonly #driver: ReplicaDriver<Command, LibraryMessage | Transfer>;
 	readonly #checkpoints: Checkpoints<Command>;
 	readonly #reads: LinearizableReads<Command>;
@@ -185,7 +187,19 @@ export class RunningReplica<
 		});
 		this.#handOver = new HandOver(machine, this.faults.wrap(this.peers), () => this.peers.ids);
 		this.#batching = new MessageBatching(this.#handOver, () => this.#twoPeers);
-		this.#flowControl = new FlowControl(this.#batching, protocol.commands, clock.now);
+		this.#busyLinks = new BusyLinks({
+			commands: protocol.commands,
+			heartbeatMs: settings.heartbeatMs,
+			now: clock.now,
+			progress: () => `${core.view} ${core.learner.deliveredSlot}`,
+			send: (to, receipt) => this.#batching.send(to, [receipt]),
+			onBusy: this.guard((peer, direction, ms) =>
+				this.#driver.onLinkBusy(peer, direction, Math.round(ms / settings.tickMs)),
+			),
+		});
+		this.#flowControl = new FlowControl(this.#batching, protocol.commands, clock.now, peer =>
+			this.#busyLinks.isReceivingFrom(peer),
+		);
 		this.#retransmissions = new RetransmissionLimiter({
 			self: id,
 			commands: protocol.commands,
@@ -432,8 +446,16 @@ export class RunningReplica<
 			journalLengths,
 			durableRecords: () => this.#journal.durableRecords,
 			timings: () => this.#peerTimings.report(this.#slowSync),
-			onMessages: this.guard((from, messages) => this.faults.receive(from, messages)),
+			onBytes: this.#lifecycle.guard((peer, count) => {
+				if (!this.faults.isIsolated) this.#busyLinks.onBytes(peer, count);
+			}),
+			onSideEvent: peer => this.#busyLinks.reset(peer),
+			onMessages: this.guard((from, messages) => {
+				this.#busyLinks.onMessages(from, messages);
+				this.faults.receive(from, messages);
+			}),
 			onReport: this.guard((peer, report) => {
+				this.#busyLinks.reset(peer);
 				this.clusterClock.updatePeer(peer, report.time);
 				this.#peerTimings.onReport(peer, report.timings);
 				for (const observer of this.#observers) observer.onPeerReport?.(peer, report);
@@ -520,6 +542,7 @@ export class RunningReplica<
 			this.machine.onTransfer(from, message);
 			this.#onStateChanged();
 		} else if (isProbe(message)) this.#retransmissions.onProbe(from, message);
+		else if (isReceipt(message)) this.#busyLinks.onReceipt(from, message);
 		else if (!isLogHash(message)) this.#reads.onMessage(from, message);
 	}
 
@@ -639,4 +662,5 @@ export class RunningReplica<
 
 const isLogHash = (message: Tagged): message is LogHash => message.type === 'logHash';
 const isProbe = (message: Tagged): message is Probe => message.type === 'ping' || message.type === 'pong';
+const isReceipt = (message: Tagged): message is Receipt => message.type === 'receipt';
 const isHeartbeat = (message: Tagged): message is Heartbeat => message.type === 'heartbeat';

@@ -12,7 +12,7 @@ export type PeerAddress = {
 
 /**
  * Connections between replicas, modeled on socket.io: they carry named events with JSON data, and a server
- * sends to rooms of connections. Authentication and reconnection are left to `PeerTransport`.
+ * sends to rooms of connections. Authentication, keep-alive and reconnection are left to `PeerTransport`.
  */
 export type Network = {
 	/**
@@ -54,6 +54,8 @@ export type DialListener = ConnectionListener & {
 	/** Called when a step of opening the connection begins. */
 	onStep(step: ConnectStep): void;
 	onOpen(): void;
+	/** Called whenever data arrives on the open connection, before any event that it completes. */
+	onBytes(count: number): void;
 	/** Called if the connection could not be opened, or the server sent an invalid frame. */
 	onError(error: DialError): void;
 };

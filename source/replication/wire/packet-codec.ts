@@ -93,6 +93,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'ping':
 			case 'pong':
 				return [type, message.number];
+			case 'receipt':
+				return [type, message.bytes];
 			default:
 				return transfers.encode(sent as Transfer);
 		}
@@ -155,6 +157,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'ping':
 			case 'pong':
 				return row.length === 2 && isCount(one) ? {type, number: one} : undefined;
+			case 'receipt':
+				return row.length === 2 && isCount(one) ? {type, bytes: one} : undefined;
 			default:
 				return transfers.decode(row);
 		}
@@ -201,6 +205,7 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 			case 'acceptedSlot':
 			case 'ping':
 			case 'pong':
+			case 'receipt':
 				return 0;
 			default:
 				return transfers.lengthOf(sent as Transfer);

@@ -1,10 +1,12 @@
 import {once} from 'node:events';
 import type {Server as HttpServer} from 'node:http';
 import type {Socket as TcpSocket} from 'node:net';
+import {TLSSocket} from 'node:tls';
 import type {Server, Socket} from 'socket.io';
 import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
-import {filterFrames} from '../../common/sockets/frame-filter.ts';
+import {filterFrames, maxPingTimeoutMs} from '../../common/sockets/frame-filter.ts';
 import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import {tlsRecordBytes} from '../../common/sockets/tls-records.ts';
 import type {
 	ConnectionListener,
 	DialError,
@@ -63,6 +65,8 @@ export class SocketNetwork implements Network {
 			path: peersPath,
 			maxHttpBufferSize: maxHelloBytes,
 			connectTimeout: connectTimeoutMs,
+			// A ping would wait behind a large frame. `PeerConnection` watches the arriving bytes instead.
+			pingTimeout: maxPingTimeoutMs,
 			// Browsers send an origin; replicas do not.
 			allowRequest: ({headers}, done) => done('replicas only', headers.origin === undefined),
 		});
@@ -84,7 +88,13 @@ export class SocketNetwork implements Network {
 	}
 
 	dial(address: PeerAddress, version: number, listener: DialListener): OutgoingConnection {
-		const socket = dial(address, {path: peersPath, query: {version}, onStep: listener.onStep, maxFrameBytes});
+		const socket = dial(address, {
+			path: peersPath,
+			query: {version},
+			maxFrameBytes,
+			onStep: listener.onStep,
+			onConnected: stream => stream.on('data', (chunk: Buffer) => listener.onBytes(chunk.length)),
+		});
 		socket.on('connect', () => listener.onOpen());
 		socket.on('connect_error', error => listener.onError(toDialError(error)));
 		socket.on('disconnect', () => listener.onClose());
@@ -115,7 +125,9 @@ export class SocketNetwork implements Network {
 			send: (event, data) => void socket.emit(event, data),
 			admit: rooms => {
 				this.#admitted.set(socket, queue);
-				this.#options.onAdmitted?.(socket.request.socket);
+				const {socket: tcp} = socket.request;
+				if (tcp instanceof TLSSocket) tcp.setMaxSendFragment(tlsRecordBytes);
+				this.#options.onAdmitted?.(tcp);
 				void socket.join([...rooms]);
 			},
 			close: () => close(socket),

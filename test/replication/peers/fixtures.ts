@@ -46,6 +46,8 @@ export class TestPeer {
 	readonly freeReservesByReplica = new Map<ReplicaId, number>();
 	/** The last side-channel event from each peer; null once the peer has disconnected. */
 	readonly notes = new Map<ReplicaId, unknown>();
+	/** The bytes that have counted as a sign of life. */
+	receivedBytes = 0;
 	logVersion = firstLogVersion;
 	oldestVersion: number | undefined;
 	supportedVersion = 1;
@@ -127,6 +129,10 @@ export class TestPeer {
 				for (const message of messages) this.received.push({from, message});
 			},
 			onReport: (peer, {freeReserves}) => this.freeReservesByReplica.set(peer, freeReserves),
+			onBytes: (_peer, count) => {
+				this.receivedBytes += count;
+			},
+			onSideEvent() {},
 			onDisconnected: peer => this.disconnected.push(peer),
 			onStorageLost: peer => this.storageLostFor.push(peer),
 			onReleased: () => this.logLines.push('released'),

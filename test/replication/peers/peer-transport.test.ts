@@ -277,6 +277,42 @@ describe('PeerTransport: time limits', () => {
 		expect(server.connectionCount).toBe(1);
 	});
 
+	test.concurrent('reconnects to a peer that sends nothing', async () => {
+		const [zero, one] = await connectPeers(2);
+		for (const tcp of one.connections) tcp.cork();
+		await until(() => zero.connectedPeersHistory.length >= 3, 'a new connection');
+		expect(zero.connectedPeersHistory).toEqual([[1], [], [1]]);
+	});
+
+	test.concurrent('gives a server no time for trickling before the handshake', async () => {
+		const server = await rawServer(socket => {
+			socket.send(openFrame);
+			const timer = setInterval(() => socket.send('4'.repeat(2000), {fin: false}), 100);
+			socket.on('close', () => clearInterval(timer));
+		});
+		const zero = await openAlone(server.port);
+		await RawPeer.authenticate(zero.port, 1);
+		await until(() => server.connectionCount === 2, 'a second attempt');
+		expect(zero.receivedBytes).toBe(0);
+	});
+
+	test.concurrent("counts the bytes of an incomplete message only while the sender's other connection is open", async () => {
+		const welcomed = Promise.withResolvers<WebSocket>();
+		const server = await rawServer(socket => welcome(socket, () => welcomed.resolve(socket)));
+		const zero = await openAlone(server.port);
+		const socket = await welcomed.promise;
+		const {peer} = await RawPeer.authenticate(zero.port, 1);
+		const frame = `42${JSON.stringify(['message', encodePacket([largeAccept(4000)])])}`;
+		socket.send(frame.slice(0, 2000), {fin: false});
+		await until(() => zero.receivedBytes >= 2000);
+		peer.socket.close();
+		await peer.closed();
+		await until(() => zero.connections.size === 0);
+		socket.send(frame.slice(2000));
+		await until(() => zero.received.length === 1);
+		expect(zero.receivedBytes).toBeLessThan(4000);
+	});
+
 	test.concurrent('refuses web pages, other paths and plain HTTP', async () => {
 		const [zero, one] = await connectPeers(2);
 		const page = new RawPeer(zero.port, {origin: 'http://evil.example'});

@@ -42,6 +42,37 @@ describe('RetransmissionLimiter', () => {
 		expect([again(), again()]).toEqual([[0, 2], [0]]);
 	});
 
+	test('holds back small retransmissions once they add up, until the peer answers', () => {
+		const {answer, receiversOf} = createLimiter();
+		const again = () => receiversOf(repeat(accept(1, 900)));
+		expect(Array.from({length: 5}, again).flat()).toEqual(['all', 'all', 'all', 'all', 0]);
+		answer(2);
+		expect([again(), again()]).toEqual([
+			[0, 2],
+			[0, 2],
+		]);
+	});
+
+	test('waits for the vote after a slow probe', () => {
+		const {answer, receiversOf} = createLimiter();
+		const again = () => receiversOf(repeat(accept(1)));
+		for (let count = 0; count < 10; count++) again();
+		answer(2);
+		expect(Array.from({length: 4}, again)).toEqual([[0], [0], [0], [0, 2]]);
+	});
+
+	test('treats a log page with a large value that was sent before as a retransmission', () => {
+		const {answer, receiversOf} = createLimiter();
+		const page = (to: number) =>
+			receiversOf({
+				to,
+				message: {type: 'logEntries', fromSlot: 1, values: [valueWith(10_000)], deliveredSlot: 1},
+			});
+		expect([page(1), page(1), page(2)]).toEqual([[1], [], [2]]);
+		answer(1);
+		expect(page(1)).toEqual([1]);
+	});
+
 	test('does not apply the probe for one proposal to a later one', () => {
 		const {answer, receiversOf} = createLimiter();
 		receiversOf(repeat(accept(1)));

@@ -1,4 +1,4 @@
-import {tlsRecordBytes} from '../../../source/chat/protocol/slow-links.ts';
+import {tlsRecordBytes} from '../../../source/common/sockets/tls-records.ts';
 import type {EventQueue} from '../../../source/simulation/event-queue.ts';
 import type {Bottleneck} from './bottleneck.ts';
 

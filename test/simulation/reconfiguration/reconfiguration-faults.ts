@@ -35,7 +35,7 @@ export class ReconfigurationFaults {
 			},
 			cut: () => this.#isolate(host),
 			'narrow link': () => {
-				this.#simulation.narrowLinksTo(host, 50);
+				this.#simulation.links.narrowAtRandom(host.id, 50);
 				this.#later(() => this.#simulation.links.bandwidths.clear());
 			},
 			reset: () => host.resetConnections(),

@@ -143,7 +143,7 @@ export class ReconfigurationSimulation extends World {
 
 		const laggard = this.random.chance(0.5) ? await this.#buildBacklog() : undefined;
 		this.#heal();
-		if (laggard) this.narrowLinksTo(laggard, backlogBandwidth);
+		if (laggard) this.links.narrowAtRandom(laggard.id, backlogBandwidth);
 		await this.#requireProgress();
 		await this.#requireUpgrade();
 	}
@@ -190,11 +190,6 @@ export class ReconfigurationSimulation extends World {
 		} catch (error) {
 			this.fail(error as Error);
 		}
-	}
-
-	/** Limits the links to a machine to this many bytes per unit of time. */
-	narrowLinksTo({id}: ReplicaHost, bandwidth: number): void {
-		for (const peer of this.ids) this.links.bandwidths.set(`${peer}>${id}`, bandwidth);
 	}
 
 	async #injectFaults(events: number): Promise<void> {
@@ -383,9 +378,8 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
-	 * Cuts one replica off while the others decide large commands. Returns that replica, or undefined if the
-	 * others have no majority without it. It then has to vote on a full batch instead of catching up, which
-	 * `backlogBandwidth` is too low for; see "Guarantees and limitations" in docs/protocol.md.
+	 * Cuts one replica off while the others decide large commands. Returns that replica. If the others have no
+	 * majority without it, it has to vote on full batches instead of catching up.
 	 */
 	async #buildBacklog(): Promise<ReplicaHost | undefined> {
 		const {links, replicas, random} = this;
@@ -394,13 +388,12 @@ export class ReconfigurationSimulation extends World {
 		this.#endFaults();
 		links.isolate(laggard.id);
 		await this.advance(200);
-		const firstLength = this.history.commands.length;
-		const lastLength = firstLength + backlogCommands;
+		const lastLength = this.history.commands.length + backlogCommands;
 		for (let count = 0; count < backlogCommands; count++)
 			if (writer.status) void this.#submit(writer, this.#newCommand(writer, true));
 		const end = this.eventQueue.now + healingUnits / 10;
 		while (this.history.commands.length < lastLength && this.eventQueue.now < end) await this.advance(20);
-		return this.history.commands.length > firstLength ? laggard : undefined;
+		return laggard;
 	}
 
 	#endFaults(): void {

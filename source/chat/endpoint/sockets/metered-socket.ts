@@ -1,8 +1,9 @@
 import {TLSSocket} from 'node:tls';
 import type {Socket} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
+import {tlsRecordBytes} from '../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
-import {keepAliveMs, minBytesPerMs, tlsRecordBytes} from '../../protocol/slow-links.ts';
+import {keepAliveMs, minBytesPerMs} from '../../protocol/slow-links.ts';
 import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
 import {type EngineConnection, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 
