@@ -13,6 +13,7 @@ export type Suite = 'fast' | 'slow' | 'nightly';
  */
 export const slowFiles: readonly string[] = [
 	'demo/scenarios.test.ts',
+	'simulation/directed-runs.test.ts',
 	'cli/end-to-end.test.ts',
 	'demo/assignment.test.ts',
 	'cli/tui/screen.e2e.test.ts',
@@ -45,7 +46,6 @@ export const slowFiles: readonly string[] = [
 	'simulation/slow-links.test.ts',
 	'node/members.test.ts',
 	'chat/log/power-cuts.test.ts',
-	'simulation/directed-runs.test.ts',
 	'model-checking/model-checker.test.ts',
 	// Last, because its threads use every core that the other files have left.
 	'simulation/simulation.test.ts',

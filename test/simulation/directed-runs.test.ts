@@ -1,9 +1,12 @@
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {directedRuns, runDirected} from './directed-runs.ts';
 import {runInterruptedHandOver} from './reconfiguration/interrupted-hand-over.ts';
 
 /** Set `RUN_SEEDS=10` to try more seeds, for example after a change to the core. */
 const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);
+
+// The runs with twenty clients need over half a minute of CPU time, which a busy machine multiplies.
+jest.setTimeout(600_000);
 
 describe('directed runs', () => {
 	for (const run of directedRuns) {

@@ -30,7 +30,7 @@ describe('simulate', () => {
 			report.coverage['three views were reported for one slot, the highest two with different values'],
 		).toBeGreaterThanOrEqual(elections.runs / 2);
 		expect(report.ok).toBe(true);
-	}, 1_200_000);
+	}, 2_400_000);
 
 	test('lists what a small campaign did not cover', async () => {
 		const {ok, missing} = await campaign({seed, runs: 1});
