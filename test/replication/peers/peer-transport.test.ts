@@ -287,6 +287,7 @@ describe('PeerTransport: time limits', () => {
 	test.concurrent('gives a server no time for trickling before the handshake', async () => {
 		const server = await rawServer(socket => {
 			socket.send(openFrame);
+			socket.send('40{"sid":"x"}');
 			const timer = setInterval(() => socket.send('4'.repeat(2000), {fin: false}), 100);
 			socket.on('close', () => clearInterval(timer));
 		});
