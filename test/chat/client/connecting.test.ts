@@ -103,9 +103,9 @@ describe('HTTPS_PROXY', () => {
 
 	/** Starts and selects a proxy that takes every name for this machine. Returns each request's credentials. */
 	async function startProxy(status: number | 'silent', prefix = 'http://') {
-		const requests: Array<string | undefined> = [];
+		const requests: string[] = [];
 		const proxy = createHttpServer().on('connect', ({url, headers}, client) => {
-			requests.push(headers['proxy-authorization']);
+			requests.push(headers['proxy-authorization'] ?? 'none');
 			if (status !== 'silent') client.write(`HTTP/1.1 ${status} Status\r\n\r\n`);
 			if (status === 200)
 				pipeline(client, connect(Number(url!.split(':')[1]), '127.0.0.1'), client, () => {});
@@ -115,8 +115,8 @@ describe('HTTPS_PROXY', () => {
 	}
 
 	test.each([
-		['http://', undefined],
-		['', undefined],
+		['http://', 'none'],
+		['', 'none'],
 		['http://ann:p%40ss@', `Basic ${btoa('ann:p@ss')}`],
 	])('a client connects through the proxy at %shost:port', async (prefix, credentials) => {
 		replaceResolver(() => failLookup('ENOTFOUND'));
@@ -163,6 +163,6 @@ describe('HTTPS_PROXY', () => {
 		expect(await attempt({host: 'localhost'})).toBe('welcome');
 		setVariable('NO_PROXY', '.invalid');
 		expect(await attempt()).toBe('welcome');
-		expect(requests).toEqual([]);
+		expect(requests).toHaveLength(0);
 	});
 });
