@@ -5,6 +5,7 @@ import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
 import {type ConnectStep, withProxyProblem} from '../../common/sockets/connect-steps.ts';
 import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
+import {connectWithProxy} from '../../common/sockets/proxy.ts';
 import {tlsRecordBytes} from '../../common/sockets/tls-records.ts';
 import {explainDialProblem} from '../advice.ts';
 import {paths} from '../protocol/events.ts';
@@ -34,7 +35,7 @@ export const systemClientEnvironment: ClientEnvironment = {
 			path: paths.clients,
 			query,
 			maxFrameBytes,
-			usesProxy: true,
+			connect: connectWithProxy,
 			onStep,
 			onConnected: stream => watch(stream, onBytes),
 		});

@@ -9,7 +9,6 @@ import {type ConnectControl, connectDirectly, startTls} from './connect.ts';
 import {type ConnectStep, describeStall} from './connect-steps.ts';
 import {pinOf} from './key-pin.ts';
 import {parser} from './packet-parser.ts';
-import {connectWithProxy} from './proxy.ts';
 
 export type DialAddress = Address & {
 	/**
@@ -24,8 +23,8 @@ type DialOptions = {
 	readonly query: Readonly<Record<string, string | number>>;
 	/** The maximum size of a frame from the server. A longer one closes the connection. */
 	readonly maxFrameBytes: number;
-	/** Whether to honor `HTTPS_PROXY`. Default: false. */
-	readonly usesProxy?: boolean;
+	/** Opens the TCP connection. Default: `connectDirectly`. */
+	readonly connect?: typeof connectDirectly;
 	/** Called when a step begins, but not before `dial` returns. Timeouts are left to the caller. */
 	onStep(step: ConnectStep): void;
 	/** Called with the underlying TCP or TLS socket once socket.io has connected. */
@@ -35,14 +34,14 @@ type DialOptions = {
 /** Opens a socket.io connection over a WebSocket. It never reconnects. */
 export function dial(
 	{certificate, ...address}: DialAddress,
-	{path, query, maxFrameBytes, usesProxy, onStep, onConnected}: DialOptions,
+	{path, query, maxFrameBytes, connect = connectDirectly, onStep, onConnected}: DialOptions,
 ): Socket {
 	const agent = certificate === undefined ? new HttpAgent() : new HttpsAgent();
 	const attempt = new AbortController();
 	const control = {signal: attempt.signal, onStep};
 	const open = async () => {
 		attempt.signal.throwIfAborted();
-		const tcp = await (usesProxy ? connectWithProxy : connectDirectly)(address, control);
+		const tcp = await connect(address, control);
 		const stream =
 			certificate === undefined ? tcp : await startPinnedTls(tcp, address.host, certificate, control);
 		onStep({name: 'handshake'});
