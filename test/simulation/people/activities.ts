@@ -139,9 +139,10 @@ async function redact(community: Community, _seat: Seat, random: Random): Promis
 	if (entry) await community.redact(entry);
 }
 
-/** Stops a terminal from reading, or silently cuts it off from some replicas, for a while. */
+/** Stops a terminal from reading, narrows its link, or silently cuts it off from some replicas, for a while. */
 function disturb({simulation}: Community, {terminal: {host}}: Seat, random: Random): void {
 	if (random.chance(0.6)) host.stopReading();
+	else if (random.chance(0.3)) random.pick([host.uplink, host.downlink]).kilobitsPerSecond = 16;
 	else host.cut(simulation.ids.filter(() => random.chance(0.7)));
 	scheduleFault(simulation, random.between(50, random.pick([300, 1000])), () => host.heal());
 }
