@@ -617,8 +617,8 @@ const peopleMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/endpoint/subscriptions.ts', [
 		'a page of history includes the private messages of others',
 		'simulation people',
-		'\t\t\tmessages: messagesFor(subscriber, messages),\n',
-		'\t\t\tmessages,\n',
+		'{...range, messages: messagesFor(subscriber, range.messages)}',
+		'range',
 	]),
 	...mutantsOf('source/chat/client/requests-in-flight.ts', [
 		'a gateway subscribes before it has attached its people',

@@ -9,7 +9,8 @@ import {hostOf} from '../simulation/faulty-links.ts';
 import {JoinNetwork} from '../simulation/reconfiguration/join-channel.ts';
 import {SimulatedMachine} from '../simulation/simulated-machine.ts';
 import {defaultSettings, toLibrarySettings} from '../simulation/simulation.ts';
-import {msPerUnit, World} from '../simulation/world.ts';
+import {msPerUnit} from '../simulation/time-units.ts';
+import {World} from '../simulation/world.ts';
 
 type Options = Partial<NodeOptions<unknown, unknown, unknown>>;
 

@@ -9,7 +9,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {noFaults} from './fault-kinds.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation, type SimulationOptions} from './simulation.ts';
-import {msPerUnit, tickMs} from './world.ts';
+import {msPerUnit, tickMs} from './time-units.ts';
 
 /** The timeouts of production, in ticks of the simulator. */
 const timeouts = {heartbeatTicks: 2, suspicionTimeoutTicks: 20, staggerTicks: 6, holeTimeoutTicks: 60};

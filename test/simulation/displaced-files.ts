@@ -1,7 +1,7 @@
 import {InvariantViolation} from './invariant-checker.ts';
 import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
-import {msPerUnit} from './world.ts';
+import {msPerUnit} from './time-units.ts';
 
 const neededFiles = /\/(meta|chat\.log|redactions|\d+\.segment)$/;
 const repairMs = 30_000;

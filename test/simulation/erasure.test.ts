@@ -3,7 +3,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {noFaults} from './fault-kinds.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
-import {msPerUnit} from './world.ts';
+import {msPerUnit} from './time-units.ts';
 
 const second = 1000 / msPerUnit;
 const password = 'hunter2';

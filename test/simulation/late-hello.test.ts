@@ -3,7 +3,7 @@ import {noFaults} from './fault-kinds.ts';
 import {hostOf} from './faulty-links.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
-import {msPerUnit} from './world.ts';
+import {msPerUnit} from './time-units.ts';
 
 const second = 1000 / msPerUnit;
 /** Of the events of a handshake and the reports, only a hello is longer than this. */

@@ -1,7 +1,8 @@
 import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
 import {hostOf} from './faulty-links.ts';
-import {tickMs, type World} from './world.ts';
+import {tickMs} from './time-units.ts';
+import type {World} from './world.ts';
 
 /**
  * Options for a crash. In a power cut only synced data is sure to survive, and `damage` may corrupt even

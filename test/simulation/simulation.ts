@@ -17,7 +17,8 @@ import {ReplicaMachine} from './replica-machine.ts';
 import {decodePacket} from './running-chat-replica.ts';
 import type {SimulatedClient} from './simulated-client.ts';
 import type {Crash} from './simulated-machine.ts';
-import {tickMs, World} from './world.ts';
+import {tickMs} from './time-units.ts';
+import {World} from './world.ts';
 
 /** The options that all replicas of a simulation share. */
 export type Settings = Omit<ReplicaOptions, 'id' | 'storageId' | 'skipSlots'>;

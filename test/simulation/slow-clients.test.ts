@@ -8,7 +8,7 @@ import type {Destination} from '../../source/chat/state/types.ts';
 import {noFaults} from './fault-kinds.ts';
 import {clusterSecret} from './founding.ts';
 import {Simulation} from './simulation.ts';
-import {msPerUnit} from './world.ts';
+import {msPerUnit} from './time-units.ts';
 
 const longText = 'x'.repeat(3900);
 const fast = Number.POSITIVE_INFINITY;

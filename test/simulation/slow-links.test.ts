@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import type {RunningNode} from '../../source/node/running-node.ts';
 import {defaultSettings, type Settings} from '../../source/replication/settings.ts';
 import {addressOf, SimulatedNodes} from '../node/simulated-nodes.ts';
-import {msPerUnit} from './world.ts';
+import {msPerUnit} from './time-units.ts';
 
 /** Takes 20 s at 64 kbit/s, which is longer than the keep-alive and the longest suspicion timeout. */
 const largeCommand = 'x'.repeat(160_000);

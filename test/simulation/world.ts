@@ -5,13 +5,9 @@ import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
 import {SimulatedClientNetwork} from './client-network/simulated-client-network.ts';
 import type {FaultProfile} from './fault-kinds.ts';
 import {FaultyLinks} from './faulty-links.ts';
+import {msPerUnit} from './time-units.ts';
 import {Trace} from './trace.ts';
 
-/**
- * Milliseconds per time unit. A tick takes 50 ms, so that even a short run reaches timers that last seconds.
- */
-export const msPerUnit = 5;
-export const tickMs = unitsPerTick * msPerUnit;
 /** Wall-clock time at the start of a simulation, in Unix milliseconds. */
 const startTimeMs = 1_790_000_000_000;
 

@@ -164,7 +164,7 @@ describe('a data directory of log version 18', () => {
 		const {chat} = await startStorage((await restoreFrom(copyBackup('data-18'))).dataDirectory, 0);
 		// The invitation was valid for only a week, so it is not redeemed here.
 		expect(chat.members.state().invitations.filter(({usedBy}) => usedBy === null)).toMatchObject([
-			{access: 'write', name: {text: 'emma'}},
+			{access: 'write', name: {nick: 'emma'}},
 		]);
 	});
 

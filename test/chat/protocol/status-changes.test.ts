@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import * as fc from 'fast-check';
+import fc from 'fast-check';
 import {changesBetween, withChanges} from '../../../source/chat/protocol/status-changes.ts';
 
 describe('withChanges', () => {

@@ -12,7 +12,7 @@ import {SimulatedNodes} from '../../node/simulated-nodes.ts';
 import {noFaults} from '../../simulation/fault-kinds.ts';
 import {SimulatedClient} from '../../simulation/simulated-client.ts';
 import {Simulation} from '../../simulation/simulation.ts';
-import {msPerUnit} from '../../simulation/world.ts';
+import {msPerUnit} from '../../simulation/time-units.ts';
 
 const second = 1000 / msPerUnit;
 

@@ -1,4 +1,4 @@
-import {msPerUnit} from '../world.ts';
+import {msPerUnit} from '../time-units.ts';
 
 /** One direction of a host's link, which all of its connections share. */
 export class Bottleneck {
