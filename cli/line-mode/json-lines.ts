@@ -31,7 +31,7 @@ export const toJsonMessage = ({
 	...(target?.readers && {private: true}),
 	...(target?.isTopic && {topic: true}),
 	...(target?.isNotice && {notice: true}),
-	...(target?.reference?.kind === 'reply' && {replyTo: target.reference?.position}),
+	...(target?.reference?.kind === 'reply' && {replyTo: target.reference.position}),
 	...(lastEdit && {edited: true}),
 	...(isDeleted && {deleted: true}),
 	...(reactions && {reactions: reactions.map(({emoji, nick}) => ({emoji, nick}))}),
@@ -41,7 +41,7 @@ export const toJsonMessage = ({
 export function toJsonEvent(message: ShownMessage): object {
 	const {at, nick, position, room, target, text} = message;
 	const reference = target?.reference;
-	const amendment = {position, message: reference.position, nick, at, room};
+	const amendment = {position, message: reference?.position, nick, at, room};
 	switch (reference?.kind) {
 		case undefined:
 		case 'reply':
