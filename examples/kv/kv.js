@@ -9,7 +9,7 @@ const [port, entry] = process.argv.slice(2);
 const addressOf = httpPort => `127.0.0.1:${Number(httpPort) + 1000}`;
 
 let entries = new Map();
-/** The open watches. Each has a key, a response, and the slot as of which it has read the key's value. */
+/** The open watches. Each has a key, a response, the last value sent, and the slot at which it read the key. */
 const watches = new Set();
 
 const node = await startNode({
@@ -36,14 +36,17 @@ const node = await startNode({
 });
 
 /** Sends a value as a line of JSON, and drops a client that has fallen a megabyte behind. */
-function send({response}, value) {
+function send(watch, value) {
+	const {response} = watch;
+	watch.value = value;
 	if (response.writableLength > 1_000_000) response.destroy();
 	else response.write(`${JSON.stringify(value)}\n`);
 }
 
 function sendCurrentValue(watch) {
 	watch.slot = node.status().slot;
-	send(watch, entries.get(watch.key) ?? null);
+	const value = entries.get(watch.key) ?? null;
+	if (value !== watch.value) send(watch, value);
 }
 
 function startWatch(key, response) {
