@@ -57,8 +57,10 @@ test('replicas and clients work with a log whose older messages were dropped', a
 		end: 702,
 		messages: [{position: 701}, {position: 702}],
 	});
-	await last.store.loadHistory(951, -1);
-	expect(last.store.getSnapshot().entries.some(isUnloaded)).toBe(false);
+	// How much one call loads depends on the speed of the link.
+	const gap = () => last.store.getSnapshot().entries.find(isUnloaded);
+	for (let calls = 0; calls < 20 && gap(); calls++) await last.store.loadHistory(gap()!.position + 1, -1);
+	expect(gap()).toBeUndefined();
 
 	// One replica starts without its snapshot, and another one without any files.
 	await cluster.runLoad(700);

@@ -48,7 +48,7 @@ test('can be decoded from a status, and invalid summaries are refused', () => {
 	const status = statusOf(1, {slotStates});
 	expect(serverDecoders.status(JSON.parse(JSON.stringify(status)))).toEqual(status);
 	for (const wrong of [
-		{...slotStates, states: 'X'},
+		{...slotStates, states: '\u001b'},
 		{...slotStates, from: 0},
 		{...slotStates, views: [-2]},
 		{...slotStates, states: 'E'.repeat(1001)},
