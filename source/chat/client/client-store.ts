@@ -155,6 +155,8 @@ export class ClientStore extends Store<ClientSnapshot> {
 	};
 	#serviceState: ServiceState | null = null;
 	#hasFaultInjection = false;
+	/** The presence list as received, and the same list under the current nicks. */
+	#announced: readonly Presence[] = [];
 	#people: readonly Presence[] | null = null;
 	#hasAllPeople = false;
 	#members: readonly string[] = [];
@@ -330,8 +332,11 @@ export class ClientStore extends Store<ClientSnapshot> {
 	 */
 	setPeople({people, isComplete}: PeopleList): void {
 		const nicks = new Set(people.map(({nick}) => this.#renames.nickOf(nick)));
-		const missing = isComplete ? [] : (this.#people ?? []).filter(({nick}) => !nicks.has(nick));
-		this.#people = this.#renames.presenceOf([...people, ...missing]);
+		const missing = isComplete
+			? []
+			: this.#announced.filter(({nick}) => !nicks.has(this.#renames.nickOf(nick)));
+		this.#announced = [...people, ...missing];
+		this.#people = this.#renames.presenceOf(this.#announced);
 		this.#hasAllPeople ||= isComplete;
 		this.notifySoon();
 	}
@@ -356,7 +361,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		if (roster.slot < this.#renames.slot) return;
 		this.#renames = new Renames(roster);
 		this.#members = roster.members.toSorted((one, other) => one.localeCompare(other));
-		this.#people &&= this.#renames.presenceOf(this.#people);
+		this.#people &&= this.#renames.presenceOf(this.#announced);
 		this.notifySoon();
 	}
 

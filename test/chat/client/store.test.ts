@@ -231,3 +231,11 @@ describe('ClientStore', () => {
 		expect(nicksAfter('bc', true)).toEqual(['bc', true]);
 	});
 });
+
+test('ClientStore does not show the new owner of a name under the nick of its previous owner', () => {
+	const store = new ClientStore();
+	store.setRoster({slot: 1, members: [], people: [{person: 'b0b', nick: 'robert', formerNicks: ['bob']}]});
+	store.setPeople({people: [{nick: 'bob', rooms: [], away: null}], isComplete: true});
+	store.setRoster({slot: 2, members: [], people: []});
+	expect(store.getSnapshot().people).toMatchObject([{nick: 'bob'}]);
+});
