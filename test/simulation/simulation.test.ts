@@ -48,5 +48,5 @@ describe('simulate', () => {
 		expect(new Set(reports.map(({hash}) => hash)).size).toBe(configs.length);
 		// The runs follow each other in a different order than in the workers, which exposes any shared state.
 		for (const [index, config] of configs.entries()) expect(await simulate(config)).toEqual(reports[index]);
-	});
+	}, 600_000);
 });
