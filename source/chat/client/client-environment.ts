@@ -12,7 +12,7 @@ export type ClientEnvironment = Pick<Host, 'clock' | 'random' | 'randomBytes'> &
 	dial(address: ReplicaAddress, query: DialQuery, listener: ChannelListener): Channel;
 };
 
-/** What a client tells a replica before the handshake. */
+/** The parameters that a client sends to a replica before the handshake. */
 export type DialQuery = {
 	/** The protocol version. */
 	readonly version: number;

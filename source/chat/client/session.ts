@@ -65,7 +65,7 @@ export type SessionClient = {
 	readonly store: ClientStore;
 };
 
-/** What a user has asked of a session. Each operation takes as many requests as it needs, possibly none. */
+/** An operation that a user has asked of a session. It takes as many requests as it needs, possibly none. */
 type Operation = MessageOperation | ControlOperation;
 
 type MessageOperation = {

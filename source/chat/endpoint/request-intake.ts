@@ -85,7 +85,7 @@ const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
  */
 const lookupBytes = 2048;
 /**
- * What removing a device costs a member's device, in seconds of its budget for removals. A burst of 32 takes
+ * The cost of a removal to a member's device, in seconds of its budget for removals. A burst of 32 takes
  * less room in the log than was charged for linking that device.
  */
 const removalSeconds = 32;

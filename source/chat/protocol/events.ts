@@ -138,7 +138,7 @@ export type OperatorCommand = Without<Exclude<AdminRequest, FaultRequest>, 'by'>
 export const isOperatorCommand = (command: FaultCommand | OperatorCommand): command is OperatorCommand =>
 	operatorKinds.some(kind => kind === command.kind);
 export type CommandResult = FromServer['commandResult'];
-/** Who has access to a chat, or can get it. Only operators may see this. */
+/** The members and open invitations of a chat. Only operators may see them. */
 export type MemberList = InferOutput<typeof memberList>;
 /** An invitation that can still be used. */
 export type OpenInvitation = MemberList['invitations'][number];

@@ -15,7 +15,7 @@ import {
 	view,
 } from './schema-parts.ts';
 
-// What a replica reports about itself. The table in schemas.ts says which events carry these reports.
+// The schemas of a replica's reports about itself. The table in schemas.ts says which events carry them.
 
 const slowSync = {ms: count, isRunning: v.boolean()};
 

@@ -181,7 +181,7 @@ const listedMember = object({
 const openInvitation = object({
 	/** The invited name or, for a link, the nick of its person. */
 	name: v.nullable(checkedName),
-	/** What it admits: a member, readers, a gateway, a person's next device, or one after losing all. */
+	/** The kind of invitation: for a member, readers, a gateway, a further device, or a recovery. */
 	kind: knownName(['write', 'read', 'gateway', 'link', 'recovery']),
 	/** In Unix milliseconds. */
 	expiresAt: count,

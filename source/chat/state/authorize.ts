@@ -4,7 +4,7 @@ import type {Denial, Opener} from './types.ts';
 /** How many new nicks a person can take after their first. A recovery restarts the count. */
 export const maxRenames = 7;
 
-/** Who is behind a device's request. */
+/** The sender of a request, as the replicated state knows them. */
 export type Asker =
 	| {readonly kind: 'removed'}
 	| {

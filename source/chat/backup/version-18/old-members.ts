@@ -18,7 +18,7 @@ type Link = Devices['links'][number];
 type Validity = Pick<Link, 'madeAt' | 'validForMs' | 'usedBy'>;
 type Invitation = Validity & {access: 'write' | 'read' | 'gateway'; nameKey: string};
 
-/** What a session was opened with. */
+/** The parameters with which a session was opened. */
 export type OldRights = Pick<OldOpening, 'device' | 'isTrusted' | 'nameKey'> & {readonly person: string};
 
 /**
