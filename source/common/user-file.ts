@@ -1,0 +1,78 @@
+import {
+	closeSync,
+	fsyncSync,
+	linkSync,
+	lstatSync,
+	mkdirSync,
+	openSync,
+	readlinkSync,
+	realpathSync,
+	renameSync,
+	rmSync,
+	writeFileSync,
+} from 'node:fs';
+import {dirname, resolve} from 'node:path';
+import {codeOf} from './system-errors.ts';
+
+type WriteOptions = {
+	/** Whether the text must survive a power failure, and not only a crash. Defaults to true. */
+	readonly flush?: boolean;
+	/** Leaves an existing file unchanged, even one that another process creates at the same time. */
+	readonly keepExisting?: boolean;
+};
+
+/**
+ * Atomically replaces one of the user's files, or the target of a symbolic link in its place. The file and any
+ * new directories are private. The write is synchronous, because the process may be killed soon after its
+ * terminal closes. Throws the system's error.
+ */
+export function writeUserFile(
+	path: string,
+	text: string,
+	{flush = true, keepExisting = false}: WriteOptions = {},
+): void {
+	const target = followLinks(path);
+	const temporary = `${target}.${process.pid}`;
+	createUserDirectory(dirname(target));
+	try {
+		writeFileSync(temporary, text, {mode: 0o600, flush});
+		(keepExisting ? linkSync : renameSync)(temporary, target);
+	} catch (error) {
+		if (!keepExisting || codeOf(error) !== 'EEXIST') throw error;
+	} finally {
+		rmSync(temporary, {force: true});
+	}
+
+	if (flush) flushDirectory(dirname(target));
+}
+
+/** Creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */
+export function createUserDirectory(path: string): void {
+	if (lstatSync(path, {throwIfNoEntry: false})) return;
+	createUserDirectory(dirname(path));
+	try {
+		mkdirSync(path, 0o700);
+	} catch (error) {
+		if (codeOf(error) !== 'EEXIST') throw error;
+	}
+}
+
+/** Resolves symbolic links, including one whose target does not exist yet. */
+export function followLinks(path: string): string {
+	if (!lstatSync(path, {throwIfNoEntry: false})?.isSymbolicLink()) return path;
+	try {
+		return realpathSync(path);
+	} catch (error) {
+		if (codeOf(error) !== 'ENOENT') throw error;
+		return followLinks(resolve(realpathSync(dirname(path)), readlinkSync(path)));
+	}
+}
+
+function flushDirectory(path: string): void {
+	const directory = openSync(path, 'r');
+	try {
+		fsyncSync(directory);
+	} finally {
+		closeSync(directory);
+	}
+}
