@@ -87,7 +87,7 @@ export class Page {
 				ownsReplicas: false,
 				startupStatus: null,
 			},
-			initialState: initialUiState({nick, view, theme, inputHistory: []}),
+			initialState: initialUiState({nick, view, theme}),
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;

@@ -17,7 +17,6 @@ import {startLoad} from '../../source/load/load-generator.ts';
 import type {RunningLoad} from '../../source/load/running-load.ts';
 import {replicaOf, undecidedMessages} from '../../source/screen/cluster-view.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';
-import {historyEntryOf} from '../../source/screen/input-history.ts';
 import type {HistorySearch} from '../../source/screen/message-search.ts';
 import {maxSlotMessages} from '../../source/screen/panes/log-grid.ts';
 import {type OuterEffect, ScreenController} from '../../source/screen/screen-controller.ts';
@@ -47,7 +46,6 @@ import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {ConversationFile} from './conversation-file.ts';
 import {searchHistory} from './history-search.ts';
-import {InputHistory} from './input-history-file.ts';
 import {NotifierRunner} from './notifier.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
@@ -99,7 +97,6 @@ export class Application {
 	readonly #options: TuiOptions;
 	readonly #client: Client;
 	readonly #monitor: Monitor;
-	readonly #inputHistory = new InputHistory();
 	readonly #settingsFile = new SettingsFile();
 	readonly #notifier = new NotifierRunner(line => this.#screen?.dispatch(outcome(false, line)));
 	readonly #conversationFile: ConversationFile;
@@ -172,7 +169,6 @@ export class Application {
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && isOnOneMachine(cluster);
 		const saved = this.#settingsFile.read();
 		const chatView = isMember ? 'chat' : (saved.chatView ?? 'split');
-		const inputHistory = await this.#inputHistory.read();
 		const screen = new ScreenController({
 			client: this.#client.store,
 			monitor: this.#monitor.store,
@@ -191,7 +187,6 @@ export class Application {
 			},
 			initialState: {
 				...initialUiState({
-					inputHistory,
 					...this.#conversationFile.read(),
 					nick: this.#session.nick,
 					view: initialView === 'chat' ? chatView : initialView,
@@ -314,9 +309,6 @@ export class Application {
 		this.#notifier.close();
 		this.#saveConversations();
 		const {sawDivergence} = screen.state;
-		// Save unsent drafts to the input history for the next start.
-		for (const {line} of conversationsAfterLeaving(screen.state, screen.input))
-			if (line.text !== '') this.#inputHistory.add(historyEntryOf(line));
 		await this.#terminal?.close();
 		this.#publishReadMarks(screen);
 		for (const {text} of undecidedMessages(this.#client.store.getSnapshot()))
@@ -325,7 +317,6 @@ export class Application {
 		this.#client.close('quit before it was acknowledged: it may or may not be in the chat');
 		this.#monitor.close();
 		this.#adminClient?.close();
-		await this.#inputHistory.close();
 	}
 
 	/** Passes the user's names and devices to the screen. */
@@ -389,10 +380,8 @@ export class Application {
 				return;
 			case 'forget':
 				return store.forget(effect.key);
-			case 'saveInput':
-				return this.#inputHistory.add(effect.text);
 			case 'edit':
-				return this.#lendTerminal(() => openInEditor(effect.text));
+				return this.#lendTerminal(() => openInEditor(effect));
 			case 'demo':
 				return this.#lendTerminal(() => presentDemo(effect.scenario, this.#options));
 			case 'save':

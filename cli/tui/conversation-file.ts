@@ -7,17 +7,59 @@ import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
 import {createPrivateDirectory} from '../../source/replication/index.ts';
-import {emptyLine, type Line, sanitizeInput} from '../../source/screen/line-editor.ts';
+import {emptyLine, sanitizeInput} from '../../source/screen/line-editor.ts';
 import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
 import {statePathOf} from '../cluster/state-file.ts';
 
-const mentionsSchema = v.array(v.object({position: v.number(), since: v.number(), author: v.string()}));
+const count = v.custom<number>(isCount);
+const inputText = v.pipe(v.string(), v.transform(sanitizeInput));
 
-type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition'> &
-	Partial<Pick<UiState, 'devices'>>;
+const conversationSchema = v.pipe(
+	v.object({
+		name: v.pipe(
+			v.string(),
+			v.check(name => roomPattern.test(name.replace(/^@/, '#'))),
+		),
+		isJoined: v.boolean(),
+		unreadCount: count,
+		mentions: v.array(v.object({position: count, since: count, author: v.string()})),
+		firstUnread: v.nullable(count),
+		inputHistory: v.optional(v.array(inputText), []),
+		draft: inputText,
+		reference: v.nullable(v.object({kind: v.picklist(['reply', 'edit']), position: count})),
+		isPasted: v.boolean(),
+	}),
+	v.transform(
+		({draft, reference, isPasted, ...saved}): Conversation => ({
+			...newConversation(saved.name),
+			...saved,
+			line: {...emptyLine, text: draft, cursor: draft.length, reference, isPasted},
+		}),
+	),
+);
+
+const savedSchema = v.pipe(
+	v.object({
+		position: count,
+		devices: v.optional(v.unknown()),
+		notifyLevels: v.optional(v.array(v.tuple([v.string(), v.picklist(notifyLevels)])), []),
+		conversations: v.array(conversationSchema),
+	}),
+	v.check(({conversations}) => conversations[0]?.name === mainRoom),
+	v.transform(
+		(saved): SavedConversations => ({
+			conversations: saved.conversations,
+			countedPosition: saved.position,
+			devices: decodeDevices(saved.devices) ?? null,
+			notifyLevels: new Map(saved.notifyLevels),
+		}),
+	),
+);
+
+type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition' | 'devices' | 'notifyLevels'>;
 
 /**
- * Persists open conversations, drafts and unread counts across restarts, and the user's devices, so that
+ * Persists open conversations with their drafts, history and unread counts, and the user's devices, so that
  * changes to them are reported at the next start. I/O errors are ignored.
  */
 export class ConversationFile {
@@ -35,16 +77,7 @@ export class ConversationFile {
 	/** Returns the saved state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
 		try {
-			const {position, conversations, devices} = JSON.parse(readFileSync(this.path, 'utf8')) as {
-				readonly position?: unknown;
-				readonly conversations?: unknown;
-				readonly devices?: unknown;
-			};
-			if (!isCount(position) || !Array.isArray(conversations)) return undefined;
-			const decoded = conversations.flatMap(decode);
-			if (decoded[0]?.name !== mainRoom) return undefined;
-			const known = decodeDevices(devices);
-			return {conversations: decoded, countedPosition: position, ...(known && {devices: known})};
+			return v.parse(savedSchema, JSON.parse(readFileSync(this.path, 'utf8')));
 		} catch {
 			return undefined;
 		}
@@ -59,18 +92,20 @@ export class ConversationFile {
 		countedPosition,
 		devices,
 		lastPosition,
+		notifyLevels: levels,
 	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
 		const text = JSON.stringify({
 			position: countedPosition ?? lastPosition,
 			devices,
+			notifyLevels: [...levels],
 			conversations: conversations.map(
-				({name, unreadCount, mentions, isJoined, firstUnread, notifyLevel, line}) => ({
+				({name, unreadCount, mentions, isJoined, firstUnread, inputHistory, line}) => ({
 					name,
 					isJoined,
 					unreadCount,
 					mentions,
 					firstUnread,
-					notifyLevel,
+					inputHistory,
 					draft: line.lastEdit === 'refused' ? '' : line.text,
 					reference: line.reference,
 					isPasted: line.isPasted,
@@ -84,34 +119,4 @@ export class ConversationFile {
 			this.#written = text;
 		} catch {}
 	}
-}
-
-function decode(value: unknown): readonly Conversation[] {
-	const {name, unreadCount, mentions, isJoined, firstUnread, notifyLevel, draft, reference, isPasted} = {
-		...(value as object),
-	} as Partial<Record<keyof Conversation | keyof Line | 'draft', unknown>>;
-	if (typeof name !== 'string' || !roomPattern.test(name.replace(/^@/, '#'))) return [];
-	const text = typeof draft === 'string' ? sanitizeInput(draft) : '';
-	return [
-		{
-			...newConversation(name),
-			unreadCount: isCount(unreadCount) ? unreadCount : 0,
-			mentions: v.is(mentionsSchema, mentions) ? mentions : [],
-			isJoined: isJoined !== false,
-			firstUnread: isCount(firstUnread) ? firstUnread : null,
-			notifyLevel: notifyLevels.find(level => level === notifyLevel) ?? 'mentions',
-			line: {
-				...emptyLine,
-				text,
-				cursor: text.length,
-				reference: decodeReference(reference),
-				isPasted: isPasted === true,
-			},
-		},
-	];
-}
-
-function decodeReference(value: unknown): Line['reference'] {
-	const {kind, position} = {...(value as object)} as Partial<Record<'kind' | 'position', unknown>>;
-	return (kind === 'reply' || kind === 'edit') && isCount(position) ? {kind, position} : null;
 }

@@ -82,7 +82,7 @@ export class DemoScreen implements Presenter, Screen {
 				startAdvice: '',
 			},
 			initialState: {
-				...initialUiState({nick: '', view: 'monitor', theme, inputHistory: []}),
+				...initialUiState({nick: '', view: 'monitor', theme}),
 				background: this.#controller?.state.background ?? 'dark',
 				selectedReplica: -1,
 				followsLeader: false,

@@ -6,7 +6,7 @@ import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {ownCommand} from '../../source/common/installation.ts';
 import {defaultEditor, shellQuote} from '../../source/common/platform.ts';
-import {outcome, type UiEvent} from '../../source/screen/state.ts';
+import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Replaces a leading `~/` with the user's home directory, as a shell would. */
 export const expandHome = (path: string): string =>
@@ -26,7 +26,7 @@ export async function saveFile(path: string, text: string): Promise<UiEvent> {
 
 /** Edits a draft in the user's editor, which uses this terminal. Resolves when the editor has exited. */
 export async function openInEditor(
-	text: string,
+	{conversation, text}: Effect & {type: 'edit'},
 	{VISUAL, EDITOR}: Readonly<NodeJS.ProcessEnv> = process.env,
 ): Promise<UiEvent> {
 	const editor = VISUAL || EDITOR || defaultEditor;
@@ -38,7 +38,7 @@ export async function openInEditor(
 		// Run through a shell, because the variable may contain arguments: EDITOR='code --wait'.
 		const code = await exitOf(spawn(`${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'}));
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		return {type: 'edited', text: await readFile(path, 'utf8')};
+		return {type: 'edited', conversation, text: await readFile(path, 'utf8')};
 	} catch (error) {
 		return outcome(false, `${editor}: ${messageOf(error)}; the draft is unchanged`);
 	} finally {

@@ -14,7 +14,7 @@ import {
 	slashNames,
 	usageOf,
 } from './slash-commands.ts';
-import type {Completion, Completions, UiState} from './state.ts';
+import {type Completion, type Completions, current, type UiState} from './state.ts';
 
 /**
  * Returns the completions of the word at the cursor, or null if there are none. Commands, their arguments and
@@ -22,7 +22,7 @@ import type {Completion, Completions, UiState} from './state.ts';
  * them.
  */
 export function completionsFor(state: UiState, input: ScreenInput, isRequested: boolean): Completions | null {
-	const {text, cursor} = state.line;
+	const {text, cursor} = current(state).line;
 	const before = text.slice(0, cursor);
 	const start = before.search(/(?<!\S)\S*$/);
 	const word = before.slice(start);

@@ -13,7 +13,7 @@ import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
 import {peopleIn} from './presence.ts';
-import type {Conversation, NotifyLevel, Reader, UiState} from './state.ts';
+import type {NotifyLevel, Reader, UiState} from './state.ts';
 
 /**
  * Returns the conversation that a message belongs to: `#ops`, or `@bob` for private messages to and from the
@@ -48,9 +48,8 @@ export function isAuthor(message: ChatMessage, reader: Reader, input: ScreenInpu
 /** Whether this device was removed from its person. It can still read the rooms of an open chat. */
 export const isRemovedDevice = ({client}: ScreenInput): boolean => client.profile?.person === '';
 
-/** Returns a conversation's notification level. For the current one, the live copy is in `UiState`. */
-export const notifyLevelOf = (conversation: Conversation, state: UiState): NotifyLevel =>
-	(conversation.name === state.conversation ? state : conversation).notifyLevel;
+export const notifyLevelOf = (name: string, {notifyLevels}: UiState): NotifyLevel =>
+	notifyLevels.get(name) ?? 'mentions';
 
 type Shown = Reader & Pick<UiState, 'conversation'>;
 

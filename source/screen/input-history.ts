@@ -1,21 +1,22 @@
 import {searchable} from '../common/searchable.ts';
-import {emptyLine, type Line} from './line-editor.ts';
-import type {UiState} from './state.ts';
+import {emptyLine} from './line-editor.ts';
+import {current, leaveMode, type UiState, withCurrent} from './state.ts';
 
-const maxEntries = 1000;
+const maxEntries = 200;
 
 /** Returns the history entries that contain `query`, newest first. */
-export const historyMatches = ({inputHistory}: UiState, query: string): readonly string[] =>
-	inputHistory.filter(text => searchable(text).includes(searchable(query))).toReversed();
-
-/** Returns a line as it would have to be typed, so that a recalled message does not become a command. */
-export const historyEntryOf = ({text, isPasted}: Line): string =>
-	isPasted && text.startsWith('/') ? `/${text}` : text;
+export const historyMatches = (state: UiState, query: string): readonly string[] =>
+	current(state)
+		.inputHistory.filter(text => searchable(text).includes(searchable(query)))
+		.toReversed();
 
 /** Clears the input line and appends its text to the history, removing any older duplicate. */
 export function withLineInHistory(state: UiState): UiState {
-	const text = historyEntryOf(state.line);
-	const {killRing} = state.line;
-	const inputHistory = [...state.inputHistory.filter(each => each !== text), text].slice(-maxEntries);
-	return {...state, inputHistory, historyCursor: null, line: {...emptyLine, killRing}, popup: null};
+	const {text: entered, isPasted, killRing} = current(state).line;
+	// A pasted slash is doubled, so that the recalled message does not become a command.
+	const text = isPasted && entered.startsWith('/') ? `/${entered}` : entered;
+	const inputHistory = [...current(state).inputHistory.filter(each => each !== text), text].slice(
+		-maxEntries,
+	);
+	return withCurrent(leaveMode(state), {inputHistory, historyCursor: null, line: {...emptyLine, killRing}});
 }

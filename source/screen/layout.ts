@@ -52,8 +52,8 @@ export function messageArea(state: UiState, input: ScreenInput): Size | null {
 }
 
 /** Whether a question, the menu or the list of search results lies over the panes. */
-export const isCovered = ({held, overlay}: UiState): boolean =>
-	held !== null || (overlay !== null && overlay.type !== 'history');
+export const isCovered = ({mode}: UiState): boolean =>
+	['held', 'dialog', 'menu', 'search'].includes(mode.type);
 
 /** Whether the view has a use for the sidebar. The split view does without it for a single conversation. */
 export const needsSidebar = ({view, conversations}: UiState): boolean =>
@@ -140,10 +140,8 @@ export function overviewSizes({width, height}: Size, replicaCount: number, wants
 }
 
 /** Returns the active key scopes in lookup order, most specific first. */
-export function keyScopesOf({held, overlay, popup, selectedPosition, view}: UiState): readonly KeyScope[] {
-	if (held !== null) return ['held'];
-	if (overlay !== null) return [overlay.type];
-	if (showsChat(view) && selectedPosition !== null) return ['message', 'anywhere'];
-	if (showsChat(view)) return popup === null ? ['line', 'anywhere'] : ['popup', 'line', 'anywhere'];
-	return [view, 'panes', 'anywhere'];
+export function keyScopesOf({mode, view}: UiState): readonly KeyScope[] {
+	if (mode.type === 'normal') return showsChat(view) ? ['line', 'anywhere'] : [view, 'panes', 'anywhere'];
+	if (mode.type === 'popup') return ['popup', 'line', 'anywhere'];
+	return mode.type === 'message' ? ['message', 'anywhere'] : [mode.type];
 }

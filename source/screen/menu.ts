@@ -15,7 +15,7 @@ import {
 	slashNames,
 	usageOf,
 } from './slash-commands.ts';
-import type {UiState} from './state.ts';
+import {leaveMode, type UiState} from './state.ts';
 import type {Binding} from './update/key-table.ts';
 import {plainBindings} from './update/keys.ts';
 
@@ -40,7 +40,7 @@ export type MenuEntry = {
  * first, and commands disabled by --read-only always come last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
-	const scopes = keyScopesOf({...state, overlay: null, popup: null, selectedPosition: null});
+	const scopes = keyScopesOf(leaveMode(state));
 	const labelOf = (keys: readonly string[]) => formatKeys(keys).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);

@@ -13,7 +13,7 @@ import {unreadCount} from './panes/messages.ts';
 import {createPane, labelMargin, type PaneContent} from './panes/pane.ts';
 import {searchPane, searchRow} from './panes/search.ts';
 import {isTiny} from './screen-size.ts';
-import {maxUnreadMentions, type UiState} from './state.ts';
+import {current, maxUnreadMentions, type UiState} from './state.ts';
 import {fitWidth, type Row, span} from './text-rows.ts';
 import type {ThemeName} from './theme.ts';
 
@@ -56,7 +56,7 @@ export const emptyScreen = (state: UiState, {columns, rows, info}: ScreenInput):
 /** Returns the program's name, after the number of unread mentions in the conversations that may notify. */
 function windowTitleOf(state: UiState): string {
 	const count = state.conversations
-		.filter(each => notifyLevelOf(each, state) !== 'never')
+		.filter(each => notifyLevelOf(each.name, state) !== 'never')
 		.reduce((sum, {mentions}) => sum + mentions.length, 0);
 	if (count === 0) return 'paxos-chat';
 	return `(${count < maxUnreadMentions ? count : `${maxUnreadMentions - 1}+`}) paxos-chat`;
@@ -69,8 +69,9 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 	const {sizes, isStacked, input: line} = layoutOf(state, input);
 	const inputSize = {width: columns, height: (line?.rows.length ?? 0) + 2};
 	const inputTop = rows - 1 - inputSize.height;
-	const isSearching = state.held === null && (state.overlay?.type === 'history' || state.search !== null);
-	const isTyping = state.held === null && state.overlay === null && state.selectedPosition === null;
+	const {mode} = state;
+	const isSearching = mode.type === 'history' || state.search !== null;
+	const isTyping = mode.type === 'normal' || mode.type === 'popup';
 	const warning = [span(`  !! ${divergenceText(input)}`.padEnd(columns), 'alarm')];
 	return {
 		...emptyScreen(state, input),
@@ -86,10 +87,10 @@ export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {
 						inputSize,
 						line.rows,
 						{title: inputTitle(state, input, columns - labelMargin)},
-						state.selectedPosition === null ? 'accent' : 'dim',
+						mode.type === 'message' ? 'dim' : 'accent',
 					)
 				: undefined,
-			completions: line && state.popup ? completionsPane(state.popup, columns, inputTop - 1) : undefined,
+			completions: line && mode.type === 'popup' ? completionsPane(mode, columns, inputTop - 1) : undefined,
 			dialog: dialogPane(state, input),
 		},
 		isStacked,
@@ -103,16 +104,16 @@ function tooSmallRows(state: UiState, input: ScreenInput): readonly Row[] {
 	const unread = unreadCount(state, input) + elsewhere;
 	const lines = [
 		`Window ${input.columns}x${input.rows}, needs 40x10.`,
-		`Still connected, ${unread} unread${state.line.text === '' ? '' : ', draft kept'}.`,
+		`Still connected, ${unread} unread${current(state).line.text === '' ? '' : ', draft kept'}.`,
 	];
 	return lines.slice(0, input.rows).map(text => fitWidth([span(text)], input.columns));
 }
 
 function dialogPane(state: UiState, input: ScreenInput): PaneContent | undefined {
-	const {held, overlay} = state;
-	if (held !== null) return heldPane(held, input);
-	if (overlay?.type === 'dialog') return confirmationPane(overlay, input);
-	if (overlay?.type === 'menu') return menuPane(overlay, entriesOf(overlay.query, state, input), input);
-	if (overlay?.type === 'search') return searchPane(overlay, state, input);
+	const {mode} = state;
+	if (mode.type === 'held') return heldPane(mode, input);
+	if (mode.type === 'dialog') return confirmationPane(mode, input);
+	if (mode.type === 'menu') return menuPane(mode, entriesOf(mode.query, state, input), input);
+	if (mode.type === 'search') return searchPane(mode, state, input);
 	return state.showsDetail ? detailPane(state, input) : undefined;
 }

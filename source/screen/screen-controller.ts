@@ -126,12 +126,12 @@ export class ScreenController {
 		const before = this.#state;
 		// Type-ahead must not answer a question that the user has not seen yet.
 		const isEarly = this.#isReadingTypedAhead && event.type === 'key';
-		if (isEarly && questionOf(before) === 'dialog' && 'name' in event.key) return;
-		const isHeld = isEarly && questionOf(before) === 'held';
+		if (isEarly && before.mode.type === 'dialog' && 'name' in event.key) return;
+		const isHeld = isEarly && before.mode.type === 'held';
 		const {state, effects} = update(before, isHeld ? {type: 'hold', events: [event]} : event, this.input);
 		this.#state = state;
-		const question = questionOf(state);
-		if (question !== null && question !== questionOf(before) && this.#options.readTypedAhead) {
+		const isQuestion = state.mode.type === 'held' || state.mode.type === 'dialog';
+		if (isQuestion && state.mode.type !== before.mode.type && this.#options.readTypedAhead) {
 			this.#isReadingTypedAhead = true;
 			this.#options.readTypedAhead();
 		}
@@ -195,12 +195,6 @@ export class ScreenController {
 			now: this.#now(),
 		};
 	}
-}
-
-/** Returns the kind of question that is on the screen, if any. */
-function questionOf({held, overlay}: UiState): 'held' | 'dialog' | null {
-	if (held !== null) return 'held';
-	return overlay?.type === 'dialog' ? 'dialog' : null;
 }
 
 /** Structural sharing: reuses the parts of `previous` that equal `next`, so that React can skip them. */

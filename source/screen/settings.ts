@@ -1,3 +1,4 @@
+import {notifyLevelOf} from './conversations.ts';
 import {type NotifyLevel, notifyLevels, type UiState} from './state.ts';
 import {type ThemeChoice, themeChoices} from './theme.ts';
 
@@ -38,8 +39,10 @@ const settings = {
 	notify: {
 		description: 'which messages ring the bell and notify you; set per room',
 		values: notifyLevels,
-		get: ({notifyLevel}) => notifyLevel,
-		set: (_, value) => ({notifyLevel: value as NotifyLevel}),
+		get: state => notifyLevelOf(state.conversation, state),
+		set: (state, value) => ({
+			notifyLevels: new Map(state.notifyLevels).set(state.conversation, value as NotifyLevel),
+		}),
 	},
 	notifier: {
 		description: 'a program that shows notifications, such as notify-send',

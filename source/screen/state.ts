@@ -82,6 +82,9 @@ type DialogAction = ConfirmedAction | {readonly type: 'submit'; readonly as: 'me
 
 /** Input that waits until the user says how it was entered; see `update/held-input.ts`. */
 export type HeldInput = {
+	readonly type: 'held';
+	/** The mode in which the input arrived, and in which it is replayed. */
+	readonly previous: Mode;
 	readonly events: readonly KeyboardEvent[];
 	/** The selected answer. There is no default, because the user may still be typing. */
 	readonly choice: 'typed' | 'pasted' | null;
@@ -124,12 +127,22 @@ export type SearchState = {
 	readonly hasFailed: boolean;
 };
 
-export type Overlay =
+/** The owner of the keyboard. In `normal` mode, that is the input line or the panes of the view. */
+type Mode =
+	| {readonly type: 'normal'}
+	| (Completions & {readonly type: 'popup'; readonly index: number})
+	/** A message is selected. */
+	| {readonly type: 'message'; readonly position: number}
+	/** The command menu, or a search of the input history. */
+	| {readonly type: 'menu' | 'history'; readonly query: string; readonly index: number}
 	| DialogState
 	| SearchState
-	| {readonly type: 'menu'; readonly query: string; readonly index: number}
-	/** A search of the input history. */
-	| {readonly type: 'history'; readonly query: string; readonly index: number};
+	| HeldInput;
+export type ModeOf<Type> = Mode & {readonly type: Type};
+export type InMode<Type> = UiState & {readonly mode: ModeOf<Type>};
+
+export const normalMode: Mode = {type: 'normal'};
+export const leaveMode = (state: UiState): UiState => ({...state, mode: normalMode});
 
 export type LoadState = {
 	readonly messages: number;
@@ -186,13 +199,15 @@ export type Conversation = {
 	 * then not listed as present in it.
 	 */
 	readonly isJoined: boolean;
-} & PerConversationState;
-
-/** State kept per conversation. For the current conversation, the live copy is in `UiState`. */
-type PerConversationState = Pick<
-	UiState,
-	'line' | 'historyCursor' | 'anchor' | 'firstUnread' | 'foundPosition' | 'notifyLevel'
->;
+	readonly firstUnread: number | null;
+	readonly line: Line;
+	/** The lines that were entered here, oldest first. */
+	readonly inputHistory: readonly string[];
+	readonly historyCursor: {readonly index: number; readonly draft: Line} | null;
+	/** The scroll position; null while the view follows new messages. */
+	readonly anchor: Anchor | null;
+	readonly foundPosition: number | null;
+};
 
 /** The UI state. Cluster state lives in the client and monitor stores. */
 export type UiState = {
@@ -211,7 +226,7 @@ export type UiState = {
 	readonly people: readonly Presence[] | null;
 	/** The most recent list of loaded messages, against which edits are detected. */
 	readonly messages: readonly ChatMessage[];
-	/** Name of the current conversation. */
+	/** Name of the current conversation, which is always in `conversations`. */
 	readonly conversation: string;
 	readonly conversations: readonly Conversation[];
 	/** Position up to which missed messages have been counted as unread; null once counting has caught up. */
@@ -229,26 +244,17 @@ export type UiState = {
 	readonly view: ScreenView;
 	/** The most recently used view that has an input line. */
 	readonly chatView: 'chat' | 'split';
-	readonly line: Line;
-	/** The completion popup and its selected entry; null while it is closed. */
-	readonly popup: (Completions & {readonly index: number}) | null;
-	/** Previously entered lines, oldest first. */
-	readonly inputHistory: readonly string[];
-	readonly historyCursor: {readonly index: number; readonly draft: Line} | null;
-	readonly overlay: Overlay | null;
-	readonly held: HeldInput | null;
+	readonly mode: Mode;
 	readonly selectedReplica: ReplicaId;
 	/** Whether the selection tracks the leader, which it does until the user selects a replica. */
 	readonly followsLeader: boolean;
 	/** Whether mouse reporting is on: the wheel scrolls, and selecting text requires Shift. */
 	readonly isMouseOn: boolean;
-	readonly notifyLevel: NotifyLevel;
+	/** The levels that the user has set, by conversation. They outlast `/part`. */
+	readonly notifyLevels: ReadonlyMap<string, NotifyLevel>;
 	/** The program that shows notifications; null leaves them to the terminal. */
 	readonly notifier: string | null;
 	readonly showsDetail: boolean;
-	/** Scroll position of the chat; null while it follows new messages. */
-	readonly anchor: Anchor | null;
-	readonly firstUnread: number | null;
 	/** Position of the last message that the reducer has processed. */
 	readonly lastPosition: number;
 	/** The chat length reported by the replicas, and when it was recorded; null until the first catch-up. */
@@ -275,12 +281,6 @@ export type UiState = {
 				readonly isWaiting?: true;
 		  })
 		| null;
-	readonly foundPosition: number | null;
-	/**
-	 * The position of the selected message. While a message is selected, keys act on it instead of the input
-	 * line.
-	 */
-	readonly selectedPosition: number | null;
 	/** Positions of the long messages that the user has unfolded. */
 	readonly expanded: ReadonlySet<number>;
 	readonly log: {
@@ -361,7 +361,7 @@ export type UiEvent =
 	/** The terminal's background was detected. */
 	| {readonly type: 'background'; readonly background: Background}
 	/** The draft as saved by the external editor. */
-	| {readonly type: 'edited'; readonly text: string};
+	| {readonly type: 'edited'; readonly conversation: string; readonly text: string};
 
 /** Creates the event that reports the success or failure of a user action. */
 export const outcome = (isOk: boolean, text: string): UiEvent => ({
@@ -373,6 +373,7 @@ export const outcome = (isOk: boolean, text: string): UiEvent => ({
 /** A slash command that runs once the message that it refers to has been loaded. */
 export type WaitingCommand = {
 	readonly name: 'reply' | 'edit' | 'delete' | 'react';
+	readonly conversation: string;
 	readonly numbers: Readonly<Record<string, number>>;
 	readonly texts: Readonly<Record<string, string>>;
 	readonly skipConfirmation?: true;
@@ -421,7 +422,6 @@ export type Effect =
 	| {readonly type: 'forget'; readonly key: number}
 	/** Withdraw a message that is still queued. */
 	| {readonly type: 'withdraw'; readonly key: number}
-	| {readonly type: 'saveInput'; readonly text: string}
 	| {readonly type: 'batch'; readonly messages: number; readonly clients: number; readonly nick: string}
 	| {readonly type: 'stopBatch'}
 	/** Copy text to the clipboard. `description`, such as `the message`, goes into the resulting toast. */
@@ -429,7 +429,7 @@ export type Effect =
 	/** Print text on the terminal's normal screen and wait for a key. */
 	| {readonly type: 'plainView'; readonly text: string}
 	/** Open the external editor; results in an `edited` event. */
-	| {readonly type: 'edit'; readonly text: string}
+	| {readonly type: 'edit'; readonly conversation: string; readonly text: string}
 	/** Run a demo scenario (all cases if null) in this terminal; results in an `outcome` event. */
 	| {readonly type: 'demo'; readonly scenario: string | null}
 	/** Write a new file; results in an `outcome` event. */
@@ -453,32 +453,31 @@ export const newConversation = (name: string): Conversation => ({
 	mentions: [],
 	isJoined: true,
 	line: emptyLine,
+	inputHistory: [],
 	historyCursor: null,
 	anchor: null,
 	firstUnread: null,
 	foundPosition: null,
-	notifyLevel: 'mentions',
 });
 
-/** Extracts the per-conversation fields from a `UiState` or a `Conversation`. */
-export const perConversationStateOf = (from: PerConversationState): PerConversationState => ({
-	line: from.line,
-	historyCursor: from.historyCursor,
-	anchor: from.anchor,
-	firstUnread: from.firstUnread,
-	foundPosition: from.foundPosition,
-	notifyLevel: from.notifyLevel,
-});
+/** Returns the conversation that is on screen. */
+export const current = ({conversation, conversations}: UiState): Conversation =>
+	conversations.find(({name}) => name === conversation)!;
+
+export function withCurrent(state: UiState, change: Partial<Conversation>): UiState {
+	const index = state.conversations.indexOf(current(state));
+	return {...state, conversations: state.conversations.with(index, {...current(state), ...change})};
+}
 
 export const initialUiState = ({
 	conversations: [shown = newConversation(mainRoom), ...others] = [],
 	...given
-}: Pick<UiState, 'nick' | 'view' | 'theme' | 'inputHistory'> &
-	Partial<Pick<UiState, 'conversations' | 'countedPosition' | 'devices'>>): UiState => ({
+}: Pick<UiState, 'nick' | 'view' | 'theme'> &
+	Partial<Pick<UiState, 'conversations' | 'countedPosition' | 'devices' | 'notifyLevels'>>): UiState => ({
 	countedPosition: null,
 	devices: null,
+	notifyLevels: new Map(),
 	...given,
-	...perConversationStateOf(shown),
 	conversation: shown.name,
 	conversations: [{...shown, unreadCount: 0, mentions: []}, ...others],
 	missedThrough: 0,
@@ -495,10 +494,7 @@ export const initialUiState = ({
 	messages: [],
 	notifier: null,
 	chatView: given.view === 'chat' ? 'chat' : 'split',
-	popup: null,
-	overlay: null,
-	held: null,
-	selectedPosition: null,
+	mode: normalMode,
 	selectedReplica: 0,
 	followsLeader: true,
 	isMouseOn: false,

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {UiEvent} from '../../source/screen/state.ts';
+import {normalMode, type UiEvent} from '../../source/screen/state.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {applyEvents, chatMessageOf, news, press, reporting, screenInputOf, uiStateOf} from './fixtures.ts';
 
@@ -80,7 +80,7 @@ describe('ordinary text', () => {
 
 test('Esc closes the completions, and Enter soon after it sends the text', () => {
 	const typed = press(uiStateOf(), "'hi @bo'", screenInputOf({client: {messages: [chatMessageOf(1)]}})).state;
-	expect(typed.popup).not.toBeNull();
+	expect(typed.mode.type).toBe('popup');
 	expect(press(typed, 'alt+enter', input)).toEqual(press(typed, 'escape enter', input));
 });
 
@@ -113,7 +113,11 @@ describe('a confirmation dialog', () => {
 		script => {
 			const {state, effects} = press(asked, script, input);
 			expect(effects).toEqual([]);
-			expect(state).toEqual({...asked, overlay: null, toast: expect.objectContaining({text: 'cancelled'})});
+			expect(state).toEqual({
+				...asked,
+				mode: normalMode,
+				toast: expect.objectContaining({text: 'cancelled'}),
+			});
 		},
 	);
 
@@ -122,12 +126,12 @@ describe('a confirmation dialog', () => {
 		script => {
 			const {state, effects} = press(asked, `right ${script}`, input);
 			expect(effects).toEqual([]);
-			expect(state.overlay).toMatchObject({title: 'Kill replica r0?', selectedButton: 'cancel'});
+			expect(state.mode).toMatchObject({title: 'Kill replica r0?', selectedButton: 'cancel'});
 		},
 	);
 
 	test('targets another replica when its id is typed, and all replicas on "a"', () => {
-		expect(press(asked, 'right 2', input).state.overlay).toMatchObject({
+		expect(press(asked, 'right 2', input).state.mode).toMatchObject({
 			title: 'Kill replica r2?',
 			selectedButton: 'cancel',
 		});
@@ -147,14 +151,14 @@ describe('a confirmation dialog', () => {
 				},
 			});
 		const selected = press(asked, 'right', input).state;
-		const fewer = applyEvents(selected, [news], without(4)).state.overlay;
+		const fewer = applyEvents(selected, [news], without(4)).state.mode;
 		expect(fewer).toMatchObject({selectedButton: 'confirm'});
 		expect(JSON.stringify(fewer)).toContain('After: 3 of 5, quorum OK');
 		// If the outcome changes after the dialog said "quorum OK", Enter must not confirm, even before a redraw.
 		const worse = press(selected, 'enter', without(2, 3));
 		expect(worse.effects).toEqual([]);
-		expect(worse.state.overlay).toMatchObject({selectedButton: 'cancel', stopsService: true});
+		expect(worse.state.mode).toMatchObject({selectedButton: 'cancel', stopsService: true});
 		const gone = applyEvents(selected, [news], without(0)).state;
-		expect([gone.overlay, gone.toast?.text]).toEqual([null, 'r0 is already down (killed by bob)']);
+		expect([gone.mode, gone.toast?.text]).toEqual([normalMode, 'r0 is already down (killed by bob)']);
 	});
 });

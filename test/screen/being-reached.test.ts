@@ -3,7 +3,7 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import {Renames} from '../../source/chat/client/names.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import {newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
+import {current, newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
 import {applyEvents, chatMessageOf, news, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
@@ -236,7 +236,7 @@ describe('members who are offline', () => {
 	});
 
 	test('are completed with Tab', () => {
-		expect(press(alice, "'ca' tab", input).state.line.text).toBe('@carol ');
+		expect(current(press(alice, "'ca' tab", input).state).line.text).toBe('@carol ');
 	});
 });
 

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {runLine} from '../../cli/line-mode/line-commands.ts';
-import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {current, normalMode} from '../../source/screen/state.ts';
+import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, shownIn, uiStateOf} from './fixtures.ts';
 
 const messages = ['Carol', 'dave', 'dana'].map((nick, index) => chatMessageOf(index + 1, {nick}));
 const people = [{nick: 'dave', rooms: ['#dev', '#devops', '#ops'], away: null}];
@@ -29,7 +30,7 @@ describe('Tab', () => {
 		["'zz' tab", 'zz'],
 		["'hi ' tab", 'hi '],
 	])('%s leaves %j', (script, expected) => {
-		expect(typed(script).state.line.text).toBe(expected);
+		expect(current(typed(script).state).line.text).toBe(expected);
 	});
 
 	test('lists several choices, and the hint says what Enter does', () => {
@@ -50,7 +51,7 @@ describe('Tab', () => {
 describe('a command prefix', () => {
 	test('runs the only command that starts with it, with its arguments as typed', () => {
 		expect(typed("'/j dev' enter").state.conversation).toBe('#dev');
-		expect(typed("'/kil r1' enter").state.overlay).toMatchObject({title: 'Kill replica r1?'});
+		expect(typed("'/kil r1' enter").state.mode).toMatchObject({title: 'Kill replica r1?'});
 	});
 
 	test('names the candidates if it is ambiguous', () => {
@@ -59,7 +60,7 @@ describe('a command prefix', () => {
 
 	test.each(['/kil', '/kil r1', '/kll r1'])('%s does not lead a member to an operator command', line => {
 		const {state, effects} = enterLine(line, member);
-		expect([state.overlay, effects]).toEqual([null, []]);
+		expect([state.mode, effects]).toEqual([normalMode, []]);
 		expect(state.toast?.text).toMatch(/^unknown command .*\/help lists/);
 		expect(pictureOf(state, member)).not.toContain('/kill');
 	});
@@ -82,7 +83,7 @@ describe('Alt and a digit', () => {
 	});
 
 	test('says if there is none, and types nothing', () => {
-		expect(typed(`${opened} alt+4`).state).toMatchObject({
+		expect(shownIn(typed(`${opened} alt+4`).state)).toMatchObject({
 			conversation: '@dave',
 			line: {text: ''},
 			toast: {text: expect.stringContaining('there is no conversation 4')},

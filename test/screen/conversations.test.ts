@@ -5,7 +5,13 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {emptyLine} from '../../source/screen/line-editor.ts';
-import {initialUiState, newConversation, type UiState} from '../../source/screen/state.ts';
+import {
+	current,
+	initialUiState,
+	newConversation,
+	type UiState,
+	withCurrent,
+} from '../../source/screen/state.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {clusterAt} from '../chat/client/fixtures.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -19,6 +25,7 @@ import {
 	pictureOf,
 	press,
 	screenInputOf,
+	shownIn,
 	uiStateOf,
 } from './fixtures.ts';
 
@@ -49,15 +56,27 @@ describe('conversations', () => {
 	test('keep their draft, scroll position and unread line', () => {
 		const messages = Array.from({length: 60}, (_, index) => main(index + 1));
 		const input = inputOf(messages);
-		const scrolled = press({...alice, lastPosition: 60, firstUnread: 55}, "'for main' pageup", input).state;
-		expect(scrolled.anchor).not.toBeNull();
+		const scrolled = press(
+			withCurrent({...alice, lastPosition: 60}, {firstUnread: 55}),
+			"'for main' pageup",
+			input,
+		).state;
+		expect(current(scrolled).anchor).not.toBeNull();
 		const inOps = press(scrolled, "alt+down 'for ops'", input).state;
-		expect([inOps.conversation, inOps.line.text, inOps.anchor]).toEqual(['#ops', 'for ops', null]);
+		expect([inOps.conversation, current(inOps).line.text, current(inOps).anchor]).toEqual([
+			'#ops',
+			'for ops',
+			null,
+		]);
 		expect(rowsOf(inOps, input)[1]).toContain('[#ops]');
 		expect(rowsOf(inOps, input).join()).not.toContain('main 60');
 		const back = press(inOps, 'alt+up', input).state;
-		expect([back.line.text, back.anchor, back.firstUnread]).toEqual(['for main', scrolled.anchor, 55]);
-		expect(press(back, 'alt+up', input).state.line.text).toBe('for ops');
+		expect([current(back).line.text, current(back).anchor, current(back).firstUnread]).toEqual([
+			'for main',
+			current(scrolled).anchor,
+			55,
+		]);
+		expect(current(press(back, 'alt+up', input).state).line.text).toBe('for ops');
 	});
 
 	test('count unread messages in the background, and flag mentions and private messages', () => {
@@ -85,12 +104,12 @@ describe('conversations', () => {
 	});
 
 	test('show the unread hint for the current conversation while another view hides it', () => {
-		const read = {...alice, lastPosition: 1, firstUnread: 1};
+		const read = withCurrent({...alice, lastPosition: 1}, {firstUnread: 1});
 		const monitor = press(read, 'shift+tab', inputOf([main(1)])).state;
 		expect(rowsOf(monitor).at(-1)).not.toContain('unread');
 		const {state} = receive(monitor, [main(1), main(2)]);
 		expect(rowsOf(state).at(-1)).toMatch(/^ Ctrl\+O unread /);
-		expect(press(state, 'ctrl+o', inputOf([main(1), main(2)])).state).toMatchObject({
+		expect(shownIn(press(state, 'ctrl+o', inputOf([main(1), main(2)])).state)).toMatchObject({
 			view: 'chat',
 			foundPosition: 2,
 		});
@@ -118,7 +137,7 @@ describe('conversations', () => {
 		const own = {...main(2, 'alice is back'), nick: 'alice'};
 		const input = inputOf([main(1), own]);
 		expect(rowsOf(alice, input).join('\n')).toContain(' alice   alice is back');
-		expect(press(alice, "'/mention' enter", input).state.foundPosition).toBeNull();
+		expect(current(press(alice, "'/mention' enter", input).state).foundPosition).toBeNull();
 	});
 
 	test('are marked read when the user reads them on another device', () => {
@@ -150,7 +169,7 @@ describe('conversations', () => {
 		const used = press(receive(alice, messages).state, 'left', inputOf(messages)).state;
 		const more = [...messages, main(3), main(4)];
 		const {state} = receive(used, more);
-		expect([readMarksOf(state, inputOf(more)), state.firstUnread]).toEqual([
+		expect([readMarksOf(state, inputOf(more)), current(state).firstUnread]).toEqual([
 			[
 				['#main', 2],
 				['#ops', 0, 1],
@@ -164,16 +183,16 @@ describe('conversations', () => {
 		// Once the user has gone idle, the unread marker appears where they stopped reading.
 		const later = {...inputOf([...more, main(5, 'alice?')]), now: noon + 6 * 60_000};
 		const unattended = applyEvents({...state, hasTerminalFocus: true}, [news], later);
-		expect(unattended.state.firstUnread).toBe(3);
+		expect(current(unattended.state).firstUnread).toBe(3);
 		expect(unattended.effects).toMatchObject([{type: 'bell', message: {position: 5}}]);
 	});
 
 	test('show the number of unread messages above the viewport, and the key that jumps there', () => {
 		const messages = Array.from({length: 60}, (_, index) => main(index + 1));
 		const input = inputOf(messages);
-		const state = {...alice, lastPosition: 60, firstUnread: 11};
+		const state = withCurrent({...alice, lastPosition: 60}, {firstUnread: 11});
 		expect(rowsOf(state, input).join('\n')).toMatch(/ Ctrl\+O: 50 new above /);
-		expect(rowsOf({...state, firstUnread: 59}, input).join('\n')).not.toContain('new above');
+		expect(rowsOf(withCurrent(state, {firstUnread: 59}), input).join('\n')).not.toContain('new above');
 	});
 
 	test('hide private messages addressed to other nicks of the same identity', () => {
@@ -218,11 +237,11 @@ describe('conversations', () => {
 		const messages = [ops(1, 'needle 1'), main(2, 'needle 2'), ops(3, 'needle 3'), main(4)];
 		const input = inputOf(messages);
 		const found = press(alice, "'/search needle' enter enter", input).state;
-		expect([found.conversation, found.foundPosition]).toEqual(['#ops', 3]);
+		expect([found.conversation, current(found).foundPosition]).toEqual(['#ops', 3]);
 		const next = press(found, 'ctrl+s ctrl+s down enter', input).state;
-		expect([next.conversation, next.foundPosition]).toEqual(['#main', 2]);
+		expect([next.conversation, current(next).foundPosition]).toEqual(['#main', 2]);
 		const moved = press(next, "'/goto 3' enter", input).state;
-		expect([moved.conversation, moved.foundPosition]).toEqual(['#ops', 3]);
+		expect([moved.conversation, current(moved).foundPosition]).toEqual(['#ops', 3]);
 		expect(press(moved, "'/copy' enter", input).effects).toContainEqual(
 			expect.objectContaining({text: 'needle 3'}),
 		);
@@ -339,17 +358,17 @@ describe('after a restart', () => {
 		const all = [ops(9), ops(11, 'alice?'), main(12), from('bob', 13)];
 		const state = restart(started, all);
 		expect(listOf(state)).toBe('[#main]  #ops 1!  @bob 1!');
-		expect([state.countedPosition, state.firstUnread]).toEqual([null, 12]);
+		expect([state.countedPosition, current(state).firstUnread]).toEqual([null, 12]);
 		// On the first start, existing messages in #main do not count as unread.
 		const first = restart(uiStateOf({view: 'chat'}), all);
-		expect([listOf(first), first.firstUnread]).toEqual(['[#main]  @bob 1!', null]);
+		expect([listOf(first), current(first).firstUnread]).toEqual(['[#main]  @bob 1!', null]);
 	});
 
 	test('messages in #main that were read on another device are not unread', () => {
 		const all = [main(9), main(11), main(12), main(13)];
 		const input = inputOf(all, {readMarks: [['#main', 12]]});
 		const missed = {type: 'missed', messages: all.slice(1), position: 13, isLast: true} as const;
-		expect(applyEvents(started, [news, missed], input).state.firstUnread).toBe(13);
+		expect(current(applyEvents(started, [news, missed], input).state).firstUnread).toBe(13);
 	});
 
 	test('missed messages arrive in pages, and do not ring the bell', () => {
@@ -374,12 +393,6 @@ describe('after a restart', () => {
 		expect(listOf(state)).toBe('[#main]  #ops 1');
 	});
 
-	test('a muted room is still muted', () => {
-		const conversations = before.conversations.map(each => ({...each, notifyLevel: 'never' as const}));
-		const {notifyLevel, conversation} = initialUiState({...started, conversations});
-		expect([notifyLevel, conversation]).toEqual(['never', '#main']);
-	});
-
 	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
 		const directory = temporaryDirectory();
 		const cluster = clusterAt(1);
@@ -394,13 +407,15 @@ describe('after a restart', () => {
 				unreadCount: 2,
 				firstUnread: 5,
 				mentions: [{position: 5, since: 7, author: person}],
-				notifyLevel: 'all' as const,
+				inputHistory: ['one', 'two\nlines'],
 			},
 			{...newConversation('#team'), line},
 		];
 		await file.hasDirectory;
-		file.write({conversations, countedPosition: null, lastPosition: 12});
-		expect(fileOf('alice').read()).toEqual({conversations, countedPosition: 12});
+		const saved = {conversations, devices: null, notifyLevels: new Map([['#left', 'never' as const]])};
+		file.write({...saved, countedPosition: null, lastPosition: 12});
+		expect(fileOf('alice').read()).toEqual({...saved, countedPosition: 12});
+		expect(initialUiState({...alice, ...file.read()})).toMatchObject(saved);
 		expect(fileOf('bob').read()).toBeUndefined();
 		for (const text of ['{', '{"position":-1,"conversations":[]}', '{"position":1,"conversations":[null]}']) {
 			await writeFile(file.path, text);

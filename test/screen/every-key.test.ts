@@ -2,7 +2,14 @@ import {expect, test} from '@jest/globals';
 import {emptyLine} from '../../source/screen/line-editor.ts';
 import type {KeyScope} from '../../source/screen/slash-commands/command.ts';
 import {exampleOf, slashNames} from '../../source/screen/slash-commands.ts';
-import {newConversation, startedLoad, type UiEvent, type UiState} from '../../source/screen/state.ts';
+import {
+	newConversation,
+	normalMode,
+	startedLoad,
+	type UiEvent,
+	type UiState,
+	withCurrent,
+} from '../../source/screen/state.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {viewEntered} from '../chat/client/fixtures.ts';
 import {
@@ -59,7 +66,7 @@ const searching = {type: 'history', query: 'o', index: 0} as const;
 const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	anywhere: {...fullState, isMouseOn: true},
 	line: fullState,
-	message: {...fullState, selectedPosition: 12},
+	message: {...fullState, mode: {type: 'message', position: 12}},
 	popup: stateAfter(uiStateOf(), "'/s'"),
 	panes: {...fullState, view: 'monitor'},
 	monitor: {...fullState, view: 'monitor'},
@@ -67,10 +74,13 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	events: {...fullState, view: 'events'},
 	batch: {...fullState, view: 'batch', load},
 	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
-	held: {...fullState, held: {events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'}},
-	menu: {...fullState, overlay: {type: 'menu', query: 'r', index: 5}},
+	held: {
+		...fullState,
+		mode: {type: 'held', previous: normalMode, events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'},
+	},
+	menu: {...fullState, mode: {type: 'menu', query: 'r', index: 5}},
 	search: stateAfter(fullState, "ctrl+s 'message' down"),
-	history: {...fullState, overlay: searching},
+	history: {...fullState, mode: searching},
 };
 /** Overrides for keys that have an effect only in a more specific state. */
 const exceptions: Readonly<Record<string, UiState>> = {
@@ -81,9 +91,9 @@ const exceptions: Readonly<Record<string, UiState>> = {
 		conversations: ['#main', ...Array.from('23456789', digit => `#room${digit}`)].map(newConversation),
 	},
 	'line tab': stateAfter(uiStateOf(), "'/kil' escape"),
-	'history down': {...fullState, overlay: {...searching, index: 1}},
-	'line down': {...fullState, line: {...draft, cursor: 2}},
-	'line home': {...fullState, line: {...draft, cursor: 12}},
+	'history down': {...fullState, mode: {...searching, index: 1}},
+	'line down': withCurrent(fullState, {line: {...draft, cursor: 2}}),
+	'line home': withCurrent(fullState, {line: {...draft, cursor: 12}}),
 };
 
 test.each(bindings.map(binding => [binding.scope, binding.keys[0]!, binding.description, binding] as const))(
@@ -119,9 +129,8 @@ test('every slash command has an effect', () => {
 		const example = exampleOf(name).replace('leader', 'find').replace('alice', 'eve');
 		const {state, effects} = press(before, `'${example}' enter`, inputWithFailedMessage);
 		const hasNoEffect =
-			serialize({...state, inputHistory: [], line: emptyLine, toast: null}) ===
-				serialize({...before, inputHistory: [], line: emptyLine, toast: null, firstUnread: null}) &&
-			effects.length === 1;
+			serialize(withCurrent({...state, toast: null}, {inputHistory: [], line: emptyLine})) ===
+				serialize(before) && effects.length === 0;
 		expect([example, state.toast?.isError ?? false, hasNoEffect]).toEqual([example, false, false]);
 	}
 });

@@ -13,7 +13,16 @@ import type {ScreenInput} from '../../source/screen/cluster-view.ts';
 import type {Key} from '../../source/screen/key-names.ts';
 import {drawScreen, type ScreenContent} from '../../source/screen/screen-content.ts';
 import {ScreenController, type ScreenControllerOptions} from '../../source/screen/screen-controller.ts';
-import {initialUiState, type UiEvent, type UiState, type UpdateResult} from '../../source/screen/state.ts';
+import {
+	type Conversation,
+	current,
+	initialUiState,
+	newConversation,
+	type UiEvent,
+	type UiState,
+	type UpdateResult,
+	withCurrent,
+} from '../../source/screen/state.ts';
 import {filler, type Row, textOf, widthOf} from '../../source/screen/text-rows.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {statusOf as firstStatusOf} from '../chat/client/fake-replica.ts';
@@ -193,10 +202,18 @@ export function screenInputOf(
 	};
 }
 
-export const uiStateOf = (change: Partial<UiState> = {}): UiState => ({
-	...initialUiState({nick: 'alice', view: change.view ?? 'split', theme: 'dark', inputHistory: []}),
-	...change,
-});
+/** Returns a fresh state. The fields of a `Conversation` apply to the current one. */
+export function uiStateOf(change: Partial<UiState & Conversation> = {}): UiState {
+	const {own = [], others = []} = Object.groupBy(Object.entries(change), ([key]) =>
+		key in newConversation('') ? 'own' : 'others',
+	);
+	const conversations = [...new Set(['#main', change.conversation ?? '#main'])].map(newConversation);
+	const initial = initialUiState({nick: 'alice', view: change.view ?? 'split', theme: 'dark', conversations});
+	return withCurrent({...initial, ...Object.fromEntries(others)}, Object.fromEntries(own));
+}
+
+/** Returns the state together with the fields of its current conversation. */
+export const shownIn = (state: UiState) => ({...state, ...current(state)});
 
 /** Returns the text that Ink draws for this content. */
 const renderText = (content: ScreenContent): string =>

@@ -6,7 +6,7 @@ import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {searchable} from '../../source/common/searchable.ts';
 import {partOf} from '../../source/screen/conversations.ts';
 import type {HistorySearch} from '../../source/screen/message-search.ts';
-import type {UiState, UpdateResult} from '../../source/screen/state.ts';
+import {current, normalMode, type UiState, type UpdateResult} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {rangeOf} from '../support/message-range.ts';
 import {readFrom} from '../support/message-reader.ts';
@@ -123,9 +123,9 @@ describe('load messages', () => {
 		screen.state = {...screen.state, hasTerminalFocus: false, nick: 'generated'};
 		screen.append(...messages.slice(1, 6001));
 		const afterLoad = update(screen.state, news, screen.input);
-		expect([afterLoad.state.firstUnread, afterLoad.effects]).toEqual([null, []]);
+		expect([current(afterLoad.state).firstUnread, afterLoad.effects]).toEqual([null, []]);
 		screen.append(...messages.slice(6001), chatMessageOf(13_003, {text: 'hey'}));
-		expect(screen.state.firstUnread).toBe(6002);
+		expect(current(screen.state).firstUnread).toBe(6002);
 	});
 });
 
@@ -141,7 +141,7 @@ describe('searching', () => {
 		expect(screen.progress[7]).toContain('searching: 49%');
 		expect(screen.text).toMatch(/1 of 1 .*needle.*1 message/s);
 		await screen.press('enter');
-		expect([screen.state.foundPosition, screen.state.overlay]).toEqual([6, null]);
+		expect([current(screen.state).foundPosition, screen.state.mode]).toEqual([6, normalMode]);
 		expect(screen.text).toMatch(/message 5\n.*needle\n.*message 7\n/);
 		await screen.press("'/search nowhere' enter");
 		expect(screen.text).toContain('no message matches');
@@ -155,7 +155,7 @@ describe('searching', () => {
 		expect(screen.progress).toHaveLength(3);
 		expect(screen.text).toMatch(/121 of \d+\+/);
 		await screen.press('enter');
-		expect(screen.state.foundPosition).toBe(6880);
+		expect(current(screen.state).foundPosition).toBe(6880);
 	});
 
 	test('reports its progress towards a mention', async () => {
@@ -171,7 +171,7 @@ describe('searching', () => {
 			["'/goto 6100' enter", 6100],
 		] as const) {
 			await screen.press(script);
-			expect([script, screen.state.foundPosition]).toEqual([script, found]);
+			expect([script, current(screen.state).foundPosition]).toEqual([script, found]);
 		}
 
 		await screen.press("'/goto 5999' enter");
@@ -192,7 +192,7 @@ describe('searching', () => {
 			expect([screen.state.search?.isWaiting, screen.state.toast]).toEqual([true, null]);
 			screen.store.append(rangeOf(messages.slice(-500)));
 			await screen.run(update(screen.state, news, screen.input));
-			expect(screen.state.foundPosition).toBe(position);
+			expect(current(screen.state).foundPosition).toBe(position);
 		}
 	});
 
@@ -200,7 +200,7 @@ describe('searching', () => {
 		const screen = new Screen(messages, 500);
 		for (const number of [6, 1, 3000, 7000, 6501]) {
 			await screen.press(`'/goto ${number}' enter`);
-			expect([screen.state.foundPosition, screen.state.search]).toEqual([number, null]);
+			expect([current(screen.state).foundPosition, screen.state.search]).toEqual([number, null]);
 			expect(screen.text).toMatch(new RegExp(`message ${number}\\n|needle`));
 		}
 
@@ -234,30 +234,31 @@ describe('searching', () => {
 		] as const) {
 			screen.state = {...uiStateOf({view: 'log'}), log: {slot, isIrregularOnly: false}};
 			await screen.press('enter');
-			expect(screen.state.foundPosition).toBe(position);
+			expect(current(screen.state).foundPosition).toBe(position);
 		}
 	});
 
-	test.each(['ctrl+home', "'/mention' enter"])('is not restarted when %s is pressed again', keys => {
+	test('is not restarted when its key repeats', () => {
+		const keys = 'ctrl+home';
 		const screen = new Screen(messages, 500);
 		const first = press(screen.state, keys, screen.input);
 		expect(first.effects).toContainEqual(expect.objectContaining({type: 'search'}));
 		const second = press(first.state, keys, screen.input);
-		expect(second.effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
+		expect(second.effects).toEqual([]);
 		expect(second.state.search).toEqual(first.state.search);
 		expect(press(first.state, "'/goto 3' enter", screen.input).effects).toContainEqual(
 			expect.objectContaining({type: 'search'}),
 		);
 	});
 
-	test('stops with Esc', () => {
+	test.each(['escape', "'the start of a sentence'"])('stops with %s', keys => {
 		const screen = new Screen(messages, 500);
 		const {state} = press(screen.state, "'/mention' enter", screen.input);
 		expect(state.search).not.toBeNull();
-		const stopped = press(state, 'escape', screen.input);
+		const stopped = press(state, keys, screen.input);
 		expect([stopped.state.search, stopped.effects]).toEqual([null, [{type: 'stopSearch'}]]);
 		const late = update(stopped.state, {type: 'found', position: 3}, screen.input).state;
-		expect([late.anchor, late.toast]).toEqual([null, null]);
+		expect([current(late).anchor, late.toast]).toEqual([null, null]);
 	});
 
 	test.each([

@@ -65,7 +65,6 @@ describe('replying and editing', () => {
 			nick: 'alice',
 			view: 'chat',
 			theme: 'dark',
-			inputHistory: [],
 		});
 		expect(typed("'!' enter", restored)).toEqual([{text: 'at nono!', ...edit}]);
 	});
@@ -138,7 +137,11 @@ describe('the text of a message', () => {
 	});
 });
 
-test('a reaction leaves the message selected, so that the same key removes it', () => {
-	const reaction = {text: '', reference: {kind: 'react', position: 2, emoji: '+1'}};
-	expect(typed('shift+up 1 1')).toEqual([reaction, reaction]);
-});
+test.each(['1', 'y', "' '", 'up e'])(
+	'text arrives as typed after the action %s on a selected message',
+	keys => {
+		const {state} = press(start, `shift+up ${keys}`, input);
+		for (const text of ['exactly', 'yes please', 'really?', 'ok then', '12:30 is fine'])
+			expect(typed(`'${text}' enter`, state)).toEqual([{text}]);
+	},
+);

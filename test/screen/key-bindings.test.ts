@@ -13,8 +13,18 @@ import {
 	slashNames,
 	usageOf,
 } from '../../source/screen/slash-commands.ts';
+import {normalMode} from '../../source/screen/state.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
-import {downReplica, enterLine, pictureOf, press, replicasOf, screenInputOf, uiStateOf} from './fixtures.ts';
+import {
+	downReplica,
+	enterLine,
+	pictureOf,
+	press,
+	replicasOf,
+	screenInputOf,
+	shownIn,
+	uiStateOf,
+} from './fixtures.ts';
 
 describe('key bindings', () => {
 	test('bind each key at most once among scopes that are active together', () => {
@@ -55,8 +65,7 @@ test('no command that docs/keys.md marks with "asks first" acts without asking',
 	const inputs = [replicasOf(5), replicasOf(5, downReplica(1))].map(replicas =>
 		screenInputOf({monitor: {replicas}}),
 	);
-	const acts = (line: string) =>
-		inputs.some(input => enterLine(line, input).effects.some(({type}) => type !== 'saveInput'));
+	const acts = (line: string) => inputs.some(input => enterLine(line, input).effects.length > 0);
 	expect(examples.filter(acts)).toEqual([]);
 });
 
@@ -156,7 +165,7 @@ describe('command menu', () => {
 	});
 
 	test('runs the typed command with its arguments, and always asks for confirmation', () => {
-		expect(press(uiStateOf(), "ctrl+g 'kill 0 2!' enter", size).state.overlay).toMatchObject({
+		expect(press(uiStateOf(), "ctrl+g 'kill 0 2!' enter", size).state.mode).toMatchObject({
 			title: 'Kill replicas r0 r2?',
 		});
 		expect(press(uiStateOf({view: 'monitor'}), "/ 'log 12' enter", size).state).toMatchObject({
@@ -164,7 +173,7 @@ describe('command menu', () => {
 			log: {slot: 12},
 		});
 		const {state} = press(uiStateOf(), "ctrl+g 'goto' enter", size);
-		expect([state.overlay, state.toast?.text]).toMatchObject([
+		expect([state.mode, state.toast?.text]).toMatchObject([
 			{query: 'goto '},
 			'type the rest, as in /goto 12',
 		]);
@@ -175,29 +184,29 @@ describe('command menu', () => {
 			const pressed = (script: string) => press(uiStateOf({view}), script, size).state;
 			for (const script of ['/ enter', "/ 'leader' enter"])
 				expect(pressed(script)).toMatchObject({
-					overlay: {type: 'menu'},
+					mode: {type: 'menu'},
 					toast: {text: 'type kill to do that'},
 				});
-			expect(pressed("/ 'replicas' enter")).toMatchObject({overlay: null, view: 'monitor'});
-			expect(pressed("/ 'leader' down up down enter").overlay).toMatchObject({type: 'dialog'});
+			expect(pressed("/ 'replicas' enter")).toMatchObject({mode: normalMode, view: 'monitor'});
+			expect(pressed("/ 'leader' down up down enter").mode).toMatchObject({type: 'dialog'});
 		}
 
 		const {state} = enterLine('/', size);
-		expect(state).toMatchObject({overlay: null, line: {text: '/'}, toast: {isError: true}});
+		expect(shownIn(state)).toMatchObject({mode: normalMode, line: {text: '/'}, toast: {isError: true}});
 	});
 
 	test('explains why a command is unavailable, both in the list and when it is run', () => {
 		expect(chosen('load')).toContain('(no load has run: /batch starts one)');
 		const {state} = press(uiStateOf(), "ctrl+g 'load' enter", size);
-		expect([state.overlay?.type, state.toast?.text]).toEqual(['menu', 'no load has run: /batch starts one']);
+		expect([state.mode.type, state.toast?.text]).toEqual(['menu', 'no load has run: /batch starts one']);
 		expect(enterLine('/load', size).state.toast?.text).toBe('no load has run: /batch starts one');
 	});
 
 	test.each([0, 5, 80, 200])('shows the full description of entry %d when it is selected', count => {
 		const {state} = press(uiStateOf(), `ctrl+g ${'down '.repeat(count)}`, size);
-		const {overlay} = state;
-		if (overlay?.type !== 'menu') throw new Error('no menu');
-		const {description} = entriesOf(overlay.query, state, size)[overlay.index]!;
+		const {mode} = state;
+		if (mode.type !== 'menu') throw new Error('no menu');
+		const {description} = entriesOf(mode.query, state, size)[mode.index]!;
 		const rows = pictureOf(state, size).split('\n');
 		const at = rows.findIndex(row => row.includes('▸'));
 		const words = rows

@@ -3,7 +3,7 @@ import {LoadMeter} from '../../source/load/load-meter.ts';
 import {emptyMetrics, type RequestTiming} from '../../source/load/load-metrics.ts';
 import {barChart, downsample} from '../../source/screen/panes/charts.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import type {LoadState, UiState} from '../../source/screen/state.ts';
+import {type LoadState, normalMode, type UiState} from '../../source/screen/state.ts';
 import {
 	applyEvents,
 	downReplica,
@@ -184,8 +184,8 @@ describe('load view', () => {
 
 	test('accepts fault keys', () => {
 		const asked = press(loadViewOf(), 'K 1', input).state;
-		expect(asked.overlay).toMatchObject({title: 'Kill replica r1?'});
-		expect(press(asked, 'enter', input).state).toMatchObject({view: 'batch', overlay: null});
+		expect(asked.mode).toMatchObject({title: 'Kill replica r1?'});
+		expect(press(asked, 'enter', input).state).toMatchObject({view: 'batch', mode: normalMode});
 	});
 });
 

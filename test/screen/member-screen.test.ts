@@ -4,7 +4,7 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {ScreenInput} from '../../source/screen/cluster-view.ts';
 import {entriesOf} from '../../source/screen/menu.ts';
 import {exampleOf, offeredCommands, slashNames} from '../../source/screen/slash-commands.ts';
-import type {UiState} from '../../source/screen/state.ts';
+import {normalMode, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
 import {
 	applyEvents,
@@ -138,7 +138,7 @@ describe('a command that is hidden from a member', () => {
 		expect(hiddenIn(input)).toEqual(expect.arrayContaining(['batch', 'kill', 'redact']));
 		for (const name of hiddenIn(input)) {
 			const {state, effects} = enterLine(`${exampleOf(name)} `, input);
-			expect([name, state.toast?.text, state.overlay, effects]).toEqual([name, refusal, null, []]);
+			expect([name, state.toast?.text, state.mode, effects]).toEqual([name, refusal, normalMode, []]);
 		}
 
 		const listed = entriesOf('', uiStateOf({view}), input).flatMap(({run}) =>
@@ -149,7 +149,7 @@ describe('a command that is hidden from a member', () => {
 
 	test.each([...'KSRILH'])('is refused for the key %s', key => {
 		const {state, effects} = press(uiStateOf({view: 'monitor'}), key, monitor);
-		expect([state.toast?.text, state.overlay, effects]).toEqual([refusal, null, []]);
+		expect([state.toast?.text, state.mode, effects]).toEqual([refusal, normalMode, []]);
 	});
 
 	test('is refused in line mode', () => {

@@ -3,7 +3,7 @@ import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import {Renames} from '../../source/chat/client/names.ts';
 import type {Presence} from '../../source/chat/protocol/events.ts';
 import {messagesIn} from '../../source/screen/conversations.ts';
-import {joinedRooms, type UiState} from '../../source/screen/state.ts';
+import {current, joinedRooms, type UiState} from '../../source/screen/state.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {personOf} from '../support/person-of.ts';
 import {
@@ -152,7 +152,7 @@ describe('a change of nick', () => {
 		const typed = press(receive(alice, {messages: messages.slice(0, 1)}), "'/msg bob' enter 'a draft'").state;
 		const state = receive(receive(typed, {messages}), {messages, renames});
 		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '@robert']);
-		expect([state.conversation, state.line.text]).toEqual(['@robert', 'a draft']);
+		expect([state.conversation, current(state).line.text]).toEqual(['@robert', 'a draft']);
 		const input = screenInputOf({client: {messages, renames}});
 		expect(messagesIn(state, input).map(({position}) => position)).toEqual([2, 3]);
 		expect(press(state, "ctrl+u '/join ops' enter '/msg bob' enter", input).state.conversation).toBe(

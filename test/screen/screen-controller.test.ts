@@ -38,7 +38,7 @@ test('ScreenController does not let type-ahead answer a dialog', () => {
 		for (const key of parseKeyScript(script)) screen.dispatch({type: 'key', key});
 	};
 	type('shift+tab K right enter right enter');
-	expect([screen.state.overlay?.type, requests, effects]).toEqual(['dialog', 1, []]);
+	expect([screen.state.mode.type, requests, effects]).toEqual(['dialog', 1, []]);
 	screen.onTypedAheadRead();
 	type('right enter');
 	expect(effects).toEqual([{type: 'fault', fault: {kind: 'kill', ids: [0]}}]);

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
-import type {Effect, UpdateResult} from '../../source/screen/state.ts';
+import {current, type Effect, type UpdateResult} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {chatMessageOf, noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
@@ -33,7 +33,9 @@ const answer = (
 /** Returns the positions of all results, by going to each of them. */
 function positionsOf({state}: UpdateResult): readonly number[] {
 	const scripts = messages.map((_, index) => `${'down '.repeat(index)}enter`);
-	return [...new Set(scripts.flatMap(script => press(state, script, input).state.foundPosition ?? []))];
+	return [
+		...new Set(scripts.flatMap(script => current(press(state, script, input).state).foundPosition ?? [])),
+	];
 }
 
 describe('the list of search results', () => {

@@ -1,6 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
-import {joinedRooms, newConversation, type UpdateResult} from '../../source/screen/state.ts';
+import {
+	current,
+	joinedRooms,
+	newConversation,
+	normalMode,
+	type UpdateResult,
+} from '../../source/screen/state.ts';
 import {personOf} from '../support/person-of.ts';
 import {
 	applyEvents,
@@ -10,6 +16,7 @@ import {
 	pictureOf,
 	press,
 	screenInputOf,
+	shownIn,
 	uiStateOf,
 } from './fixtures.ts';
 
@@ -67,7 +74,7 @@ describe('a selected message', () => {
 		expect(hintsAfter('shift+up', editedTimes(50))).toMatch(/^r reply {2}d delete /);
 		for (const script of ['shift+up e', "'/edit' enter", "'/edit 1 again' enter"]) {
 			const result = press(start, script, editedTimes(50));
-			expect([sent(result), result.state.line.reference]).toEqual([[], null]);
+			expect([sent(result), current(result.state).line.reference]).toEqual([[], null]);
 			expect(result.state.toast?.text).toMatch(/edited 50 times/);
 		}
 	});
@@ -79,19 +86,19 @@ describe('a selected message', () => {
 
 	test('is edited in the input line, and the draft is kept in the history', () => {
 		const {state} = press(start, "'draft' shift+up up e", input);
-		expect(state).toMatchObject({line: {text: 'at nono'}, inputHistory: ['draft']});
+		expect(shownIn(state)).toMatchObject({line: {text: 'at nono'}, inputHistory: ['draft']});
 		const result = press(state, "backspace backspace 'on' enter", input);
 		expect(sent(result)).toEqual(sayOf('at noon', {kind: 'edit', position: 2}));
-		expect(press(start, "'/edit' enter", input).state.line.text).toBe('at nono');
+		expect(current(press(start, "'/edit' enter", input).state).line.text).toBe('at nono');
 	});
 
 	test('is named above the input line, and Esc cancels the edit or the reply', () => {
 		const editing = press(start, 'shift+up up e', input).state;
 		expect(pictureOf(editing, input)).toMatch(/editing alice: at nono[\s\S]*Esc cancel/);
-		expect(press(editing, 'escape', input).state.line.text).toBe('');
+		expect(current(press(editing, 'escape', input).state).line.text).toBe('');
 		const replying = press(start, "shift+up r 'fine'", input).state;
 		expect(pictureOf(replying, input)).toContain('replying to bob: ok');
-		expect(press(replying, 'escape', input).state.line.text).toBe('fine');
+		expect(current(press(replying, 'escape', input).state).line.text).toBe('fine');
 	});
 
 	test('is not needed to correct the last own message', () => {
@@ -112,7 +119,7 @@ describe('a selected message', () => {
 		for (const key of ['d', 'e']) {
 			const {state} = press(start, `shift+up ${key}`, inputWith(messages, {isMember: true}));
 			expect(state).toMatchObject({
-				selectedPosition: 3,
+				mode: normalMode,
 				toast: {text: expect.stringContaining('only the author')},
 			});
 		}
@@ -124,8 +131,8 @@ describe('a selected message', () => {
 			const screen = inputOf(personOf('alice'), chatMessageOf(1, {nick: 'alice', author: personOf('eve')}));
 			const result = press(start, `'${command}' enter`, screen);
 			expect(sent(result)).toEqual([]);
-			expect(result.state).toMatchObject({
-				overlay: null,
+			expect(shownIn(result.state)).toMatchObject({
+				mode: normalMode,
 				line: {reference: null},
 				toast: {text: 'only the author can edit or delete a message'},
 			});
@@ -153,7 +160,7 @@ describe('a selected message', () => {
 	});
 
 	test.each(['escape', 'down', "'hi'"])('is deselected by %s', key => {
-		expect(press(start, `shift+up ${key}`, input).state.selectedPosition).toBeNull();
+		expect(press(start, `shift+up ${key}`, input).state.mode).toEqual(normalMode);
 	});
 
 	test('stays in the window while the selection moves through a long chat', () => {
@@ -161,7 +168,8 @@ describe('a selected message', () => {
 		let {state} = press(start, 'shift+up', long);
 		for (const key of [...Array(59).fill('up'), ...Array(59).fill('down')]) {
 			({state} = press(state, key, long));
-			expect(paneText('chat', state, long)).toContain(`▸ message ${state.selectedPosition}\n`);
+			const position = state.mode.type === 'message' && state.mode.position;
+			expect(paneText('chat', state, long)).toContain(`▸ message ${position}\n`);
 		}
 	});
 });
@@ -205,7 +213,7 @@ describe('a message that is not loaded', () => {
 	/** Types a command that refers to #7, and returns the result once `found` has been loaded from there. */
 	function runOn(command: string, found: ChatMessage | null): UpdateResult {
 		const typed = press(start, `'${command}' enter`, screenWith());
-		expect([sent(typed), typed.state.overlay]).toEqual([[], null]);
+		expect([sent(typed), typed.state.mode]).toEqual([[], normalMode]);
 		const waiting = loads(typed).find(each => each.command)!.command!;
 		return applyEvents(typed.state, [{type: 'originalLoaded', command: waiting}], screenWith([7, found]));
 	}
@@ -219,8 +227,8 @@ describe('a message that is not loaded', () => {
 	});
 
 	test('is loaded before a command acts on it', () => {
-		expect(runOn('/edit 7', original).state.line.text).toBe('hunter2');
-		expect(runOn('/delete 7', original).state.overlay).toMatchObject({
+		expect(current(runOn('/edit 7', original).state).line.text).toBe('hunter2');
+		expect(runOn('/delete 7', original).state.mode).toMatchObject({
 			lines: ['alice: hunter2', expect.any(String)],
 		});
 		expect(sent(runOn('/reply 7 oops', original))).toEqual(sayOf('oops', {kind: 'reply', position: 7}));
@@ -233,14 +241,14 @@ describe('a message that is not loaded', () => {
 		['load test', {...original, target: {room: '#load'}}],
 	])('is not offered for deletion if the answer is "%s"', (text, found) => {
 		expect(runOn('/delete 7', found).state).toMatchObject({
-			overlay: null,
+			mode: normalMode,
 			toast: {text: expect.stringContaining(text)},
 		});
 	});
 
 	test.each([8999, 9001])('is known not to exist at position %i', position => {
 		expect(press(start, `'/delete ${position}' enter`, screenWith()).state).toMatchObject({
-			overlay: null,
+			mode: normalMode,
 			toast: {text: 'there is no message with this number'},
 		});
 	});
@@ -284,7 +292,10 @@ describe('a mention', () => {
 			[{type: 'missed', messages: missed, position: 400, isLast: false}],
 			screen,
 		);
-		expect(state).toMatchObject({firstUnread: 8, conversations: [{}, {name: '#ops', mentions: [{}]}]});
+		expect(shownIn(state)).toMatchObject({
+			firstUnread: 8,
+			conversations: [{}, {name: '#ops', mentions: [{}]}],
+		});
 	});
 });
 
@@ -300,7 +311,7 @@ describe('the search', () => {
 		const {state, effects} = press(start, "ctrl+s 'release' down", screen);
 		expect(effects).not.toContainEqual({type: 'presence'});
 		const accepted = press(state, 'enter', screen);
-		expect(accepted.state).toMatchObject({conversation: '#dev', foundPosition: 1});
+		expect(shownIn(accepted.state)).toMatchObject({conversation: '#dev', foundPosition: 1});
 		expect(accepted.state.conversations.map(({name}) => name)).toEqual(['#main', '#dev']);
 		expect(accepted.effects).toContainEqual({type: 'presence'});
 	});
@@ -308,7 +319,7 @@ describe('the search', () => {
 	test('returns to where it began if it is cancelled', () => {
 		const before = {...start, conversations: [newConversation('#main'), newConversation('#fun')]};
 		const {state} = press(before, "'draft' ctrl+s 'release' down escape", screen);
-		expect(state).toMatchObject({conversation: '#main', anchor: null, line: {text: 'draft'}});
+		expect(shownIn(state)).toMatchObject({conversation: '#main', anchor: null, line: {text: 'draft'}});
 		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '#fun']);
 	});
 });

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {availableVoters} from '../../source/screen/cluster-view.ts';
-import type {UiEvent} from '../../source/screen/state.ts';
+import {current, normalMode, type UiEvent} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {healthyState} from '../chat/client/fake-replica.ts';
 import {
@@ -17,13 +17,14 @@ import {
 	replicasOf,
 	reporting,
 	screenInputOf,
+	shownIn,
 	statusWithHole,
 	uiStateOf,
 } from './fixtures.ts';
 
 /** Types a line and presses Enter with the completion popup closed. */
 const enterAsTyped = (line: string, input = screenInputOf()) =>
-	press({...press(uiStateOf(), `'${line}'`, input).state, popup: null}, 'enter', input);
+	press({...press(uiStateOf(), `'${line}'`, input).state, mode: normalMode}, 'enter', input);
 
 const pending = [
 	pendingOf({key: 3, state: 'failed', text: 'three'}),
@@ -46,34 +47,35 @@ describe('slash commands', () => {
 
 	test('/editor and Ctrl+X open the draft in the editor, and adopt the result', () => {
 		const draft = press(uiStateOf(), "'my draft' ctrl+x");
-		expect(draft.effects).toEqual([{type: 'edit', text: 'my draft'}]);
+		expect(draft.effects).toEqual([{type: 'edit', conversation: '#main', text: 'my draft'}]);
 		expect(enterLine('/editor some words').effects).toContainEqual({
 			type: 'edit',
+			conversation: '#main',
 			text: 'some words',
 		});
 		const {state} = applyEvents(
 			draft.state,
-			[{type: 'edited', text: '\uFEFFone\r\n/kill r1\r\n'}],
+			[{type: 'edited', conversation: '#main', text: '\uFEFFone\r\n/kill r1\r\n'}],
 			screenInputOf(),
 		);
-		expect(state.line).toMatchObject({text: 'one\n/kill r1', cursor: 'one\n/kill r1'.length});
+		expect(current(state).line).toMatchObject({text: 'one\n/kill r1', cursor: 'one\n/kill r1'.length});
 	});
 
 	test('a search without a match clears the input line, and ↑ recalls it', () => {
 		const {state} = enterLine('/mention');
-		expect([state.toast?.text, state.line.text]).toEqual(['no earlier mention', '']);
-		expect(press(state, 'up').state.line.text).toBe('/mention');
+		expect([state.toast?.text, current(state).line.text]).toEqual(['no earlier mention', '']);
+		expect(current(press(state, 'up').state).line.text).toBe('/mention');
 	});
 
 	test('/redact quotes the message and asks for confirmation', () => {
 		const messages = [chatMessageOf(1, {text: 'hunter2', nick: 'bob'})];
-		const {overlay} = enterLine('/redact 1', screenInputOf({client: {messages}})).state;
-		expect(overlay).toMatchObject({
+		const {mode} = enterLine('/redact 1', screenInputOf({client: {messages}})).state;
+		expect(mode).toMatchObject({
 			title: 'Remove the text of #1?',
 			lines: ['bob: hunter2', expect.stringContaining('change any exposed password')],
 			onConfirm: {type: 'redact', position: 1},
 		});
-		const unknown = enterLine('/redact 1').state.overlay;
+		const unknown = enterLine('/redact 1').state.mode;
 		expect(unknown).toMatchObject({lines: [expect.stringContaining('not loaded'), expect.anything()]});
 	});
 
@@ -89,7 +91,7 @@ describe('slash commands', () => {
 		['/resend 4', 'no failed message has the id 4'],
 	])('refuses %s with the reason, and keeps the input', (line, text) => {
 		const {state, effects} = enterAsTyped(line, screenInputOf({client: {pending}}));
-		expect([state.toast, state.line.text, effects]).toMatchObject([{isError: true, text}, line, []]);
+		expect([state.toast, current(state).line.text, effects]).toMatchObject([{isError: true, text}, line, []]);
 	});
 
 	test('/connect switches replicas, and /set notify never mutes the bell', () => {
@@ -102,7 +104,7 @@ describe('slash commands', () => {
 			client: {messages: [chatMessageOf(1), chatMessageOf(2, {text: 'hey @alice'})]},
 		});
 		expect(applyEvents(muted, [news], input).effects).toEqual([]);
-		expect(applyEvents({...muted, notifyLevel: 'mentions'}, [news], input).effects).toMatchObject([
+		expect(applyEvents({...muted, notifyLevels: new Map()}, [news], input).effects).toMatchObject([
 			{type: 'bell'},
 		]);
 	});
@@ -148,7 +150,7 @@ describe('replica table', () => {
 		expect(text).toMatch(/up 3\/5 {2}alice/);
 		expect(text).toContain('one more failure stops the chat');
 		const asked = pressAt(1, 'K', all).state;
-		expect(asked.overlay).toMatchObject({
+		expect(asked.mode).toMatchObject({
 			stopsService: true,
 			lines: expect.arrayContaining(['Up now: 3 of 5 (r0 r1 r2). After: 2 of 5, NO QUORUM.']),
 		});
@@ -157,7 +159,7 @@ describe('replica table', () => {
 		expect(refusal(3)).toBe('r3 is silent (is not running): /restart r3 kills and restarts it');
 		// An isolated replica does not count towards the quorum, so killing it changes nothing.
 		const cut = pressAt(4, 'K', all).state;
-		expect(cut.overlay).toMatchObject({
+		expect(cut.mode).toMatchObject({
 			lines: expect.arrayContaining([expect.stringContaining('After: 3 of 5')]),
 		});
 	});
@@ -167,7 +169,7 @@ test('computes the quorum from the voters while other replicas are joining', () 
 	const input = screenInputOf({monitor: {replicas: replicasOf(5, downReplica(3), downReplica(4))}});
 	const state = uiStateOf({view: 'monitor'});
 	expect(pictureOf(state, input)).toContain('1 more may fail');
-	expect(press({...state, selectedReplica: 1}, 'K', input).state.overlay).toMatchObject({
+	expect(press({...state, selectedReplica: 1}, 'K', input).state.mode).toMatchObject({
 		lines: expect.arrayContaining(['Up now: 3 of 5 (r0 r1 r2). After: 2 of 5, quorum OK.']),
 	});
 });
@@ -179,7 +181,7 @@ test('does not count a nonVoting replica', () => {
 	expect(text).toMatch(/r2 +◐ learning/);
 	expect(text).toContain('r2 has no vote');
 	expect(text).toContain('one more failure stops the chat');
-	const asked = (selectedReplica: number) => pressAt(selectedReplica, 'K', input).state.overlay;
+	const asked = (selectedReplica: number) => pressAt(selectedReplica, 'K', input).state.mode;
 	expect(asked(0)).toMatchObject({title: 'Kill replica r0?  THIS STOPS THE SERVICE', stopsService: true});
 	expect(asked(2)).toMatchObject({
 		type: 'dialog',
@@ -196,7 +198,7 @@ describe('loss dialog', () => {
 
 	test('opens with L, shows the effect, and cancels with Enter', () => {
 		const asked = ask('L').state;
-		expect(asked.overlay).toMatchObject({type: 'dialog', title: 'Lose 20% at replica r2?'});
+		expect(asked.mode).toMatchObject({type: 'dialog', title: 'Lose 20% at replica r2?'});
 		const text = pictureOf(asked, input);
 		expect(text).toContain('1 in 5 messages does not arrive');
 		expect(text).toContain('After: 5 of 5, quorum OK.');
@@ -206,14 +208,14 @@ describe('loss dialog', () => {
 		]);
 		const typed = (line: string) => enterLine(line, input).state;
 		expect(pictureOf(typed('/loss 30%'), input)).toContain('3 in 10 messages do');
-		expect(typed('/loss 0% r2').overlay).toMatchObject({title: 'Lose 0% at replica r2?'});
+		expect(typed('/loss 0% r2').mode).toMatchObject({title: 'Lose 0% at replica r2?'});
 	});
 
 	test('does not count a replica that receives nothing', () => {
 		const deaf = enterLine('/loss 100% r2', input).state;
 		expect(pictureOf(deaf, input)).toContain('Up now: 5 of 5 (r0 r1 r2 r3 r4). After: 4 of 5, quorum OK.');
 		const everywhere = enterLine('/loss 100%', input).state;
-		expect(everywhere.overlay).toMatchObject({stopsService: true});
+		expect(everywhere.mode).toMatchObject({stopsService: true});
 		expect(pictureOf(everywhere, input)).toContain('After: 0 of 5, NO QUORUM.');
 	});
 });
@@ -222,13 +224,12 @@ test('runs a typed /heal immediately, but asks for confirmation from the menu', 
 	const healed = {type: 'fault', fault: {kind: 'heal', ids: [0, 1, 2, 3, 4]}};
 	expect(enterLine('/heal ').effects).toContainEqual(healed);
 	const {state, effects} = press(uiStateOf(), "ctrl+g 'heal' enter");
-	expect([state.overlay, effects]).toMatchObject([{title: 'Heal replicas r0 r1 r2 r3 r4?'}, []]);
+	expect([state.mode, effects]).toMatchObject([{title: 'Heal replicas r0 r1 r2 r3 r4?'}, []]);
 });
 
 describe('/resend and /cancel by id', () => {
 	const input = screenInputOf({client: {pending}});
-	const effects = (line: string) =>
-		enterAsTyped(line, input).effects.filter(({type}) => type !== 'saveInput');
+	const effects = (line: string) => enterAsTyped(line, input).effects;
 
 	test('apply to one message, or to all that failed', () => {
 		expect(effects('/resend 6')).toEqual([
@@ -245,7 +246,7 @@ describe('/resend and /cancel by id', () => {
 		expect(resend).toMatch(/3 +failed: three[\s\S]*6 +failed: six/);
 		expect(resend).not.toContain('queued: four');
 		expect(pictureOf(press(uiStateOf(), "'/cancel '", input).state, input)).toMatch(/4 +queued: four/);
-		expect(press(uiStateOf(), "'/resend ' down tab", input).state.line.text).toBe('/resend 6');
+		expect(current(press(uiStateOf(), "'/resend ' down tab", input).state).line.text).toBe('/resend 6');
 	});
 });
 
@@ -258,7 +259,7 @@ describe('/set', () => {
 			'theme dark (auto, dark, light, contrast, mono): colours; auto follows the background of the terminal',
 		);
 		expect(enterAsTyped('/set theme contrast').state.theme).toBe('contrast');
-		expect(enterAsTyped('/set notify never').state.notifyLevel).toBe('never');
+		expect(enterAsTyped('/set notify never').state.notifyLevels.get('#main')).toBe('never');
 		expect(enterAsTyped('/set mouse on')).toMatchObject({
 			state: {isMouseOn: true},
 			effects: expect.arrayContaining([{type: 'mouse', isOn: true}]),
@@ -266,8 +267,8 @@ describe('/set', () => {
 	});
 
 	test('completes settings and values with Tab', () => {
-		expect(press(uiStateOf(), "'/set th' tab").state.line.text).toBe('/set theme ');
-		expect(press(uiStateOf(), "'/set theme co' tab").state.line.text).toBe('/set theme contrast');
+		expect(current(press(uiStateOf(), "'/set th' tab").state).line.text).toBe('/set theme ');
+		expect(current(press(uiStateOf(), "'/set theme co' tab").state).line.text).toBe('/set theme contrast');
 	});
 });
 
@@ -354,7 +355,10 @@ describe('filtered log view', () => {
 		const messages = [chatMessageOf(7, {slot: 8, text: 'said in eight'})];
 		const inputWithMessage = screenInputOf({monitor: input.monitor, client: {messages}});
 		const large = uiStateOf({view: 'log', log: {slot: 8, isIrregularOnly: false}});
-		expect(press(large, 'enter', inputWithMessage).state).toMatchObject({view: 'split', foundPosition: 7});
+		expect(shownIn(press(large, 'enter', inputWithMessage).state)).toMatchObject({
+			view: 'split',
+			foundPosition: 7,
+		});
 		expect(
 			press({...large, log: {slot: 2, isIrregularOnly: false}}, 'enter', inputWithMessage).state.toast?.text,
 		).toContain('slot 2');
@@ -371,13 +375,13 @@ describe('terminal without focus', () => {
 
 	test('marks new messages as unread until the user sends one', () => {
 		const away = resultOf(focusChange(false), news, focusChange(true)).state;
-		expect(away.firstUnread).toBe(3);
-		expect(press(away, "'x' enter", more).state.firstUnread).toBeNull();
-		expect(resultOf(focusChange(true), news).state.firstUnread).toBeNull();
+		expect(current(away).firstUnread).toBe(3);
+		expect(current(press(away, "'x' enter", more).state).firstUnread).toBeNull();
+		expect(current(resultOf(focusChange(true), news).state).firstUnread).toBeNull();
 		const elsewhere = {...away, view: 'monitor'} as const;
-		expect(applyEvents(elsewhere, [focusChange(false)], more).state.firstUnread).toBe(3);
+		expect(current(applyEvents(elsewhere, [focusChange(false)], more).state).firstUnread).toBe(3);
 		// Losing focus again marks the visible messages as read.
-		expect(applyEvents(away, [focusChange(false)], more).state.firstUnread).toBeNull();
+		expect(current(applyEvents(away, [focusChange(false)], more).state).firstUnread).toBeNull();
 	});
 
 	test('rings the bell without focus, or if the focus is unknown', () => {

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import {startedLoad} from '../../source/screen/state.ts';
+import {current, normalMode, startedLoad, withCurrent} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {healthyState} from '../chat/client/fake-replica.ts';
 import {
@@ -40,22 +40,22 @@ describe('input line', () => {
 	test('sends the text once on Enter, and adds it to the history', () => {
 		const {state, effects} = press(uiStateOf(), "'hello' enter enter");
 		expect(effects.filter(({type}) => type === 'say')).toEqual([{type: 'say', text: 'hello'}]);
-		expect(state.line.text).toBe('');
-		expect(press(state, 'up').state.line.text).toBe('hello');
+		expect(current(state).line.text).toBe('');
+		expect(current(press(state, 'up').state).line.text).toBe('hello');
 	});
 
 	test('recalls only input with the typed prefix, and restores the draft', () => {
 		const uiState = uiStateOf({inputHistory: ['alpha', 'beta', 'alps']});
 		const up = press(uiState, "'al' up up").state;
-		expect(up.line.text).toBe('alpha');
-		expect(press(up, 'down down').state.line.text).toBe('al');
+		expect(current(up).line.text).toBe('alpha');
+		expect(current(press(up, 'down down').state).line.text).toBe('al');
 	});
 
 	test('keeps input that was refused', () => {
 		for (const text of ['/goto 99', '/set theme pink', '/kill r1', '/cancel']) {
 			const input = screenInputOf({info: {faultsDisabledReason: 'no secret'}});
 			const {state, effects} = enterLine(text, input);
-			expect([state.line.text, state.toast?.isError, effects]).toEqual([text, true, []]);
+			expect([current(state).line.text, state.toast?.isError, effects]).toEqual([text, true, []]);
 		}
 	});
 
@@ -68,7 +68,7 @@ describe('input line', () => {
 	test('refused input can be corrected, and is replaced by what is typed next', () => {
 		const input = screenInputOf();
 		const {state} = enterLine('/goto 99', input);
-		const lineAfter = (keys: string) => press(state, keys, input).state.line.text;
+		const lineAfter = (keys: string) => current(press(state, keys, input).state).line.text;
 		expect(lineAfter("'hello'")).toBe('hello');
 		expect(lineAfter("'/'")).toBe('/');
 		expect(lineAfter("' 1'")).toBe('/goto 99 1');
@@ -79,8 +79,8 @@ describe('input line', () => {
 
 	test('clears the draft on the first Ctrl+C, warns on the second and quits on the third', () => {
 		const cleared = press(uiStateOf(), "'draft' ctrl+c");
-		expect(cleared.effects).toEqual([{type: 'saveInput', text: 'draft'}]);
-		expect(press(cleared.state, 'up').state.line.text).toBe('draft');
+		expect(cleared.effects).toEqual([]);
+		expect(current(press(cleared.state, 'up').state).line.text).toBe('draft');
 		const armed = press(cleared.state, 'ctrl+c');
 		expect(armed.effects).toEqual([]);
 		expect(press(armed.state, 'ctrl+c').effects).toEqual([{type: 'quit'}]);
@@ -109,13 +109,13 @@ describe('input line', () => {
 		expect(press(asked.state, 'enter', shared).effects).toEqual([]);
 		expect(press(asked.state, 'right enter', shared).effects).toEqual([{type: 'quit'}]);
 		const open = screenInputOf({client: {pending: [pendingOf()]}});
-		expect(enterLine('/quit', open).state.overlay).toMatchObject({title: 'Quit?'});
+		expect(enterLine('/quit', open).state.mode).toMatchObject({title: 'Quit?'});
 	});
 
 	test('asks on /quit whether to leave the replicas it started running', () => {
 		const input = screenInputOf({info: {ownsReplicas: true}, monitor: {replicas: [monitoredReplicaOf(0)]}});
 		const asked = enterLine('/quit', input);
-		expect(asked.effects).toEqual([{type: 'saveInput', text: '/quit'}]);
+		expect(asked.effects).toEqual([]);
 		expect(pictureOf(asked.state, input)).toMatch(/▸\[ Cancel \] +\[ stop them \] +\[ leave running \]/);
 		const narrow = screenInputOf({info: {ownsReplicas: true}, columns: 40, rows: 16});
 		expect(pictureOf(asked.state, narrow)).toMatch(/\[ stop them \][\s\S]*\[ leave running \]/);
@@ -125,7 +125,7 @@ describe('input line', () => {
 		expect(pressed('right right right')).toEqual(leave);
 		expect(pressed('right right left')).toEqual([{type: 'quit'}]);
 		expect(pressed('tab tab tab tab tab')).toEqual(leave);
-		expect(enterLine('/quit').state.overlay).toBeNull();
+		expect(enterLine('/quit').state.mode).toEqual(normalMode);
 	});
 
 	test('inserts a long paste without asking, and never sends it automatically', () => {
@@ -134,7 +134,10 @@ describe('input line', () => {
 		for (const pasted of [text, `${text.replaceAll('\n', '\r')}\r`]) {
 			const result = update(uiStateOf(), {type: 'paste', text: pasted}, screenInputOf());
 			const line = {text: pasted.replaceAll('\r', '\n')};
-			expect(result).toMatchObject({state: {overlay: null, toast: null, line}, effects: []});
+			expect(result).toMatchObject({
+				state: {mode: normalMode, toast: null, conversations: [{line}]},
+				effects: [],
+			});
 		}
 	});
 
@@ -153,17 +156,17 @@ describe('input line', () => {
 
 	test('completes commands, arguments and nicks with Tab', () => {
 		const input = screenInputOf({client: {messages: [chatMessageOf(1, {nick: 'carol'})]}});
-		expect(press(uiStateOf(), "'/kil' tab", input).state.line.text).toBe('/kill ');
-		expect(press(uiStateOf(), "'/kill ' down tab", input).state.line.text).toBe('/kill r1');
-		expect(press(uiStateOf(), "'hi @ca' tab", input).state.line.text).toBe('hi @carol ');
+		expect(current(press(uiStateOf(), "'/kil' tab", input).state).line.text).toBe('/kill ');
+		expect(current(press(uiStateOf(), "'/kill ' down tab", input).state).line.text).toBe('/kill r1');
+		expect(current(press(uiStateOf(), "'hi @ca' tab", input).state).line.text).toBe('hi @carol ');
 		expect(pictureOf(press(uiStateOf(), "'/k'", input).state, input)).toContain('1 of 2');
 	});
 
 	test('matches text regardless of case and Unicode normalization', () => {
 		const input = screenInputOf({client: {messages: [chatMessageOf(1, {nick: 'Ren\u00e9'})]}});
 		const uiState = uiStateOf({inputHistory: ['CAF\u00c9']});
-		expect(press(uiState, "'@rene\u0301' tab", input).state.line.text).toBe('@Ren\u00e9 ');
-		expect(press(uiState, "ctrl+r 'cafe\u0301' enter", input).state.line.text).toBe('CAF\u00c9');
+		expect(current(press(uiState, "'@rene\u0301' tab", input).state).line.text).toBe('@Ren\u00e9 ');
+		expect(current(press(uiState, "ctrl+r 'cafe\u0301' enter", input).state).line.text).toBe('CAF\u00c9');
 		expect(press(uiState, "'/nick Rene\u0301' enter", input).effects).toContainEqual({
 			type: 'rename',
 			nick: 'Ren\u00e9',
@@ -172,9 +175,9 @@ describe('input line', () => {
 
 	test('finds earlier input with reverse search', () => {
 		const uiState = uiStateOf({inputHistory: ['kill the leader', 'hello', 'kill r1']});
-		expect(press(uiState, "ctrl+r 'kill' enter").state.line.text).toBe('kill r1');
-		expect(press(uiState, "ctrl+r 'kill' ctrl+r enter").state.line.text).toBe('kill the leader');
-		expect(press(uiState, "'x' ctrl+r 'kill' escape").state.line.text).toBe('x');
+		expect(current(press(uiState, "ctrl+r 'kill' enter").state).line.text).toBe('kill r1');
+		expect(current(press(uiState, "ctrl+r 'kill' ctrl+r enter").state).line.text).toBe('kill the leader');
+		expect(current(press(uiState, "'x' ctrl+r 'kill' escape").state).line.text).toBe('x');
 	});
 });
 
@@ -193,7 +196,7 @@ describe('fault commands', () => {
 		expect(shown).toContain('2 of your messages have no result yet, and will be sent again.');
 		expect(asked.effects).toEqual([]);
 		expect(press(asked.state, 'enter', input).effects).toEqual([]);
-		expect(press(asked.state, 'escape', input).state.overlay).toBeNull();
+		expect(press(asked.state, 'escape', input).state.mode).toEqual(normalMode);
 		expect(press(asked.state, 'right enter', input).effects).toEqual([killed]);
 	});
 
@@ -212,10 +215,10 @@ describe('fault commands', () => {
 		const effectOf = (text: string) => enterLine(text, input).effects.at(-1);
 		expect(effectOf('/restart r1')).toEqual({type: 'fault', fault: {kind: 'restart', ids: [1]}});
 		expect(effectOf('/heal')).toEqual({type: 'fault', fault: {kind: 'heal', ids: [0, 2]}});
-		expect(effectOf('/restart r2')).toMatchObject({type: 'saveInput'});
+		expect(effectOf('/restart r2')).toBeUndefined();
 		// Running replicas are killed first, one at a time, so this needs confirmation.
-		const {overlay} = enterLine('/restart all', input).state;
-		expect(JSON.stringify(overlay)).toMatch(/r0 r1 r2\?".*one after the other.*After: 2 of 3, quorum OK/);
+		const {mode} = enterLine('/restart all', input).state;
+		expect(JSON.stringify(mode)).toMatch(/r0 r1 r2\?".*one after the other.*After: 2 of 3, quorum OK/);
 	});
 
 	test('warn in the title if the service would stop, and ask even with !', () => {
@@ -227,7 +230,7 @@ describe('fault commands', () => {
 		expect(press(asked.state, 'enter', input).effects).toEqual([]);
 		expect(press(asked.state, "'r1' enter", input).effects).toEqual([]);
 		expect(press(asked.state, 'right enter', input).effects).toEqual([killed]);
-		expect(enterLine('/kill r1!', input).effects).toEqual([{type: 'saveInput', text: '/kill r1!'}]);
+		expect(enterLine('/kill r1!', input).effects).toEqual([]);
 	});
 
 	test('point to the skipping replica if /heal targets a healthy one', () => {
@@ -270,7 +273,7 @@ describe('fault commands', () => {
 		'hello',
 	])('reject %s with --read-only', line => {
 		const {effects} = enterLine(line, screenInputOf({info: {isReadOnly: true}}));
-		expect(effects.filter(({type}) => type !== 'saveInput')).toEqual([]);
+		expect(effects).toEqual([]);
 	});
 
 	test('show the outcome in the chat and below the input line', () => {
@@ -331,7 +334,7 @@ describe('chat view', () => {
 		const after = applyEvents(before, [news], more).state;
 		expect(rows(after, more)).toEqual(rows(before, wide()));
 		expect(pictureOf(after, more)).toMatch(/↓ \d+ more, 2 new/);
-		expect(pictureOf({...after, firstUnread: 150}, more)).toMatch(/↓ (\d+) more, \1 new/);
+		expect(pictureOf(withCurrent(after, {firstUnread: 150}), more)).toMatch(/↓ (\d+) more, \1 new/);
 		const end = press(after, 'escape', more);
 		expect(end.effects).toEqual([{type: 'atEnd'}]);
 		expect(pictureOf(end.state, more)).toContain('message 202');
@@ -340,7 +343,7 @@ describe('chat view', () => {
 	test('returns with PgDn after PgUp, and loads older messages at the top', () => {
 		const uiState = uiStateOf({view: 'chat', lastPosition: 200});
 		const there = press(uiState, 'pageup pageup pageup', wide()).state;
-		expect(press(there, 'pagedown pagedown pagedown', wide()).state.anchor).toBeNull();
+		expect(current(press(there, 'pagedown pagedown pagedown', wide()).state).anchor).toBeNull();
 		const later = wide(many.map(line => ({...line, position: line.position + 1000})));
 		const top = press(uiState, 'ctrl+home', later);
 		expect(top.effects).toEqual([]);
@@ -351,14 +354,14 @@ describe('chat view', () => {
 		const back = press(uiStateOf({view: 'chat', lastPosition: 200}), 'pageup', wide()).state;
 		const more = wide([...many, chatMessageOf(201)]);
 		const withUnread = applyEvents(back, [news], more).state;
-		expect(withUnread.firstUnread).toBe(201);
-		expect(press(withUnread, 'ctrl+o', more).state.foundPosition).toBe(201);
-		expect(press(withUnread, "'x' enter", more).state.firstUnread).toBeNull();
+		expect(current(withUnread).firstUnread).toBe(201);
+		expect(current(press(withUnread, 'ctrl+o', more).state).foundPosition).toBe(201);
+		expect(current(press(withUnread, "'x' enter", more).state).firstUnread).toBeNull();
 	});
 
 	test('scrolls past the unread line in a window that is narrower than its label', () => {
 		const uiState = uiStateOf({view: 'chat', lastPosition: 200, firstUnread: 200});
-		expect(press(uiState, 'pageup', {...wide(), columns: 5}).state.anchor).not.toBeNull();
+		expect(current(press(uiState, 'pageup', {...wide(), columns: 5}).state).anchor).not.toBeNull();
 	});
 
 	test('moves between matches and mentions', () => {
@@ -371,9 +374,9 @@ describe('chat view', () => {
 		];
 		const input = screenInputOf({client: {messages}});
 		const found = press(uiStateOf(), "ctrl+s 'needle' enter", input).state;
-		expect(found.foundPosition).toBe(3);
-		expect(press(found, "'/search needle' enter down enter", input).state.foundPosition).toBe(1);
-		expect(enterLine('/mention', input).state.foundPosition).toBe(4);
+		expect(current(found).foundPosition).toBe(3);
+		expect(current(press(found, "'/search needle' enter down enter", input).state).foundPosition).toBe(1);
+		expect(current(enterLine('/mention', input).state).foundPosition).toBe(4);
 		expect(press(uiStateOf(), "'/mention' enter '/mention' enter", input).state.toast?.text).toContain(
 			'no earlier mention',
 		);
@@ -382,9 +385,9 @@ describe('chat view', () => {
 	test('keeps the scroll position during a search, until Enter goes to a result', () => {
 		const there = press(uiStateOf({view: 'chat', lastPosition: 200}), 'pageup', wide()).state;
 		const found = press(there, "ctrl+s 'message 3'", wide()).state;
-		expect(found.anchor).toEqual(there.anchor);
-		expect(press(found, 'escape', wide()).state.anchor).toEqual(there.anchor);
-		expect(press(found, 'enter', wide()).state.anchor).not.toEqual(there.anchor);
+		expect(current(found).anchor).toEqual(current(there).anchor);
+		expect(current(press(found, 'escape', wide()).state).anchor).toEqual(current(there).anchor);
+		expect(current(press(found, 'enter', wide()).state).anchor).not.toEqual(current(there).anchor);
 	});
 
 	test('marks continuation lines, so that a message cannot impersonate another', () => {
@@ -499,11 +502,11 @@ describe('chat view', () => {
 
 	test('resends or removes failed messages', () => {
 		const input = screenInputOf({client: {pending: [pendingOf({key: 7, state: 'failed', text: 'again'})]}});
-		expect(enterLine('/resend', input).effects.slice(1)).toEqual([
+		expect(enterLine('/resend', input).effects).toEqual([
 			{type: 'forget', key: 7},
 			{type: 'say', text: 'again'},
 		]);
-		expect(enterLine('/cancel', input).effects.slice(1)).toEqual([{type: 'forget', key: 7}]);
+		expect(enterLine('/cancel', input).effects).toEqual([{type: 'forget', key: 7}]);
 	});
 });
 

@@ -4,7 +4,7 @@ import {entriesIn} from '../conversations.ts';
 import {formatKey} from '../key-names.ts';
 import {isCovered, messageArea, type PaneSizes} from '../layout.ts';
 import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
-import type {UiState} from '../state.ts';
+import {current, type UiState} from '../state.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
 import {conversationBar} from './conversation-list.ts';
 import {connectionProblemSpans} from './header.ts';
@@ -22,7 +22,7 @@ export function chatPane(
 	{rooms, events}: PaneSizes,
 ): PaneContent {
 	const {width, height} = messageArea(state, input)!;
-	const visible = new MessageList(state, input, width).visibleRows(state.anchor, height);
+	const visible = new MessageList(state, input, width).visibleRows(current(state).anchor, height);
 	const rows = [
 		...fitHeight([], height - visible.rows.length),
 		...visible.rows.map(row => [span(' '), ...row]),
@@ -34,10 +34,9 @@ export function chatPane(
 		title: conversationBar(state, input, titleWidth, rooms === undefined),
 		status,
 		footer: connectionProblemSpans(input, labelWidth, events !== undefined),
-		footerRight:
-			state.selectedPosition === null ? [] : [span(`message #${state.selectedPosition}`, 'accent')],
+		footerRight: state.mode.type === 'message' ? [span(`message #${state.mode.position}`, 'accent')] : [],
 	});
-	return {...pane, rows: withoutHiddenLinks(pane.rows, state.popup !== null || isCovered(state))};
+	return {...pane, rows: withoutHiddenLinks(pane.rows, state.mode.type === 'popup' || isCovered(state))};
 }
 
 /**
@@ -49,11 +48,10 @@ function moreLabel(
 	input: ScreenInput,
 ): Row {
 	const {from, below} = chat;
-	if (state.anchor === null) {
-		if (state.firstUnread === null || state.firstUnread >= from) return [];
-		const hasGap = entriesIn(state, input).some(
-			each => isUnloaded(each) && each.position >= state.firstUnread!,
-		);
+	const {anchor, firstUnread} = current(state);
+	if (anchor === null) {
+		if (firstUnread === null || firstUnread >= from) return [];
+		const hasGap = entriesIn(state, input).some(each => isUnloaded(each) && each.position >= firstUnread);
 		return [
 			span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${unreadCount(state, input)} `}new above`, 'accent'),
 		];

@@ -2,7 +2,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import type {MenuEntry} from '../menu.ts';
-import {type DialogState, faultIn, type HeldInput, type Overlay, type UiState} from '../state.ts';
+import {type DialogState, faultIn, type HeldInput, type ModeOf, type UiState} from '../state.ts';
 import {
 	fill,
 	fitWidth,
@@ -92,7 +92,7 @@ export function detailPane(state: UiState, input: ScreenInput): PaneContent {
 
 /** Builds the command menu: the filter line and the matching entries, grouped under headings. */
 export function menuPane(
-	menu: Overlay & {type: 'menu'},
+	menu: ModeOf<'menu' | 'history'>,
 	entries: readonly MenuEntry[],
 	{columns, rows}: ScreenInput,
 ): PaneContent {

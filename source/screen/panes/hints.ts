@@ -4,7 +4,7 @@ import {formatKey} from '../key-names.ts';
 import {keyScopesOf} from '../layout.ts';
 import {showsChat} from '../screen-size.ts';
 import {commandOf} from '../slash-commands.ts';
-import type {UiState} from '../state.ts';
+import {current, type UiState} from '../state.ts';
 import {fitWidth, type Row, rowWidth, span, truncate} from '../text-rows.ts';
 import {bindings} from '../update/overlay-keys.ts';
 
@@ -29,7 +29,7 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 	const row: Row[number][] = [span(' ')];
 	const isUnread =
 		state.conversations.some(({unreadCount}) => unreadCount > 0) ||
-		(!showsChat(state.view) && state.firstUnread !== null);
+		(!showsChat(state.view) && current(state).firstUnread !== null);
 	if (active.includes('anywhere') && !active.includes('message') && isUnread)
 		row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
 	const shown = new Set<string>();

@@ -3,7 +3,7 @@ import {mainRoom} from '../../chat/state/rooms.ts';
 import {safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
-import type {UiState} from '../state.ts';
+import {current, type ModeOf, type UiState} from '../state.ts';
 import {
 	fill,
 	fitWidth,
@@ -26,12 +26,9 @@ export type InputBox = {
 };
 
 /** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
-export function inputBox(
-	{line, nick, nickTones, conversation}: UiState,
-	{info}: ScreenInput,
-	width: number,
-	maxInputRows: number,
-): InputBox {
+export function inputBox(state: UiState, {info}: ScreenInput, width: number, maxInputRows: number): InputBox {
+	const {nick, nickTones, conversation} = state;
+	const {line} = current(state);
 	const name = info.isReadOnly ? 'read-only' : truncate(nick, 10);
 	const place = conversation === mainRoom ? '' : `${truncate(conversation, 12)} `;
 	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
@@ -72,7 +69,8 @@ export function inputBox(
 }
 
 /** Returns the title of the input pane, which names the message that is being edited or replied to. */
-export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, width: number): Row {
+export function inputTitle(state: UiState, {client}: ScreenInput, width: number): Row {
+	const {reference} = current(state).line;
 	if (reference === null) return [];
 	const {kind, position} = reference;
 	const original = findOriginal(client, position);
@@ -82,7 +80,7 @@ export function inputTitle({line: {reference}}: UiState, {client}: ScreenInput, 
 
 /** Builds the completion popup, at most `maxHeight` rows high. */
 export function completionsPane(
-	{title, choices, index: selectedIndex}: NonNullable<UiState['popup']>,
+	{title, choices, index: selectedIndex}: ModeOf<'popup'>,
 	width: number,
 	maxHeight: number,
 ): PaneContent {

@@ -16,7 +16,7 @@ import {glyphs} from '../glyphs.ts';
 import {layoutOf} from '../layout.ts';
 import {mentions} from '../message-search.ts';
 import {bestMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
-import type {Anchor, Notice, UiState} from '../state.ts';
+import {type Anchor, current, type Notice, type UiState} from '../state.ts';
 import {
 	fill,
 	justify,
@@ -232,7 +232,7 @@ export class MessageList {
 		const date = formatDate(entry.at);
 		if (before === undefined || isOmission(before) || formatDate(before.at) !== date)
 			rows.push(dividerRow(date, this.#width, glyphs.line, 'dim'));
-		if (this.#state.firstUnread === entry.position)
+		if (current(this.#state).firstUnread === entry.position)
 			rows.push(dividerRow('unread', this.#width, glyphs.dotted, 'accent'));
 		return [...rows, ...this.#messageRows(entry), ...notices];
 	}
@@ -249,12 +249,12 @@ export class MessageList {
 	#messageRows(message: ChatMessage): readonly Row[] {
 		const pending = this.#pendingBySequence.get(`${message.client} ${message.sequence}`);
 		const isOwn = pending !== undefined || message.client === this.#input.info.client;
-		const isFound = this.#state.foundPosition === message.position;
+		const isFound = current(this.#state).foundPosition === message.position;
 		const note = noteOf(message, this.#input.client.redacted);
 		const tone = nickTone(message.nick, this.#state.nickTones);
 		const isExpanded = this.#state.expanded.has(message.position);
 		const format = note === undefined ? (isExpanded ? 'expanded' : 'folded') : 'plain';
-		const isSelected = this.#state.selectedPosition === message.position;
+		const isSelected = this.#state.mode.type === 'message' && this.#state.mode.position === message.position;
 		const quoted = replyLine(message, this.#input.client);
 		const labels =
 			isOwn && !this.#input.info.isMember ? decidedLabels(message.position, pending, this.#input.now) : [];
@@ -515,7 +515,7 @@ export function unreadCount(
 	input: ScreenInput,
 	messages: readonly ChatMessage[] = messagesIn(state, input),
 ): number {
-	const {firstUnread} = state;
+	const {firstUnread} = current(state);
 	if (firstUnread === null) return 0;
 	const from = messages.findLastIndex(({position}) => position < firstUnread) + 1;
 	return messages.slice(from).filter(message => !isByUser(message, state, input)).length;

@@ -122,12 +122,12 @@ function coverageOf(search: SearchState, count: number, {client}: ScreenInput): 
 
 /** Builds the bottom row while the input history is searched, or while a message is being looked for. */
 export function searchRow(state: UiState, input: ScreenInput): Row {
-	const {overlay} = state;
-	if (overlay?.type !== 'history') return [span(` ${searchProgress(state, input)}`, 'accent')];
-	const match = historyMatches(state, overlay.query)[overlay.index];
+	const {mode} = state;
+	if (mode.type !== 'history') return [span(` ${searchProgress(state, input)}`, 'accent')];
+	const match = historyMatches(state, mode.query)[mode.index];
 	return [
 		span(' earlier input: ', 'accent'),
-		span(overlay.query, 'bold'),
+		span(mode.query, 'bold'),
 		span(' ', 'inverse'),
 		span('  '),
 		match === undefined ? span('nothing', 'dim') : span(safeLine(match)),

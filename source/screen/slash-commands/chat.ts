@@ -5,6 +5,7 @@ import {connectionText, isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {foldKey} from '../message-text/render-text.ts';
 import {participantsText, transcript} from '../panes/participants.ts';
+import {current} from '../state.ts';
 import {copySelection, plainChat} from '../update/clipboard.ts';
 import {toggleVisibleFold} from '../update/folding.ts';
 import {say, showError, showNotice, withEffects, withToast} from '../update/results.ts';
@@ -61,7 +62,12 @@ export const chatCommands = {
 		keys: {line: ['ctrl+x']},
 		arguments: [{name: 'text', rest: 'text', isOptional: true}],
 		example: '/editor',
-		run: ({state, texts}) => withEffects(state, {type: 'edit', text: texts.text ?? state.line.text}),
+		run: ({state, texts}) =>
+			withEffects(state, {
+				type: 'edit',
+				conversation: state.conversation,
+				text: texts.text ?? current(state).line.text,
+			}),
 	},
 	save: {
 		description: 'write the loaded messages to a new file',

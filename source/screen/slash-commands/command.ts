@@ -15,18 +15,9 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
 export type KeyScope =
 	| 'anywhere'
 	| 'line'
-	| 'message'
-	| 'popup'
 	| 'panes'
-	| 'monitor'
-	| 'log'
-	| 'events'
-	| 'batch'
-	| 'held'
-	| 'dialog'
-	| 'menu'
-	| 'search'
-	| 'history';
+	| Exclude<UiState['view'], 'chat' | 'split'>
+	| Exclude<UiState['mode']['type'], 'normal'>;
 
 export type SlashArgument = {
 	readonly name: string;

@@ -3,7 +3,7 @@ import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {layoutOf, needsSidebar} from '../layout.ts';
 import {isSetting, type SettingName, settingNames, settingOf, shownValuesOf} from '../settings.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
 import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
@@ -35,7 +35,8 @@ export const displayCommands = {
 	clear: {
 		description: 'hide notices and the unread line, and redraw the screen',
 		keys: {anywhere: ['ctrl+l']},
-		run: ({state}) => withEffects({...state, firstUnread: null, anchor: null, notices: []}, {type: 'redraw'}),
+		run: ({state}) =>
+			withEffects(withCurrent({...state, notices: []}, {firstUnread: null, anchor: null}), {type: 'redraw'}),
 	},
 	quit: {
 		description: 'quit; the TUI asks whether to stop the servers that it started',

@@ -9,7 +9,7 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {conversationOf, isAuthor, isByUser, isRemovedDevice, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
-import type {UiState, UpdateResult, WaitingCommand} from '../state.ts';
+import {current, type UiState, type UpdateResult, type WaitingCommand} from '../state.ts';
 import {ask} from '../update/confirmations.ts';
 import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';
 import {choice, wholeNumber} from './arguments.ts';
@@ -134,9 +134,10 @@ function withOriginal(name: WaitingCommand['name'], run: SlashCommand['run']): S
 	return context => {
 		const {state, input: _, ...values} = context;
 		const position = values.numbers.number;
+		const command = {...values, name, conversation: state.conversation};
 		return position === undefined || originalOf(context)
 			? run(context)
-			: withEffects(state, {type: 'loadOriginal', position, command: {...values, name}});
+			: withEffects(state, {type: 'loadOriginal', position, command});
 	};
 }
 
@@ -184,14 +185,14 @@ const parseEmoji = (word: string) =>
 
 /** Turns the draft into a reply. */
 function startReply(state: UiState, position: number): UpdateResult {
-	const {line} = withoutReference(state);
+	const {line} = current(withoutReference(state));
 	return withEffects(withLine(state, {...line, reference: {kind: 'reply', position}}));
 }
 
 /** Loads a message into the input line. The draft moves to the input history. */
 function startEdit(state: UiState, {position, text: original}: ChatMessage): UpdateResult {
-	const cleared = state.line.text === '' ? state : withLineInHistory(state);
-	const line = withText(cleared.line, sanitizeInput(original));
+	const cleared = current(state).line.text === '' ? state : withLineInHistory(state);
+	const line = withText(current(cleared).line, sanitizeInput(original));
 	return withEffects(withLine(cleared, {...line, reference: {kind: 'edit', position}, isPasted: true}));
 }
 

@@ -1,12 +1,14 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
 import {applicablePart, confirmationOf, describeFault, type Fault} from '../fault-dialogs.ts';
-import {historyEntryOf, withLineInHistory} from '../input-history.ts';
+import {withLineInHistory} from '../input-history.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	type ConfirmedAction,
+	current,
 	type DialogState,
 	faultIn,
 	type LoadState,
+	normalMode,
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
@@ -33,10 +35,10 @@ export function ask(
 }
 
 export const openDialog = (state: UiState, question: DialogContent): UpdateResult =>
-	withEffects({...state, toast: null, overlay: {type: 'dialog', selectedButton: 'cancel', ...question}});
+	withEffects({...state, toast: null, mode: {type: 'dialog', selectedButton: 'cancel', ...question}});
 
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>
-	withEffects({...withToast(state, 'cancelled', input), overlay: null});
+	withEffects({...withToast(state, 'cancelled', input), mode: normalMode});
 
 /** Asks the user to confirm a fault, or shows why it cannot be injected. */
 export function confirmFault(
@@ -55,19 +57,19 @@ export function confirmFault(
  * selection returns to Cancel; if the fault is no longer possible, the dialog closes.
  */
 export function refreshDialog(state: UiState, input: ScreenInput): UiState {
-	const {overlay} = state;
-	if (overlay?.type !== 'dialog') return state;
-	const {onConfirm, selectedButton} = overlay;
+	const {mode} = state;
+	if (mode.type !== 'dialog') return state;
+	const {onConfirm, selectedButton} = mode;
 	if (onConfirm.type === 'quit')
-		return {...state, overlay: {type: 'dialog', selectedButton, ...quitDialog(state, input)}};
+		return {...state, mode: {type: 'dialog', selectedButton, ...quitDialog(state, input)}};
 	if (onConfirm.type !== 'fault') return state;
 	const confirmation = confirmationOf(onConfirm.fault, input);
 	if ('refusal' in confirmation)
-		return {...withToast(state, confirmation.refusal, input, true), overlay: null};
+		return {...withToast(state, confirmation.refusal, input, true), mode: normalMode};
 	const [effect] = confirmation.lines;
-	const isSame = effect === overlay.lines[0] && confirmation.title === overlay.title;
+	const isSame = effect === mode.lines[0] && confirmation.title === mode.title;
 	const button = isSame ? selectedButton : 'cancel';
-	return {...state, overlay: {type: 'dialog', selectedButton: button, ...confirmation, onConfirm}};
+	return {...state, mode: {type: 'dialog', selectedButton: button, ...confirmation, onConfirm}};
 }
 
 /**
@@ -75,11 +77,11 @@ export function refreshDialog(state: UiState, input: ScreenInput): UiState {
  */
 export function chooseReplicas(
 	state: UiState,
-	overlay: DialogState,
+	dialog: DialogState,
 	text: string,
 	input: ScreenInput,
 ): UpdateResult | null {
-	const fault = faultIn(overlay);
+	const fault = faultIn(dialog);
 	const ids = input.monitor.replicas.map(({id}) => id);
 	const chosen = text === 'a' ? ids : ids.filter(id => String(id) === text);
 	return fault === null || chosen.length === 0 ? null : confirmFault(state, {...fault, ids: chosen}, input);
@@ -96,12 +98,10 @@ function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateRes
  * within `quitConfirmMs`.
  */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
-	if (state.line.text !== '' && showsChat(state.view)) {
-		const cleared = withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input);
-		return withEffects(cleared, {type: 'saveInput', text: historyEntryOf(state.line)});
-	}
-
-	if (state.line.reference !== null && showsChat(state.view)) return withEffects(withoutReference(state));
+	if (current(state).line.text !== '' && showsChat(state.view))
+		return withEffects(withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input));
+	if (current(state).line.reference !== null && showsChat(state.view))
+		return withEffects(withoutReference(state));
 
 	if (state.quitArmedUntil > input.now)
 		return ask(state, quitDialog(state, input), input, dependentClientCount(state, input) === 0);

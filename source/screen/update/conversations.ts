@@ -8,11 +8,13 @@ import {unreadCount} from '../panes/messages.ts';
 import {isTiny, showsChat} from '../screen-size.ts';
 import {
 	type Conversation,
+	current,
 	newConversation,
-	perConversationStateOf,
+	normalMode,
 	type UiEvent,
 	type UiState,
 	type UpdateResult,
+	withCurrent,
 } from '../state.ts';
 import {showChat} from './display.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
@@ -24,23 +26,14 @@ import {mentionedByEdit, withUnread} from './unread.ts';
  */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
 	const firstUnread = firstUnseen(state, input);
-	const count = unreadCount({...state, firstUnread}, input);
-	return state.conversations.map(each =>
-		each.name === state.conversation
-			? {
-					...each,
-					...perConversationStateOf(state),
-					unreadCount: count,
-					mentions: count === 0 ? [] : each.mentions,
-					firstUnread: count === 0 ? null : firstUnread,
-				}
-			: each,
-	);
+	const count = unreadCount(withCurrent(state, {firstUnread}), input);
+	const unread = count === 0 ? {mentions: [], firstUnread: null} : {firstUnread};
+	return withCurrent(state, {...unread, unreadCount: count}).conversations;
 }
 
 /** Returns the position from which the user has presumably not seen the current conversation, if any. */
 function firstUnseen(state: UiState, input: ScreenInput): number | null {
-	if (state.firstUnread === null || !isReading(state, input)) return state.firstUnread;
+	if (current(state).firstUnread === null || !isReading(state, input)) return current(state).firstUnread;
 	// The key that leaves the conversation may be the one that has just uncovered it.
 	const first = firstSinceActivity(state, input, state.lastPosition);
 	return first !== null && first <= state.lastPosition ? first : null;
@@ -60,7 +53,7 @@ const maxIdleMs = 5 * 60_000;
 
 /** Whether the user is presumably seeing new messages in the current conversation. */
 export const isReading = (state: UiState, input: ScreenInput): boolean =>
-	state.anchor === null &&
+	current(state).anchor === null &&
 	state.hasTerminalFocus !== false &&
 	input.now - (state.lastActivity?.at ?? input.now) < maxIdleMs &&
 	showsChat(state.view) &&
@@ -78,11 +71,7 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 	const {state: stopped, effects} = stopSearch(visible);
 	const shown: UiState = {
 		...stopped,
-		...perConversationStateOf(next),
-		// All conversations share one kill ring.
-		line: {...next.line, killRing: state.line.killRing},
-		popup: null,
-		selectedPosition: null,
+		mode: normalMode,
 		conversation: name,
 		roomChanges: known?.isJoined ? state.roomChanges : withRoomChange(state, name, true),
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
@@ -153,11 +142,14 @@ export function withMissed(state: UiState, input: ScreenInput): UpdateResult {
 	const after =
 		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
 	const known = isOther
-		? conversations.map(({name, notifyLevel}) => ({...newConversation(name), notifyLevel}))
+		? conversations.map(({name, line, inputHistory}) => ({
+				...newConversation(name),
+				line: {...line, reference: null},
+				inputHistory,
+			}))
 		: conversations;
 	const started: UiState = {
 		...state,
-		line: isOther ? {...state.line, reference: null} : state.line,
 		conversations: known,
 		countedPosition: after,
 		missedThrough: through,
@@ -186,13 +178,10 @@ export function onMissed(
 		state.isReturningUser ? !isByUser(message, state, input) : isMentionOf(message, state.ownNicks);
 	const isUnreadInMain = (each: ChatMessage) => isInMain(each) && each.position > read && isUnread(each);
 	const first = messages.find(isUnreadInMain);
-	const isMarked = state.conversation === mainRoom && state.firstUnread === null;
+	const isMarked = state.conversation === mainRoom && current(state).firstUnread === null;
 	const isCounted = (each: ChatMessage) =>
 		!isInMain(each) || (state.conversation === mainRoom && isUnreadInMain(each));
 	const counted = withUnread(state, {messages: messages.filter(isCounted)}, input);
-	return withEffects({
-		...counted,
-		countedPosition: isLast ? null : position,
-		...(isMarked && first && {firstUnread: first.position}),
-	});
+	const marked = isMarked && first ? withCurrent(counted, {firstUnread: first.position}) : counted;
+	return withEffects({...marked, countedPosition: isLast ? null : position});
 }

@@ -1,25 +1,23 @@
 import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
 import {type ScreenView, showsChat} from '../screen-size.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {current, normalMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects, withToast} from './results.ts';
 
 export const openMenu = (state: UiState): UiState => ({
 	...state,
-	overlay: {type: 'menu', query: '', index: 0},
+	mode: {type: 'menu', query: '', index: 0},
 });
 
 /** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */
 export function showView(state: UiState, view: ScreenView): UiState {
-	const hasRead = showsChat(state.view) && !showsChat(view) && state.anchor === null;
+	const hasRead = showsChat(state.view) && !showsChat(view) && current(state).anchor === null;
 	return {
-		...state,
+		...(hasRead ? withCurrent(state, {firstUnread: null}) : state),
 		view,
 		chatView: showsChat(view) ? view : state.chatView,
 		followsLeader: true,
 		showsDetail: false,
-		popup: null,
-		selectedPosition: null,
-		firstUnread: hasRead ? null : state.firstUnread,
+		mode: normalMode,
 	};
 }
 

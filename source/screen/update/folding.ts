@@ -1,7 +1,7 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {messageArea} from '../layout.ts';
 import {MessageList} from '../panes/messages.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 
 /** Toggles whether the long message at `position` is folded. */
@@ -17,11 +17,15 @@ export function toggleFold(state: UiState, position: number): UiState {
  */
 export function toggleVisibleFold(state: UiState, input: ScreenInput): UpdateResult {
 	const size = messageArea(state, input);
-	const long = size ? new MessageList(state, input, size.width).longMessages(state.anchor, size.height) : [];
+	const long = size
+		? new MessageList(state, input, size.width).longMessages(current(state).anchor, size.height)
+		: [];
 	const position = long.findLast(each => !state.expanded.has(each)) ?? long.at(-1);
 	if (size === null || position === undefined)
 		return showError(state, 'no long message is on the screen', input);
 	const toggled = toggleFold(state, position);
 	const list = new MessageList(toggled, input, size.width);
-	return withEffects({...toggled, anchor: list.anchorShowingStart(position, state.anchor, size.height)});
+	return withEffects(
+		withCurrent(toggled, {anchor: list.anchorShowingStart(position, current(state).anchor, size.height)}),
+	);
 }

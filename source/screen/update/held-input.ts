@@ -4,7 +4,7 @@
  * user is asked. Until the answer, all further input is held too, in order.
  */
 import type {ScreenInput} from '../cluster-view.ts';
-import type {HeldInput, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
+import type {HeldInput, InMode, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
 import type {KeyTable} from './key-table.ts';
 import {withEffects, withToast} from './results.ts';
 
@@ -32,37 +32,43 @@ export function isAmbiguousRead(events: readonly KeyboardEvent[]): boolean {
 }
 
 /** Adds events to the held input, and asks how it was entered. */
-export const hold = (
+export function hold(
 	state: UiState,
-	events: readonly KeyboardEvent[],
+	added: readonly KeyboardEvent[],
 	choice: HeldInput['choice'] = null,
-): UpdateResult =>
-	withEffects({...state, toast: null, held: {events: [...(state.held?.events ?? []), ...events], choice}});
-
-/** The arrow keys are held as well, in case they turn out to belong to a line that is still being typed. */
-const choose = (state: UiState, name: 'left' | 'right'): UpdateResult =>
-	hold(state, [{type: 'key', key: {name}}], name === 'right' && state.held?.choice ? 'pasted' : 'typed');
-
-function answer(state: UiState): UpdateResult {
-	const {events, choice} = state.held!;
-	if (choice === null) return hold(state, [{type: 'key', key: {name: 'enter'}}]);
-	const end = events.findLastIndex(event => nameOf(event) !== 'left' && nameOf(event) !== 'right') + 1;
-	return withEffects(
-		{...state, held: null},
-		{
-			type: 'replay',
-			events: choice === 'typed' ? events.slice(0, end) : [{type: 'paste', text: textOfEvents(events)}],
-		},
-	);
+): UpdateResult {
+	const {previous, events} = state.mode.type === 'held' ? state.mode : {previous: state.mode, events: []};
+	const mode = {type: 'held', previous, events: [...events, ...added], choice} as const;
+	return withEffects({...state, toast: null, mode});
 }
 
-const discard = (state: UiState, input: ScreenInput): UpdateResult =>
-	withEffects(withToast({...state, held: null}, 'the lines were discarded', input));
+/** Returns to the previous mode. A search asks again, because it may have missed its answer. */
+function resume(state: InMode<'held'>): UiState {
+	const {previous} = state.mode;
+	return {...state, mode: previous.type === 'search' ? {...previous, isReading: false} : previous};
+}
+
+/** The arrow keys are held as well, in case they turn out to belong to a line that is still being typed. */
+const choose = (state: InMode<'held'>, name: 'left' | 'right'): UpdateResult =>
+	hold(state, [{type: 'key', key: {name}}], name === 'right' && state.mode.choice ? 'pasted' : 'typed');
+
+function answer(state: InMode<'held'>): UpdateResult {
+	const {events, choice} = state.mode;
+	if (choice === null) return hold(state, [{type: 'key', key: {name: 'enter'}}]);
+	const end = events.findLastIndex(event => nameOf(event) !== 'left' && nameOf(event) !== 'right') + 1;
+	return withEffects(resume(state), {
+		type: 'replay',
+		events: choice === 'typed' ? events.slice(0, end) : [{type: 'paste', text: textOfEvents(events)}],
+	});
+}
+
+const discard = (state: InMode<'held'>, input: ScreenInput): UpdateResult =>
+	withEffects(withToast(resume(state), 'the lines were discarded', input));
 
 /** Key bindings of the question. Any other key is held. */
 export const heldKeys: NonNullable<KeyTable['held']> = [
 	[['left'], 'select the button to the left', state => choose(state, 'left'), '→ choose'],
 	[['right'], 'select the button to the right', state => choose(state, 'right')],
-	[['enter'], 'press the selected button', answer, ({held}) => (held?.choice ? 'press' : undefined)],
+	[['enter'], 'press the selected button', answer, ({mode}) => (mode.choice ? 'press' : undefined)],
 	[['escape', 'ctrl+c'], 'discard the lines', discard, 'discard'],
 ];

@@ -2,7 +2,7 @@ import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
 import type {Edit} from '../line-editor.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {current, type UiState, type UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
 import {showConversation, showNextConversation} from './conversations.ts';
 import {leaveView, refusalOfView, showNextView} from './display.ts';
@@ -42,8 +42,10 @@ const nextViewHint: Hint = (_, {info}) => (hidesCluster(info) ? undefined : 'nex
 /** Returns a hint that depends on whether the input line accepts messages or only commands. */
 const lineHint =
 	(forMessages: string, forCommands?: string): Hint =>
-	({line}, {info}) =>
-		info.hasChat && !info.isReadOnly ? forMessages : line.text.startsWith('/') ? forCommands : undefined;
+	(state, {info}) => {
+		if (info.hasChat && !info.isReadOnly) return forMessages;
+		return current(state).line.text.startsWith('/') ? forCommands : undefined;
+	};
 
 /** Editing and navigation keys. Command shortcuts are declared with their commands. */
 const keyTable: KeyTable = {
@@ -80,7 +82,7 @@ const keyTable: KeyTable = {
 			['escape'],
 			'cancel a search, a reply or an edit; otherwise go to the end of the chat',
 			leaveHistory,
-			({line}) => (line.reference === null ? undefined : 'cancel'),
+			state => (current(state).line.reference === null ? undefined : 'cancel'),
 		],
 		[['tab'], 'complete a command, an argument, a nick, a #room or an :emoji:', completeInput],
 		[['alt+enter', 'ctrl+j', 'shift+enter'], 'newline', edit('newline'), lineHint('newline')],
@@ -99,7 +101,7 @@ const keyTable: KeyTable = {
 		[
 			['ctrl+r'],
 			'search the input history',
-			state => withEffects({...state, overlay: {type: 'history', query: '', index: 0}}),
+			state => withEffects({...state, mode: {type: 'history', query: '', index: 0}}),
 		],
 		[['left', 'ctrl+b'], 'left', edit('left')],
 		[['right', 'ctrl+f'], 'right', edit('right')],
@@ -143,8 +145,8 @@ const keyTable: KeyTable = {
  */
 function leaveHistory(state: UiState): UpdateResult {
 	if (state.search !== null) return stopSearch(state);
-	if (state.line.reference !== null) return withEffects(withoutReference(state));
-	return state.anchor === null ? withEffects(state) : scrollToEnd(state);
+	if (current(state).line.reference !== null) return withEffects(withoutReference(state));
+	return current(state).anchor === null ? withEffects(state) : scrollToEnd(state);
 }
 
 function showNumberedConversation(state: UiState, input: ScreenInput, key = 'alt+1'): UpdateResult {
@@ -156,7 +158,7 @@ function showNumberedConversation(state: UiState, input: ScreenInput, key = 'alt
 }
 
 function deleteOrQuit(state: UiState, input: ScreenInput): UpdateResult {
-	return state.line.text === '' ? confirmQuit(state, input) : editLine(state, input, 'delete');
+	return current(state).line.text === '' ? confirmQuit(state, input) : editLine(state, input, 'delete');
 }
 
 function toggleDetail(state: UiState): UpdateResult {

@@ -3,7 +3,7 @@ import {historyMatches} from '../input-history.ts';
 import {entriesOf, isNamed} from '../menu.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-commands.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';
@@ -15,22 +15,19 @@ import {closeSearch, editQuery, repeatSearch, selectResult, showResult} from './
 import {selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
-/** Key bindings of the overlays: selected message, completion popup, questions, command menu and searches. */
+const close = (state: UiState): UpdateResult => withEffects(leaveMode(state));
+
+/** Key bindings of the modes: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
 	message: selectionKeys,
 	held: heldKeys,
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],
-		[
-			['up', 'ctrl+p'],
-			'select the previous entry',
-			state => withEffects(moveCompletion(state, -1)),
-			'choose',
-		],
-		[['down', 'ctrl+n'], 'select the next entry', state => withEffects(moveCompletion(state, 1))],
-		[['escape'], 'close', state => withEffects({...state, popup: null}), 'close'],
-		[['alt+enter'], 'close and send, like Esc followed by Enter', sendWithoutPopup],
+		[['up', 'ctrl+p'], 'select the previous entry', state => moveCompletion(state, -1), 'choose'],
+		[['down', 'ctrl+n'], 'select the next entry', state => moveCompletion(state, 1)],
+		[['escape'], 'close', close, 'close'],
+		[['alt+enter'], 'close and send, like Esc followed by Enter', submitInput],
 	],
 	dialog: [
 		[
@@ -46,7 +43,7 @@ const keyTable: KeyTable = {
 	],
 	menu: [
 		[['enter'], 'run', runEntry, 'run'],
-		[['escape', 'ctrl+c', 'ctrl+g'], 'close', state => withEffects({...state, overlay: null}), 'close'],
+		[['escape', 'ctrl+c', 'ctrl+g'], 'close', close, 'close'],
 		[['up', 'ctrl+p'], 'up', (state, input) => moveInList(state, input, -1)],
 		[['down', 'ctrl+n'], 'down', (state, input) => moveInList(state, input, 1)],
 		[['pageup'], 'page up', (state, input) => moveInList(state, input, -input.rows / 2)],
@@ -73,13 +70,13 @@ const keyTable: KeyTable = {
 		[['enter'], 'accept the match', acceptEarlierInput, 'accept'],
 		[['up', 'ctrl+r', 'ctrl+s'], 'previous match', (state, input) => moveInList(state, input, 1), 'older'],
 		[['down', 'ctrl+n'], 'next match', (state, input) => moveInList(state, input, -1), 'newer'],
-		[['escape', 'ctrl+c', 'ctrl+g'], 'close', state => withEffects({...state, overlay: null}), 'close'],
+		[['escape', 'ctrl+c', 'ctrl+g'], 'close', close, 'close'],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 };
 
-function enterHint(state: UiState): string {
-	if (state.popup?.kind === 'command') return 'run';
+function enterHint(state: InMode<'popup'>): string {
+	if (state.mode.kind === 'command') return 'run';
 	return acceptsWord(state) ? 'insert' : 'send';
 }
 
@@ -96,27 +93,20 @@ const bindingsByKey = new Map(
 export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | undefined =>
 	scopes.map(scope => bindingsByKey.get(`${scope} ${key}`)).find(binding => binding !== undefined);
 
-/** Handles Esc followed quickly by Enter, which some terminals report as Alt+Enter. */
-function sendWithoutPopup(state: UiState, input: ScreenInput): UpdateResult {
-	return submitInput({...state, popup: null}, input);
-}
-
 /** Moves the dialog's selection left (-1) or right (1). Without `by`, moves right and wraps around. */
-function selectButton(state: UiState, by?: -1 | 1): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'dialog') return withEffects(state);
-	const buttons = ['cancel', 'confirm', ...(overlay.alternative ? ['alternative' as const] : [])] as const;
-	const index = buttons.indexOf(overlay.selectedButton) + (by ?? 1);
-	const selectedButton = buttons[by === undefined ? index % buttons.length : index] ?? overlay.selectedButton;
-	return withEffects({...state, overlay: {...overlay, selectedButton}});
+function selectButton(state: InMode<'dialog'>, by?: -1 | 1): UpdateResult {
+	const {mode} = state;
+	const buttons = ['cancel', 'confirm', ...(mode.alternative ? ['alternative' as const] : [])] as const;
+	const index = buttons.indexOf(mode.selectedButton) + (by ?? 1);
+	const selectedButton = buttons[by === undefined ? index % buttons.length : index] ?? mode.selectedButton;
+	return withEffects({...state, mode: {...mode, selectedButton}});
 }
 
-function pressButton(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'dialog' || overlay.selectedButton === 'cancel') return cancelDialog(state, input);
-	const {onConfirm, alternative, selectedButton} = overlay;
+function pressButton(state: InMode<'dialog'>, input: ScreenInput): UpdateResult {
+	const {onConfirm, alternative, selectedButton} = state.mode;
+	if (selectedButton === 'cancel') return cancelDialog(state, input);
 	const confirmed = selectedButton === 'alternative' && alternative ? alternative.onConfirm : onConfirm;
-	const closed = {...state, overlay: null};
+	const closed = leaveMode(state);
 	return confirmed.type === 'submit'
 		? submitAs(confirmed.as, closed, input)
 		: runConfirmed(closed, confirmed, input);
@@ -130,29 +120,26 @@ function deleteCharacter(state: UiState): UpdateResult {
  * Moves down the command menu, or to an older match in the input history; a negative `by` moves the other
  * way.
  */
-function moveInList(state: UiState, input: ScreenInput, by: number): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'menu' && overlay?.type !== 'history') return withEffects(state);
-	const list =
-		overlay.type === 'menu' ? entriesOf(overlay.query, state, input) : historyMatches(state, overlay.query);
-	const index = Math.max(0, Math.min(list.length - 1, overlay.index + Math.trunc(by)));
-	return withEffects({...state, overlay: {...overlay, index}});
+function moveInList(state: InMode<'menu' | 'history'>, input: ScreenInput, by: number): UpdateResult {
+	const {mode} = state;
+	const list = mode.type === 'menu' ? entriesOf(mode.query, state, input) : historyMatches(state, mode.query);
+	const index = Math.max(0, Math.min(list.length - 1, mode.index + Math.trunc(by)));
+	return withEffects({...state, mode: {...mode, index}});
 }
 
 /** Runs the selected menu entry with any arguments typed after its name. */
-function runEntry(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'menu') return withEffects(state);
-	const entry = entriesOf(overlay.query, state, input)[overlay.index];
+function runEntry(state: InMode<'menu'>, input: ScreenInput): UpdateResult {
+	const {mode} = state;
+	const entry = entriesOf(mode.query, state, input)[mode.index];
 	if (entry === undefined) return withEffects(state);
-	const closed: UiState = {...state, overlay: null};
+	const closed: UiState = leaveMode(state);
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
 	// Do not run a destructive command that ranks first only because its description matches the query.
-	if (overlay.index === 0 && commandOf(name).needsConfirmation && !isNamed(overlay.query, name))
+	if (mode.index === 0 && commandOf(name).needsConfirmation && !isNamed(mode.query, name))
 		return showError(state, `type ${name} to do that`, input);
 	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {
-		const next: UiState = {...state, overlay: {...overlay, query: `${name} `, index: 0}};
+		const next: UiState = {...state, mode: {...mode, query: `${name} `, index: 0}};
 		return withEffects(withToast(next, `type the rest, as in ${exampleOf(name)}`, input));
 	}
 
@@ -161,7 +148,7 @@ function runEntry(state: UiState, input: ScreenInput): UpdateResult {
 	// The user may have opened the menu by accident while typing a message, so never skip the confirmation.
 	const {skipConfirmation: _, isTyped: __, ...values} = parsed.values;
 	const {state: next, effects} = runCommand(closed, name, values, input);
-	return next.toast?.isError && next.overlay === null && next.view === state.view
-		? {state: {...next, overlay}, effects}
+	return next.toast?.isError && next.mode.type === 'normal' && next.view === state.view
+		? {state: {...next, mode}, effects}
 		: {state: next, effects};
 }

@@ -9,8 +9,7 @@ import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
-import type {Conversation, Effect, UiState} from '../state.ts';
-import {perConversationStateOf} from '../state.ts';
+import {type Conversation, current, type Effect, type UiState, withCurrent} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
@@ -89,27 +88,27 @@ export function withProfile(state: UiState, profile: Profile, input: ScreenInput
 export function withRenames(state: UiState, {client: {renames}}: ScreenInput): UiState {
 	if (renames === state.renames) return state;
 	const conversation = renames.conversationOf(state.conversation);
-	const current = state.conversations.map(each =>
-		each.name === state.conversation ? {...each, ...perConversationStateOf(state)} : each,
-	);
 	const conversations = Array.from(
-		Map.groupBy(current, ({name}) => renames.conversationOf(name)),
-		([name, same]) => ({
-			...same.reduce(mergeConversations),
-			name,
-			...(name === conversation && {unreadCount: 0}),
-		}),
+		Map.groupBy(state.conversations, ({name}) => renames.conversationOf(name)),
+		([name, same]) => ({...same.reduce(mergeConversations), name}),
 	);
 	const notices = state.notices.map(each => ({
 		...each,
 		conversation: renames.conversationOf(each.conversation),
 	}));
-	return {...state, renames, conversation, conversations, notices};
+	const notifyLevels = new Map(
+		Array.from(state.notifyLevels, ([name, level]) => [renames.conversationOf(name), level]),
+	);
+	const next = {...state, renames, conversation, conversations, notices, notifyLevels};
+	// A merge must not replace the line that the user is typing.
+	const {line, anchor} = current(state);
+	return withCurrent(next, {line, anchor, unreadCount: 0});
 }
 
 const mergeConversations = (one: Conversation, other: Conversation): Conversation => ({
 	...one,
 	line: one.line.text === '' ? other.line : one.line,
+	inputHistory: [one, other].flatMap(({inputHistory, line}) => inputHistory.concat(line.text || [])),
 	unreadCount: one.unreadCount + other.unreadCount,
 	mentions: [...one.mentions, ...other.mentions],
 	isJoined: one.isJoined || other.isJoined,

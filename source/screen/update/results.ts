@@ -1,7 +1,15 @@
 import {type MessageKind, targetOf} from '../../chat/state/rooms.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {type Line, withText} from '../line-editor.ts';
-import type {Effect, Notice, UiState, UpdateResult} from '../state.ts';
+import {
+	current,
+	type Effect,
+	leaveMode,
+	type Notice,
+	type UiState,
+	type UpdateResult,
+	withCurrent,
+} from '../state.ts';
 
 const toastMs = 4000;
 
@@ -21,19 +29,14 @@ export function andThen(
 	return {state: next.state, effects: [...effects, ...next.effects]};
 }
 
-/** Replaces the input line, and ends history browsing, completion and the selection of a message. */
-export const withLine = (state: UiState, line: Line): UiState => ({
-	...state,
-	line,
-	historyCursor: null,
-	popup: null,
-	selectedPosition: null,
-});
+/** Replaces the input line, gives it the keyboard, and ends history browsing. */
+export const withLine = (state: UiState, line: Line): UiState =>
+	withCurrent(leaveMode(state), {line, historyCursor: null});
 
 /** Cancels a reply or an edit. The text of a reply remains as an ordinary draft. */
 export function withoutReference(state: UiState): UiState {
-	const line = state.line.reference?.kind === 'edit' ? withText(state.line, '') : state.line;
-	return withLine(state, {...line, reference: null});
+	const line = {...current(state).line, reference: null};
+	return withLine(state, current(state).line.reference?.kind === 'edit' ? withText(line, '') : line);
 }
 
 export const stopSearch = (state: UiState): UpdateResult =>

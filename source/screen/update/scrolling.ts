@@ -5,7 +5,7 @@ import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
 import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
 import {MessageList} from '../panes/messages.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showConversation} from './conversations.ts';
 import {showError, withEffects, withToast} from './results.ts';
 
@@ -17,23 +17,26 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	const list = new MessageList(state, input, size.width);
 	if (by === Number.NEGATIVE_INFINITY) {
 		if (isUnloaded(entriesIn(state, input)[0])) return find(state, input, {type: 'first'}, 1, 0);
-		return withEffects({...state, anchor: list.scroll({position: 0, hiddenRows: 0}, 0, size.height)});
+		return withEffects(
+			withCurrent(state, {anchor: list.scroll({position: 0, hiddenRows: 0}, 0, size.height)}),
+		);
 	}
 
 	const rows = by * (isPage ? Math.max(1, size.height - 1) : 1);
-	const anchor = list.scroll(state.anchor, rows, size.height);
+	const anchor = list.scroll(current(state).anchor, rows, size.height);
 	if (anchor === null && by > 0) return scrollToEnd(state);
 	const direction = by < 0 ? -1 : 1;
 	const gap = list.unloadedNear(anchor, direction, size.height * (by < 0 ? 5 : 1));
-	if (gap === undefined) return withEffects({...state, anchor});
+	if (gap === undefined) return withEffects(withCurrent(state, {anchor}));
 	const position = by < 0 ? gap.position + 1 : gap.first - 1;
-	return withEffects({...state, anchor}, {type: 'loadHistory', position, by: direction});
+	return withEffects(withCurrent(state, {anchor}), {type: 'loadHistory', position, by: direction});
 }
 
 /** Loads the originals of the replies that may be on the screen, so that they can be quoted. */
 export function loadQuotations(state: UiState, input: ScreenInput): UpdateResult {
 	const entries = entriesIn(state, input);
-	const end = state.anchor === null ? entries.length : indexOfPosition(entries, state.anchor.position) + 1;
+	const {anchor} = current(state);
+	const end = anchor === null ? entries.length : indexOfPosition(entries, anchor.position) + 1;
 	const positions = entries
 		.slice(Math.max(0, end - input.rows), end)
 		.flatMap(entry => (isOmission(entry) ? [] : (repliedPosition(entry) ?? [])))
@@ -43,10 +46,9 @@ export function loadQuotations(state: UiState, input: ScreenInput): UpdateResult
 
 /** Scrolls to the newest message and marks the conversation as read. */
 export const scrollToEnd = (state: UiState): UpdateResult =>
-	withEffects(
-		{...state, anchor: null, foundPosition: null, firstUnread: null, search: null},
-		{type: 'atEnd'},
-	);
+	withEffects(withCurrent({...state, search: null}, {anchor: null, foundPosition: null, firstUnread: null}), {
+		type: 'atEnd',
+	});
 
 /** Scrolls to a message and highlights it, switching to its conversation if necessary. */
 function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {
@@ -57,7 +59,7 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 	const {state: shown, effects} = showConversation(state, name, input);
 	const size = messageArea(shown, input)!;
 	const anchor = new MessageList(shown, input, size.width).anchorAt(position, size.height);
-	return withEffects({...shown, anchor, foundPosition: position}, ...effects);
+	return withEffects(withCurrent(shown, {anchor, foundPosition: position}), ...effects);
 }
 
 export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
@@ -68,7 +70,7 @@ export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult 
  * conversation with unread messages, preferring one that mentions the user.
  */
 export function nextUnread(state: UiState, input: ScreenInput): number | string | undefined {
-	const {firstUnread, foundPosition, anchor} = state;
+	const {firstUnread, foundPosition, anchor} = current(state);
 	const size = messageArea(state, input);
 	const isVisible = (position: number) =>
 		size !== null &&
@@ -88,7 +90,7 @@ export function find(
 	input: ScreenInput,
 	goal: SearchGoal,
 	by: -1 | 1,
-	from = state.foundPosition,
+	from = current(state).foundPosition,
 ): UpdateResult {
 	const {lastPosition} = input.client;
 	if (!isChatKnown(input.client))

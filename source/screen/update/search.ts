@@ -1,6 +1,13 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {filterOf, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
-import type {SearchState, UiEvent, UiState, UpdateResult} from '../state.ts';
+import {
+	type InMode,
+	normalMode,
+	type SearchState,
+	type UiEvent,
+	type UiState,
+	type UpdateResult,
+} from '../state.ts';
 import {stopSearch, withEffects} from './results.ts';
 import {find} from './scrolling.ts';
 
@@ -10,8 +17,8 @@ const pageResults = 50;
 /** Opens the list of search results, or changes its query. */
 export function openSearch(state: UiState, query: string, selected: number | null = null): UpdateResult {
 	// Wait for the answer to an earlier query, so that typing does not start a read for every character.
-	const isReading = state.overlay?.type === 'search' && state.overlay.isReading;
-	const overlay: SearchState = {
+	const isReading = state.mode.type === 'search' && state.mode.isReading;
+	const mode: SearchState = {
 		type: 'search',
 		query,
 		selected,
@@ -20,32 +27,32 @@ export function openSearch(state: UiState, query: string, selected: number | nul
 		isReading,
 		hasFailed: false,
 	};
-	return stopSearch({...state, overlay});
+	return stopSearch({...state, mode});
 }
 
 /** Edits the query of the command menu or of a search. */
 export function editQuery(state: UiState, edit: (query: string) => string): UpdateResult {
-	const {overlay} = state;
-	if (overlay === null || overlay.type === 'dialog') return withEffects(state);
-	const query = edit(overlay.query);
-	return overlay.type === 'search'
+	const {mode} = state;
+	if (!('query' in mode)) return withEffects(state);
+	const query = edit(mode.query);
+	return mode.type === 'search'
 		? openSearch(state, query)
-		: withEffects({...state, overlay: {...overlay, query, index: 0}});
+		: withEffects({...state, mode: {...mode, query, index: 0}});
 }
 
 /** Asks the replica for older matches, as long as less than a screenful follows the selected one. */
 export function readMoreResults(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'search' || overlay.isReading || overlay.hasFailed || isComplete(overlay))
+	const {mode} = state;
+	if (mode.type !== 'search' || mode.isReading || mode.hasFailed || isComplete(mode))
 		return withEffects(state);
-	const {query, before} = overlay;
+	const {query, before} = mode;
 	const parsed = parseQuery(query, state.conversation);
 	if (parsed === null) return withEffects(state);
 	const filter = filterOf(parsed);
-	if (filter === null) return withEffects({...state, overlay: {...overlay, before: 1}});
+	if (filter === null) return withEffects({...state, mode: {...mode, before: 1}});
 	// Loaded messages from before the searched range do not count, because matches may be missing among them.
-	const results = resultsOf(overlay, state, input);
-	const lastVisible = results[selectedIndex(overlay, results) + input.rows];
+	const results = resultsOf(mode, state, input);
+	const lastVisible = results[selectedIndex(mode, results) + input.rows];
 	if (before !== null && lastVisible !== undefined && lastVisible.position >= before)
 		return withEffects(state);
 	const request = {
@@ -55,10 +62,7 @@ export function readMoreResults(state: UiState, input: ScreenInput): UpdateResul
 		by: -1,
 		limit: pageResults,
 	} as const;
-	return withEffects(
-		{...state, overlay: {...overlay, isReading: true}},
-		{type: 'readMatches', query, request},
-	);
+	return withEffects({...state, mode: {...mode, isReading: true}}, {type: 'readMatches', query, request});
 }
 
 /** Whether the replica has searched back to the first message. */
@@ -66,46 +70,40 @@ export const isComplete = ({before}: SearchState): boolean => before === 1;
 
 /** Adds a replica's answer to the results, unless the query has changed since it was requested. */
 export function onMatches(state: UiState, {query, request, range}: UiEvent & {type: 'matches'}): UiState {
-	const {overlay} = state;
-	if (overlay?.type !== 'search') return state;
-	const idle = {...overlay, isReading: false};
-	if (query !== overlay.query || (request.before ?? null) !== overlay.before)
-		return {...state, overlay: idle};
-	if (range === null) return {...state, overlay: {...idle, hasFailed: true}};
-	return {
-		...state,
-		overlay: {...idle, found: [...overlay.found, ...range.messages], before: range.after + 1},
-	};
+	const {mode} = state;
+	if (mode.type !== 'search') return state;
+	const idle = {...mode, isReading: false};
+	if (query !== mode.query || (request.before ?? null) !== mode.before) return {...state, mode: idle};
+	if (range === null) return {...state, mode: {...idle, hasFailed: true}};
+	return {...state, mode: {...idle, found: [...mode.found, ...range.messages], before: range.after + 1}};
 }
 
 /** Moves the selection down the list, to older results, or up if `by` is negative. */
-export function selectResult(state: UiState, input: ScreenInput, by: number): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'search') return withEffects(state);
-	const results = resultsOf(overlay, state, input);
-	const index = Math.max(0, Math.min(results.length - 1, selectedIndex(overlay, results) + Math.trunc(by)));
-	return withEffects({...state, overlay: {...overlay, selected: results[index]?.position ?? null}});
+export function selectResult(state: InMode<'search'>, input: ScreenInput, by: number): UpdateResult {
+	const {mode} = state;
+	const results = resultsOf(mode, state, input);
+	const index = Math.max(0, Math.min(results.length - 1, selectedIndex(mode, results) + Math.trunc(by)));
+	return withEffects({...state, mode: {...mode, selected: results[index]?.position ?? null}});
 }
 
 /** Selects the next older result. While the query is empty, returns to the previous search instead. */
-export const repeatSearch = (state: UiState, input: ScreenInput): UpdateResult =>
-	state.overlay?.type === 'search' && state.overlay.query === '' && state.lastSearch !== null
+export const repeatSearch = (state: InMode<'search'>, input: ScreenInput): UpdateResult =>
+	state.mode.query === '' && state.lastSearch !== null
 		? openSearch(state, state.lastSearch.query, state.lastSearch.selected)
 		: selectResult(state, input, 1);
 
 /** Closes the list, and shows the selected result in its conversation with the words highlighted. */
-export function showResult(state: UiState, input: ScreenInput): UpdateResult {
-	const {overlay} = state;
-	if (overlay?.type !== 'search') return withEffects(state);
-	const results = resultsOf(overlay, state, input);
-	const position = results[selectedIndex(overlay, results)]?.position;
+export function showResult(state: InMode<'search'>, input: ScreenInput): UpdateResult {
+	const {mode} = state;
+	const results = resultsOf(mode, state, input);
+	const position = results[selectedIndex(mode, results)]?.position;
 	if (position === undefined) return withEffects(state);
-	const {query} = overlay;
+	const {query} = mode;
 	const searchText = parseQuery(query, state.conversation)!.words.join(' ');
-	const closed = {...state, overlay: null, searchText, lastSearch: {query, selected: position}};
+	const closed = {...state, mode: normalMode, searchText, lastSearch: {query, selected: position}};
 	return find(closed, input, {type: 'position', position}, -1);
 }
 
 /** Closes the list, and removes the highlights of an earlier search. */
 export const closeSearch = (state: UiState): UpdateResult =>
-	withEffects({...state, overlay: null, searchText: ''});
+	withEffects({...state, mode: normalMode, searchText: ''});

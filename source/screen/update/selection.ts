@@ -13,7 +13,7 @@ import {messageArea} from '../layout.ts';
 import {MessageList} from '../panes/messages.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {isOffered, type SlashName} from '../slash-commands.ts';
-import type {UiState, UpdateResult} from '../state.ts';
+import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {toggleFold} from './folding.ts';
 import type {KeyHandler, KeyTable} from './key-table.ts';
 import {showError, withEffects} from './results.ts';
@@ -22,25 +22,25 @@ import {runCommand} from './submit.ts';
 
 type Selection = {readonly message: ChatMessage; readonly state: UiState; readonly input: ScreenInput};
 
-const selectedMessage = ({selectedPosition}: UiState, {client}: ScreenInput) =>
-	selectedPosition === null ? undefined : messageAt(client.entries, selectedPosition);
-
 /** Selects the search match, or else the last visible message. */
 export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
-	const lowest = state.foundPosition ?? state.anchor?.position ?? Number.POSITIVE_INFINITY;
+	const lowest = current(state).foundPosition ?? current(state).anchor?.position ?? Number.POSITIVE_INFINITY;
 	const message = entriesIn(state, input).findLast(each => each.position <= lowest && !isUnloaded(each));
 	if (message === undefined) return showError(state, 'there is no message to select', input);
-	return select({...state, popup: null, foundPosition: null}, message.position, input);
+	return select(withCurrent(state, {foundPosition: null}), message.position, input);
 }
 
 /** Selects a message, scrolling it into view if necessary. */
 function select(state: UiState, position: number, input: ScreenInput): UpdateResult {
-	const selected = {...state, selectedPosition: position};
+	const selected: UiState = {...state, mode: {type: 'message', position}};
+	const {anchor} = current(state);
 	const {width, height} = messageArea(selected, input)!;
 	const list = new MessageList(selected, input, width);
-	const isAbove = position <= list.visibleRows(state.anchor, height).from;
-	const isBelow = state.anchor !== null && position >= state.anchor.position;
-	return withEffects(isAbove || isBelow ? {...selected, anchor: list.anchorAt(position, height)} : selected);
+	const isAbove = position <= list.visibleRows(anchor, height).from;
+	const isBelow = anchor !== null && position >= anchor.position;
+	return withEffects(
+		isAbove || isBelow ? withCurrent(selected, {anchor: list.anchorAt(position, height)}) : selected,
+	);
 }
 
 /**
@@ -48,55 +48,36 @@ function select(state: UiState, position: number, input: ScreenInput): UpdateRes
  * clears the selection.
  */
 const move =
-	(by: -1 | 1): KeyHandler =>
+	(by: -1 | 1): KeyHandler<InMode<'message'>> =>
 	(state, input) => {
 		const entries = entriesIn(state, input);
-		const next = entries[indexOfPosition(entries, state.selectedPosition!) + by];
+		const next = entries[indexOfPosition(entries, state.mode.position) + by];
 		if (next === undefined) return by > 0 ? endSelection(state) : withEffects(state);
 		if (!isUnloaded(next)) return select(state, next.position, input);
 		const position = by < 0 ? next.position + 1 : next.first - 1;
 		return withEffects(state, {type: 'loadHistory', position, by});
 	};
 
-const endSelection = (state: UiState): UpdateResult => scrollToEnd({...state, selectedPosition: null});
+const endSelection = (state: UiState): UpdateResult => scrollToEnd(leaveMode(state));
 
-/**
- * Creates a key handler that acts on the selected message, or clears the selection if the message is no
- * longer in memory.
- */
+/** Creates a key handler that acts on the selected message. It ends the selection, so that text can follow. */
 const onSelected =
-	(act: (selection: Selection) => UpdateResult): KeyHandler =>
+	(act: (selection: Selection) => UpdateResult): KeyHandler<InMode<'message'>> =>
 	(state, input) => {
-		const message = selectedMessage(state, input);
-		return message ? act({message, state, input}) : endSelection(state);
+		const message = messageAt(input.client.entries, state.mode.position);
+		return message ? act({message, state: leaveMode(state), input}) : endSelection(state);
 	};
 
 /** Returns a hint that is shown only if the action applies to the selected message. */
 const hintIf =
 	(label: (selection: Selection) => string | false) =>
-	(state: UiState, input: ScreenInput): string | undefined => {
-		const message = selectedMessage(state, input);
+	(state: InMode<'message'>, input: ScreenInput): string | undefined => {
+		const message = messageAt(input.client.entries, state.mode.position);
 		return (message && label({message, state, input})) || undefined;
 	};
 
-/**
- * Runs a slash command on the selected message. It stays selected if the command is refused, or is a
- * reaction.
- */
-function run(
-	{message, state, input}: Selection,
-	name: SlashName,
-	texts: ParsedValues['texts'] = {},
-): UpdateResult {
-	const values = {numbers: {number: message.position}, texts};
-	const result = runCommand(
-		name === 'react' ? state : {...state, selectedPosition: null},
-		name,
-		values,
-		input,
-	);
-	return result.state.toast?.isError ? withEffects({...state, toast: result.state.toast}) : result;
-}
+const run = ({message, state, input}: Selection, name: SlashName, texts: ParsedValues['texts'] = {}) =>
+	runCommand(state, name, {numbers: {number: message.position}, texts}, input);
 
 const canRefer = ({message, input}: Selection): boolean =>
 	message.text !== '' &&
@@ -121,7 +102,7 @@ function showOriginal({message, state, input}: Selection): UpdateResult {
 	if (position === undefined) return showError(state, 'this message is not a reply', input);
 	return messageAt(input.client.entries, position)
 		? select(state, position, input)
-		: find({...state, selectedPosition: null}, input, {type: 'position', position}, -1);
+		: find(state, input, {type: 'position', position}, -1);
 }
 
 /** Key bindings for the selected message, in hint bar order. */
@@ -171,7 +152,9 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 	[
 		[' ', 'alt+m'],
 		'unfold or fold a long message',
-		onSelected(({message: {position}, state, input}) => select(toggleFold(state, position), position, input)),
+		onSelected(({message: {position}, state, input}) =>
+			withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),
+		),
 	],
 	[['up', 'shift+up', 'ctrl+up'], 'previous message', move(-1), '↓ move'],
 	[['down', 'shift+down', 'ctrl+down'], 'next message', move(1)],

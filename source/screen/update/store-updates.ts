@@ -13,7 +13,15 @@ import {
 } from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {showsChat} from '../screen-size.ts';
-import {type Effect, joinedRooms, type LocalEvent, type UiState, type UpdateResult} from '../state.ts';
+import {
+	current,
+	type Effect,
+	joinedRooms,
+	type LocalEvent,
+	type UiState,
+	type UpdateResult,
+	withCurrent,
+} from '../state.ts';
 import {assignNickTones} from '../theme.ts';
 import {refreshDialog} from './confirmations.ts';
 import {firstSinceActivity, isReading, withMissed} from './conversations.ts';
@@ -48,9 +56,9 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 			isWatching: state.hasTerminalFocus === true && isSeen,
 		};
 		const firstUnread = isSeen
-			? state.firstUnread
-			: (state.firstUnread ?? firstSinceActivity(state, input, last));
-		next = withUnread({...next, lastPosition, firstUnread}, arrivals, input);
+			? current(state).firstUnread
+			: (current(state).firstUnread ?? firstSinceActivity(state, input, last));
+		next = withUnread(withCurrent({...next, lastPosition}, {firstUnread}), arrivals, input);
 		const message = findNotification(next, arrivals, input);
 		if (message) effects.push({type: 'bell', message});
 	}
@@ -66,7 +74,7 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 	const gap = entriesIn(next, input).slice(-input.rows).findLast(isUnloaded);
 	if (
 		gap !== undefined &&
-		next.anchor === null &&
+		current(next).anchor === null &&
 		!input.client.isLoading &&
 		lastPosition - gap.position < maxBackfill
 	)
@@ -97,8 +105,8 @@ function withLogEnd(state: UiState, {client, monitor, now}: ScreenInput): UiStat
  * focus returns, the unread marker stays until the user submits a line.
  */
 export function onFocusChange(state: UiState, hasFocus: boolean): UiState {
-	const hasRead = !hasFocus && state.anchor === null && showsChat(state.view);
-	return {...state, hasTerminalFocus: hasFocus, firstUnread: hasRead ? null : state.firstUnread};
+	const hasRead = !hasFocus && current(state).anchor === null && showsChat(state.view);
+	return {...(hasRead ? withCurrent(state, {firstUnread: null}) : state), hasTerminalFocus: hasFocus};
 }
 
 /** The authors of this many recent messages get distinct colours. */

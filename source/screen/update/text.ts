@@ -4,10 +4,10 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {keyScopesOf} from '../layout.ts';
 import {insert, type Line, maxDraftLength, sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
-import type {DialogState, UiState, UpdateResult} from '../state.ts';
+import {current, type DialogState, type UiState, type UpdateResult} from '../state.ts';
 import {chooseReplicas} from './confirmations.ts';
 import {showChat} from './display.ts';
-import {withPopup} from './input.ts';
+import {isPopupRequested, withPopup} from './input.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {showError, withEffects, withLine, withToast} from './results.ts';
 import {editQuery} from './search.ts';
@@ -17,15 +17,17 @@ import {editQuery} from './search.ts';
  * views without an input line, every character is a shortcut.
  */
 export const isForInputLine = (state: UiState, character: string): boolean =>
-	state.overlay === null && showsChat(state.view) && bindingOf(character, keyScopesOf(state)) === undefined;
+	['normal', 'popup', 'message'].includes(state.mode.type) &&
+	showsChat(state.view) &&
+	bindingOf(character, keyScopesOf(state)) === undefined;
 
 /** Handles one printable character, or a run of them whose first one goes into the input line. */
 export function onText(state: UiState, text: string, input: ScreenInput): UpdateResult {
 	const [character = ''] = text;
 	if (isForInputLine(state, character)) return typeIntoLine(state, text, input);
-	const {overlay} = state;
-	if (overlay?.type === 'dialog') return onDialogText(state, overlay, character, input);
-	if (overlay !== null) return editQuery(state, query => query + character);
+	const {mode} = state;
+	if (mode.type === 'dialog') return onDialogText(state, mode, character, input);
+	if ('query' in mode) return editQuery(state, query => query + character);
 	return bindingOf(character, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
 }
 
@@ -33,11 +35,11 @@ function typeIntoLine(state: UiState, text: string, input: ScreenInput): UpdateR
 	// A colon may end a shortcode, and a blank starts a new step for undo.
 	const line = text
 		.split(/(?<=:)|(?=\s)/)
-		.reduce((before, part) => withEmoji(insert(before, part)), state.line);
+		.reduce((before, part) => withEmoji(insert(before, part)), current(state).line);
 	const isCompletable = /^\/(?!\/)|(?:^|\s)@\S*$/.test(line.text.slice(0, line.cursor));
 	const next = withLine(state, line);
 	// A popup opened with Tab stays open until the user types whitespace.
-	const isRequested = state.popup?.kind === 'requested' && !/\s/.test(text);
+	const isRequested = isPopupRequested(state) && !/\s/.test(text);
 	return withEffects(isCompletable || isRequested ? withPopup(next, input, isRequested) : next);
 }
 
@@ -56,16 +58,16 @@ function withEmoji(line: Line): Line {
 }
 
 export function onPaste(state: UiState, text: string, input: ScreenInput): UpdateResult {
-	if (state.overlay !== null && state.overlay.type !== 'dialog')
+	if ('query' in state.mode)
 		return editQuery(state, query => query + safeLine(text.trim().split(/[\r\n]/)[0] ?? ''));
 	const lines = text.replace(/[\r\n]+$/, '');
 	// A multi-line paste keeps its trailing newline, so further typing starts on a new line.
 	const pasted = lines !== text && /[\r\n]/.test(lines) ? `${lines}\n` : lines;
+	const {line} = current(state);
+	const isPasted = line.isPasted || line.text.slice(0, line.cursor).trim() === '';
 	// A paste dismisses an open dialog; it must never confirm one.
-	const shown = showChat({...state, overlay: null});
-	const isPasted = state.line.isPasted || state.line.text.slice(0, state.line.cursor).trim() === '';
-	const next = withLine(shown, {...insert({...state.line, lastEdit: 'other'}, pasted), isPasted});
-	return state.line.text.length + sanitizeInput(pasted).length > maxDraftLength
+	const next = withLine(showChat(state), {...insert({...line, lastEdit: 'other'}, pasted), isPasted});
+	return line.text.length + sanitizeInput(pasted).length > maxDraftLength
 		? showError(
 				next,
 				`the paste was truncated: a draft holds ${maxDraftLength} characters; paste the rest later`,
@@ -75,9 +77,9 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 }
 
 /** Handles text typed in a dialog. It never confirms, but in a fault dialog a digit selects a replica. */
-const onDialogText = (state: UiState, overlay: DialogState, text: string, input: ScreenInput): UpdateResult =>
-	chooseReplicas(state, overlay, text, input) ??
+const onDialogText = (state: UiState, mode: DialogState, text: string, input: ScreenInput): UpdateResult =>
+	chooseReplicas(state, mode, text, input) ??
 	withEffects({
 		...withToast(state, 'to confirm, press → and then Enter', input),
-		overlay: {...overlay, selectedButton: 'cancel'},
+		mode: {...mode, selectedButton: 'cancel'},
 	});

@@ -6,7 +6,7 @@ import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, notifyLevelOf} from '../conversations.ts';
 import {mentions} from '../message-search.ts';
-import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
+import {type Conversation, maxUnreadMentions, newConversation, type UiState, withCurrent} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
 /** Whether a message is private or mentions the user, going by its current text. */
@@ -38,7 +38,8 @@ export function withUnread(
 		if (!open.has(name) && !isPrivate(message) && !isMentionOf(message, state.ownNicks)) return;
 		const before = open.get(name) ?? {...newConversation(name), isJoined: false};
 		if (isByUser(message, state, input)) {
-			if (message.position >= (before.firstUnread ?? 0) || name === state.conversation)
+			if (name === state.conversation) open.set(name, {...before, mentions: []});
+			else if (message.position >= (before.firstUnread ?? 0))
 				open.set(name, {...asRead(before), isJoined: before.isJoined || isPrivate(message)});
 		} else if (name !== state.conversation)
 			open.set(name, withMention(withMessage(before, message, since), message, since, state));
@@ -113,14 +114,7 @@ export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: S
 }
 
 /** Marks the mentions in the current conversation as read. */
-export function withMentionsRead(state: UiState): UiState {
-	const shown = state.conversations.find(({name}) => name === state.conversation);
-	if (!shown?.mentions.length) return state;
-	return {
-		...state,
-		conversations: state.conversations.map(each => (each === shown ? {...each, mentions: []} : each)),
-	};
-}
+export const withMentionsRead = (state: UiState): UiState => withCurrent(state, {mentions: []});
 
 /**
  * Returns the message that the user should be notified of, if any. One that is meant for the user comes
@@ -132,7 +126,7 @@ export function findNotification(
 	input: ScreenInput,
 ): ChatMessage | undefined {
 	const levels = new Map<string | null, string>(
-		state.conversations.map(each => [each.name, notifyLevelOf(each, state)]),
+		state.conversations.map(each => [each.name, notifyLevelOf(each.name, state)]),
 	);
 	if (isWatching) levels.delete(state.conversation);
 	const levelOf = (message: ChatMessage) => levels.get(conversationOf(message, state)) ?? 'never';

@@ -4,16 +4,25 @@ import type {Key} from '../key-names.ts';
 import {isCovered, keyScopesOf} from '../layout.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
-import type {Effect, UiEvent, UiState, UpdateResult} from '../state.ts';
+import {current, type Effect, type UiEvent, type UiState, type UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
-import {isReading, onMissed} from './conversations.ts';
+import {isReading, onMissed, showConversation} from './conversations.ts';
 import {showView} from './display.ts';
 import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
 import {bindingOf} from './overlay-keys.ts';
 import {withProfile} from './people.ts';
-import {andThen, withCommandEvent, withEffects, withLine, withNotice, withToast} from './results.ts';
+import {
+	andThen,
+	showError,
+	stopSearch,
+	withCommandEvent,
+	withEffects,
+	withLine,
+	withNotice,
+	withToast,
+} from './results.ts';
 import {endSearch, loadQuotations} from './scrolling.ts';
 import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
@@ -24,7 +33,13 @@ import {withMentionsRead} from './unread.ts';
 /** The TUI's pure reducer: returns the next state and the effects to run. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
-	const result = andThen(react(isActivity ? withActivity(state, input) : state, event, input), next => {
+	const active = isActivity ? withActivity(state, input) : state;
+	// Text cancels a running search, whose result could switch conversations in the middle of a sentence.
+	const isText = event.type === 'key' ? 'text' in event.key : event.type === 'paste' || event.type === 'hold';
+	const reacted = andThen(isText ? stopSearch(active) : withEffects(active), next =>
+		react(next, event, input),
+	);
+	const result = andThen(reacted, next => {
 		// A search that is still loading is about to take the user elsewhere.
 		const hasRead = isActivity && isReading(next, input) && next.search === null;
 		return lookUpSlot(hasRead ? withMentionsRead(next) : next, input);
@@ -44,7 +59,7 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 		case 'key':
 			return onKey(state, event.key, input);
 		case 'paste':
-			return state.held === null ? onPaste(state, event.text, input) : hold(state, [event]);
+			return state.mode.type === 'held' ? hold(state, [event]) : onPaste(state, event.text, input);
 		case 'hold':
 			return hold(state, event.events);
 		case 'storeUpdate':
@@ -82,7 +97,9 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 		case 'edited': {
 			// Editors usually append a trailing newline.
 			const text = sanitizeInput(event.text).replace(/\n$/, '');
-			return withEffects(withLine(state, withText(state.line, text)));
+			return andThen(showConversation(state, event.conversation, input), next =>
+				withEffects(withLine(next, withText(current(next).line, text))),
+			);
 		}
 		case 'background':
 			return withEffects({...state, background: event.background});
@@ -95,7 +112,9 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 				state.search === null ? state : {...state, search: {...state.search, reached: event.reached}},
 			);
 		case 'originalLoaded': {
-			const {name, ...values} = event.command;
+			const {name, conversation, ...values} = event.command;
+			if (state.renames.conversationOf(conversation) !== state.conversation || isCovered(state))
+				return showError(state, `/${name} was interrupted; ↑ in ${conversation} brings it back`, input);
 			return runCommand(state, name, values, input);
 		}
 		case 'slotFound':
@@ -108,7 +127,7 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 }
 
 function onKey(state: UiState, key: Key, input: ScreenInput): UpdateResult {
-	if (state.held === null)
+	if (state.mode.type !== 'held')
 		return 'text' in key ? onCharacters(state, key.text, input) : onKeystroke(state, key, input);
 	const binding = 'name' in key ? bindingOf(key.name, ['held']) : undefined;
 	return binding?.run(state, input) ?? hold(state, [{type: 'key', key}]);
@@ -131,14 +150,14 @@ function onCharacters(state: UiState, text: string, input: ScreenInput): UpdateR
 function onKeystroke(before: UiState, key: Key, input: ScreenInput): UpdateResult {
 	// Only a second Ctrl+C in a row quits.
 	const isInterrupt = 'name' in key && key.name === 'ctrl+c';
-	const current: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};
-	const state = refreshDialog(current, input);
+	const cleared: UiState = isInterrupt ? before : {...before, toast: null, quitArmedUntil: 0};
+	const state = refreshDialog(cleared, input);
 	// The dialog changed since it was drawn, so ignore the key rather than confirm something unseen.
-	if (buttonOf(state) !== buttonOf(current)) return withEffects(state);
+	if (buttonOf(state) !== buttonOf(cleared)) return withEffects(state);
 	return 'text' in key ? onText(state, key.text, input) : onNamedKey(state, key.name, input);
 }
 
-const buttonOf = ({overlay}: UiState) => (overlay?.type === 'dialog' ? overlay.selectedButton : undefined);
+const buttonOf = ({mode}: UiState) => (mode.type === 'dialog' ? mode.selectedButton : undefined);
 
 function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateResult {
 	const binding = bindingOf(name, keyScopesOf(state));
@@ -153,8 +172,6 @@ function onNamedKey(state: UiState, name: string, input: ScreenInput): UpdateRes
 	}
 
 	// In a dialog, any unbound key moves the selection back to Cancel.
-	const {overlay} = state;
-	return withEffects(
-		overlay?.type === 'dialog' ? {...state, overlay: {...overlay, selectedButton: 'cancel'}} : state,
-	);
+	const {mode} = state;
+	return withEffects(mode.type === 'dialog' ? {...state, mode: {...mode, selectedButton: 'cancel'}} : state);
 }

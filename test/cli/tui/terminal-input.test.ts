@@ -4,12 +4,14 @@ import {backgroundOfEnvironment} from '../../../cli/tui/terminal/background.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
 import type {ScreenControllerOptions} from '../../../source/screen/screen-controller.ts';
+import {current, normalMode} from '../../../source/screen/state.ts';
 import {
 	chatMessageOf,
 	createScreen,
 	noon,
 	pictureOf,
 	screenInputOf,
+	shownIn,
 	uiStateOf,
 } from '../../screen/fixtures.ts';
 import {FakeTerminal} from './fake-terminal.ts';
@@ -80,25 +82,25 @@ describe('several lines in one read', () => {
 	test('go into the draft if they were pasted', () => {
 		const {screen, sent, read} = stalled();
 		read(statusReply, 'more\r', right, right, '\r');
-		expect([screen.state.line.text, sent]).toEqual(['ok\n/msg bob secret\nmore\n', []]);
+		expect([current(screen.state).line.text, sent]).toEqual(['ok\n/msg bob secret\nmore\n', []]);
 	});
 
 	test('are discarded by Esc', () => {
 		const {screen, sent, read} = stalled();
 		read(statusReply, escapeKey, 'hi\r');
-		expect([screen.state.held, sent]).toEqual([null, ['#main: hi']]);
+		expect([screen.state.mode, sent]).toEqual([normalMode, ['#main: hi']]);
 	});
 
 	test('cannot be answered by keys that were typed before the question appeared', () => {
 		const {screen, sent, read} = stalled();
 		read(right, right, '\r', escapeKey, statusReply);
-		expect([screen.state.held?.choice, sent]).toEqual([null, []]);
+		expect([screen.state.mode, sent]).toMatchObject([{type: 'held', choice: null}, []]);
 	});
 
 	test('do not confirm a dialog that one of them opens', () => {
 		const {screen, sent, read} = open({readTypedAhead: () => {}});
 		read('ok\r/delete 3\r', right, '\r', statusReply, right, '\r');
-		expect([screen.state.overlay?.type, sent]).toEqual(['dialog', ['#main: ok']]);
+		expect([screen.state.mode.type, sent]).toEqual(['dialog', ['#main: ok']]);
 	});
 });
 
@@ -124,14 +126,14 @@ test('splitting or joining reads never changes who gets which text', () => {
 		const {screen, sent, read} = open();
 		for (const data of reads) {
 			read(data);
-			if (screen.state.held === null) continue;
+			if (screen.state.mode.type !== 'held') continue;
 			questions++;
 			for (const name of ['right', 'enter']) screen.dispatch({type: 'key', key: {name}});
 		}
 
 		screen.close();
 		messagesSent += sent.length;
-		const {conversation, line} = screen.state;
+		const {conversation, line} = shownIn(screen.state);
 		return {sent, conversation, draft: line.text, reference: line.reference};
 	};
 	fc.assert(
@@ -162,21 +164,21 @@ test.each([30, 80, 120])('an arrow key survives gaps of %d ms between its bytes'
 		jest.advanceTimersByTime(gapMs);
 	}
 
-	expect(screen.state.line.text).toBe('aXb');
+	expect(current(screen.state).line.text).toBe('aXb');
 });
 
 test('a lone Esc arrives after its timeout', () => {
 	const {screen, read} = open();
 	read(selectKey, '\u001b');
-	expect(screen.state.selectedPosition).toBe(3);
+	expect(screen.state.mode).toEqual({type: 'message', position: 3});
 	jest.advanceTimersByTime(200);
-	expect(screen.state.selectedPosition).toBeNull();
+	expect(screen.state.mode).toEqual(normalMode);
 });
 
 test('Enter is recognised if it was typed before raw mode, when the terminal driver made it a newline', () => {
 	const {screen, sent, read} = open({}, 'hello\n');
 	read('line\nfeed');
-	expect([sent, screen.state.line.text]).toEqual([['#main: hello'], 'line\nfeed']);
+	expect([sent, current(screen.state).line.text]).toEqual([['#main: hello'], 'line\nfeed']);
 });
 
 describe('the background of the terminal', () => {
@@ -192,7 +194,7 @@ describe('the background of the terminal', () => {
 		jest.advanceTimersByTime(5000);
 		read(white.slice(12), 'b');
 		expect(drawScreen(screen.state, input).theme).toBe(drawn);
-		expect(screen.state).toMatchObject({theme, overlay: null, line: {text: 'ab'}});
+		expect(shownIn(screen.state)).toMatchObject({theme, mode: normalMode, line: {text: 'ab'}});
 	});
 
 	test('is noticed among lines that were typed before the first frame', () => {
