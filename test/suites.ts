@@ -64,6 +64,7 @@ export const nightlyPatterns: readonly string[] = [
 	'chat/server/{disk-space-cluster,full-disk,presence,processes}.test.ts',
 	'cli/commands/{export,interrupted-removal,join,members,redact,replace}.test.ts',
 	'cli/line-mode/json-mode.test.ts',
+	'cli/chat-folders.test.ts',
 	'cli/special-files.test.ts',
 	'chat/endpoint/client-endpoint-fuzz.test.ts',
 	'tools/**',

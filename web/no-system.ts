@@ -5,6 +5,5 @@
 export const systemDisk = undefined;
 export const systemHost = undefined;
 export const systemSleptMs = undefined;
-export const createPrivateFile = undefined;
 export const readMountedFile = undefined;
 export const createSystemEnvironment = undefined;

@@ -409,6 +409,7 @@ export const commands = {
 		flags: ['via', 'timeout'],
 		examples: [
 			['paxos-chat join', 'paste the invitation; `paxos-chat` then opens this chat from any directory'],
+			['paxos-chat join --chat work', 'name the chat yourself, instead of after its first host'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
 		],
 		notes: ['A directory with its own cluster.json keeps using that cluster.'],

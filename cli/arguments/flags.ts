@@ -10,7 +10,7 @@ import {
 	probability,
 	seconds,
 } from '../../source/chat/argument-types.ts';
-import {defaultConfigPath} from '../../source/common/config-path.ts';
+import {defaultConfigPath, joinedConfigPath} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {builtInConfigPath} from '../../source/common/installation.ts';
 
@@ -35,6 +35,11 @@ const repeatedFlag = <Value>(
 ): ValueFlag<Value, 'repeated'> => ({type: 'repeated', valueName, valueType, description});
 const booleanFlag = (description: string): BooleanFlag => ({type: 'switch', description});
 
+const chatName: ArgumentType<string> = {
+	expected: 'a name of up to 64 letters, digits, dots, _ or -',
+	parse: text => (/^[\p{L}\p{N}_][\p{L}\p{N}_.-]{0,63}$/u.test(text) ? text : undefined),
+};
+
 /** All flags. Parsing, validation, help and the `Flags` type are derived from this table. */
 export const flagTable = {
 	config: valueFlag(
@@ -42,6 +47,7 @@ export const flagTable = {
 		path,
 		'cluster configuration (default: cluster.json, else the cluster you joined, else three local replicas)',
 	),
+	chat: valueFlag('NAME', chatName, 'one of the chats you joined (default: the last one)'),
 	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (default: data)'),
 	secretFile: valueFlag('FILE', path, 'path of the cluster secret (default: DATA/secret)'),
 	id: valueFlag('ID', anyReplicaId, "this machine's replica (default: the one with storage in DATA)"),
@@ -127,7 +133,7 @@ export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[N
 };
 
 /** The flags that select a cluster and this machine's part of it. They are passed on as a group. */
-export const locationFlags = ['config', 'data', 'secretFile', 'id'] as const;
+export const locationFlags = ['config', 'chat', 'data', 'secretFile', 'id'] as const;
 /** The flags of commands that connect as a chat client. */
 export const clientFlags = ['nick', 'via', 'timeout'] as const;
 /** The flags of commands that open the TUI. */
@@ -157,8 +163,9 @@ export type FlagTexts = Readonly<Partial<Record<FlagName, readonly string[]>>>;
 /**
  * Parses the values of all flags. A flag takes precedence over its environment variable, and an empty
  * variable counts as unset. Throws a UserError that names the flag or variable with the invalid value.
+ * With `addsChat`, --chat names a new chat instead of selecting one.
  */
-export function parseFlags(given: FlagTexts): Flags {
+export function parseFlags(given: FlagTexts, addsChat = false): Flags {
 	const entries = flagNames.map(name => {
 		const flag = flagTable[name];
 		const texts = given[name] ?? [];
@@ -176,7 +183,11 @@ export function parseFlags(given: FlagTexts): Flags {
 		return [name, flag.type === 'repeated' ? values : values[0]] as const;
 	});
 	const flags = Object.fromEntries(entries) as Flags;
-	const config = flags.config ?? defaultConfigPath();
+	if (given.chat && given.config) throw new UserError('--chat: cannot be combined with --config', 2);
+	const config =
+		flags.chat === undefined || addsChat
+			? (flags.config ?? defaultConfigPath())
+			: joinedConfigPath(flags.chat);
 	const isBuiltIn = flags.config === undefined && config === builtInConfigPath();
 	return {...flags, config, isBuiltIn, data: flags.data ?? 'data'};
 }

@@ -1,10 +1,12 @@
 import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
+import {join} from 'node:path';
 import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
+import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
@@ -14,16 +16,18 @@ import {hasStorage} from '../../source/chat/directory/local-storage.ts';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
-import {defaultConfigPath} from '../../source/common/config-path.ts';
+import {defaultConfigPath, joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {attempt} from '../../source/common/system-errors.ts';
+import {followLinks} from '../../source/common/user-file.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
-import {statePathOf} from './state-file.ts';
+import {takeOver} from './earlier-state.ts';
 
 /**
  * Loads the cluster configuration and checks that --via names one of its replicas. Logs a notice if the
@@ -81,8 +85,12 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
  * The path of the cached replica list for a cluster joined by invitation. Other clusters keep the list in
  * DATA, because a new cluster may reuse the same addresses.
  */
-const rememberedPath = (cluster: ClusterConfig) =>
-	cluster.invitation && statePathOf('replicas', cluster, cluster.invitation.cluster);
+function rememberedPath(cluster: ClusterConfig): string | undefined {
+	if (!cluster.invitation) return undefined;
+	const id = cluster.invitation.cluster;
+	const path = takeOver(join(chatFolderOf(cluster).path, `replicas-${id}.json`), 'replicas', cluster, id);
+	return attempt(() => followLinks(path));
+}
 
 /** Caches the replica list of a cluster joined by invitation, for this user's next run. */
 export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): void {
@@ -171,8 +179,10 @@ export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Fla
 
 /** Returns the shell-quoted flags that select the same cluster in another command, omitting defaults. */
 export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
+	const chat = joinedChats().find(each => each.config === config);
 	const parts = [
-		config !== defaultConfigPath() && `--config ${shellQuote(config)}`,
+		config !== defaultConfigPath() &&
+			(chat ? `--chat ${shellQuote(chat.name)}` : `--config ${shellQuote(config)}`),
 		data !== 'data' && `--data ${shellQuote(data)}`,
 	];
 	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('') + secretFileFlag(secretFile);

@@ -7,14 +7,14 @@ import type {Profile} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {nickOf} from './cluster-flags.ts';
-import {credentialsOf} from './credentials.ts';
+import {lastingCredentialsOf} from './credentials.ts';
 
 /**
  * Returns the credentials of the person that --nick selects: the stored key for the user's own name, and a key
  * derived from it for any other. Rejects with a UserError if the chat would not admit a second person.
  */
 export async function selectPerson(cluster: ClusterConfig, flags: Flags): Promise<Credentials> {
-	const stored = await credentialsOf(cluster, flags);
+	const stored = await lastingCredentialsOf(cluster, flags);
 	const {nick} = flags;
 	if (nick === undefined) return stored;
 	const second = {identity: identityOfNick(stored.identity.word, nick), secret: stored.secret};

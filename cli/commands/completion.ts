@@ -1,5 +1,6 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
+import {joinedChats} from '../../source/common/config-path.ts';
 import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';
@@ -103,6 +104,7 @@ async function candidatesForArgument(
 function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candidates {
 	if (flag.type === 'switch') return [];
 	if (flag.valueType === path) return 'files';
+	if (flag === flagTable.chat) return joinedChats().map(({name}) => [name, '']);
 	if (flag.valueName === 'ID') return replicaIds(given);
 	const {choices = []}: ArgumentType<unknown> = flag.valueType;
 	return choices.map(choice => [choice, '']);

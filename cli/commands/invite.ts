@@ -11,7 +11,7 @@ import {shortPasswordOf} from '../../source/irc/login.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withClient} from '../cluster/cluster-access.ts';
 import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
-import {credentialsOf, requireSecret} from '../cluster/credentials.ts';
+import {lastingCredentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 const defaultDays = 7;
@@ -80,18 +80,23 @@ export async function newInvitation(
 		validForMs,
 		...(access !== 'read' && {inviter: nickOf(flags, cluster)}),
 	};
-	await withClient(cluster, await credentialsOf(cluster, flags), flags, async (client, withTimeout) => {
-		const first = await withTimeout(client.administer(change, nick));
-		const isRetired = first?.denial === 'nameRetired';
-		const failure = isRetired
-			? await withTimeout(client.administer({...change, reissues: true}, nick))
-			: first;
-		if (failure) throw new UserError(failure.reason);
-		if (isRetired)
-			log(
-				`warning: ${nick} was the name of a revoked person; new messages to it will reach whoever uses this invitation`,
-			);
-	});
+	await withClient(
+		cluster,
+		await lastingCredentialsOf(cluster, flags),
+		flags,
+		async (client, withTimeout) => {
+			const first = await withTimeout(client.administer(change, nick));
+			const isRetired = first?.denial === 'nameRetired';
+			const failure = isRetired
+				? await withTimeout(client.administer({...change, reissues: true}, nick))
+				: first;
+			if (failure) throw new UserError(failure.reason);
+			if (isRetired)
+				log(
+					`warning: ${nick} was the name of a revoked person; new messages to it will reach whoever uses this invitation`,
+				);
+		},
+	);
 	return word;
 }
 

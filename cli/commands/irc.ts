@@ -1,23 +1,24 @@
 import {X509Certificate} from 'node:crypto';
-import {appendFileSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
-import {dirname} from 'node:path';
+import {appendFileSync, readFileSync} from 'node:fs';
+import {join} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {
 	ownCertificate,
 	type ServerCertificate,
 	watchOwnCertificate,
 } from '../../source/chat/directory/certificate.ts';
+import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
+import {writeUserFile} from '../../source/common/user-file.ts';
 import type {DevicesFile} from '../../source/irc/devices.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
-import {createPrivateDirectory} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
+import {takeOver} from '../cluster/earlier-state.ts';
 import {selectPerson} from '../cluster/select-person.ts';
-import {statePathOf} from '../cluster/state-file.ts';
 import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {toListenError} from './helpers/listen-error.ts';
@@ -36,7 +37,7 @@ export async function irc(flags: Flags): Promise<number> {
 		credentials: await (cluster.open ? credentialsOf : selectPerson)(cluster, flags),
 		nick: nickOf(flags, cluster),
 		certificate,
-		devicesFile: await devicesFileOf(cluster, port),
+		devicesFile: devicesFileOf(cluster, port),
 		onReplicas: known => rememberReplicas(cluster, known),
 		onDenied: denial.resolve,
 		log: serviceLog,
@@ -79,15 +80,11 @@ const describeCertificate = ({cert}: ServerCertificate): string =>
  * Returns this gateway's own devices file. Writes are frequent and are not fsynced: the file only has to
  * survive a process crash, not a power failure.
  */
-async function devicesFileOf(cluster: ClusterConfig, port: number): Promise<DevicesFile> {
-	const path = statePathOf('irc', cluster, String(port));
-	await createPrivateDirectory(dirname(path)).catch(() => {});
+function devicesFileOf(cluster: ClusterConfig, port: number): DevicesFile {
+	const path = takeOver(join(chatFolderOf(cluster).path, `irc-${port}.json`), 'irc', cluster, String(port));
 	return {
 		read: () => readFileSync(path, 'utf8'),
-		write(text) {
-			writeFileSync(`${path}.new`, text, {mode: 0o600});
-			renameSync(`${path}.new`, path);
-		},
+		write: text => writeUserFile(path, text, {flush: false}),
 		append: text => appendFileSync(path, text),
 	};
 }

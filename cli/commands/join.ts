@@ -1,16 +1,26 @@
+import {existsSync, renameSync, rmSync} from 'node:fs';
 import {hostname} from 'node:os';
-import {dirname} from 'node:path';
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
 import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
 import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
-import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
+import {
+	identityDirectoryOf,
+	readStoredIdentity,
+	replaceIdentity,
+} from '../../source/chat/directory/identity-file.ts';
+import {describeDenial} from '../../source/chat/protocol/event-text.ts';
+import {createIdentity, type Identity} from '../../source/chat/protocol/identity.ts';
 import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
-import {joinedConfig} from '../../source/common/config-path.ts';
+import {type ChatFolder, chatNamed, joinedChats, setDefaultChat} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
-import {createPrivateDirectory, systemDisk, writeAtomically} from '../../source/replication/index.ts';
+import {attempt} from '../../source/common/system-errors.ts';
+import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
 import {clusterFlags, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
@@ -18,34 +28,83 @@ import {readLines} from '../line-mode/input-lines.ts';
 import {log, printLine} from '../output.ts';
 
 /**
- * `paxos-chat join`: redeems an invitation and saves its cluster as the user's default. The invitation is
+ * `paxos-chat join`: redeems an invitation and adds its chat as the user's default. The invitation is
  * read from standard input, because command-line arguments are visible to other users.
  */
 export async function join(_: readonly string[], flags: Flags): Promise<number> {
 	const {text, cluster, invitation} = await readInvitation();
-	// Membership is tied to the identity, so the identity must be stored on disk.
-	const credentials = {identity: await readStoredIdentity(), invitation: invitation.word};
-	const path = joinedConfig();
-	await createPrivateDirectory(dirname(path));
-	const {isReader, isUsedInIrc, nick} = await (invitation.isLink ? addDevice : addPerson)(
-		cluster,
-		invitation,
-		credentials,
-		flags,
+	const {folder, chat} = chooseFolder(cluster, flags.chat);
+	const {isReader, isUsedInIrc, nick} = await withStoredKey(folder, identity =>
+		(invitation.isLink ? addDevice : addPerson)(
+			cluster,
+			invitation,
+			{identity, invitation: invitation.word},
+			flags,
+		),
 	);
 	const {cluster: id, word} = invitation;
-	const config = {
-		...JSON.parse(text),
-		invitation: {cluster: id, word, nick, ...(isUsedInIrc && {isUsedInIrc})},
-	};
-	await writeAtomically(path, `${JSON.stringify(config, null, '\t')}\n`, systemDisk);
-	const command = `${programName}${clusterFlags({...flags, config: path, data: 'data'})}`;
+	if (isUsedInIrc) replaceIdentity(folder.path, identityOfInvitation(word));
+	const config = {...JSON.parse(text), invitation: {cluster: id, word, nick}};
+	writeUserFile(folder.config, `${JSON.stringify(config, null, '\t')}\n`);
+	if (folder.path !== chat.path) renameSync(folder.path, chat.path);
+	setDefaultChat(chat.name);
+	const command = `${programName}${clusterFlags({...flags, config: chat.config, data: 'data'})}`;
 	printLine(
 		isReader
 			? `you can read the chat; to open it, run: ${command} --read-only`
 			: `${invitation.isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`}; to open it, run: ${command}`,
 	);
+	const others = joinedChats().flatMap(({name}) => (name === chat.name ? [] : [`--chat ${name}`]));
+	printLine(
+		`"${chat.name}" is now your default chat${others.length > 0 ? `; for another one, add ${others.join(' or ')}` : ''}`,
+	);
 	return 0;
+}
+
+const isTaken = ({path, config}: ChatFolder): boolean => existsSync(path) || existsSync(config);
+
+/**
+ * Returns the chat's present `folder`, and the `chat` that it becomes once joined. Throws a UserError if the wanted
+ * name cannot be used.
+ */
+function chooseFolder(cluster: ClusterConfig, wanted?: string): Record<'folder' | 'chat', ChatFolder> {
+	const folder = chatFolderOf(cluster);
+	if (existsSync(folder.config)) {
+		if (wanted === undefined || wanted === folder.name) return {folder, chat: folder};
+		throw new UserError(`--chat: you have already joined this chat as "${folder.name}"; omit the flag`, 2);
+	}
+
+	const {host} = cluster.replicas[0]!;
+	const name = wanted ?? (isLoopback(host) ? 'local' : host.replaceAll(/[^\w.-]/g, '_').slice(0, 60));
+	for (let count = 1; ; count++) {
+		const chat = chatNamed(count === 1 ? name : `${name}-${count}`);
+		if (!isTaken(chat)) return {folder, chat};
+		// Joining again repairs a damaged configuration.
+		if (!attempt(() => readConfig(chat.config))) return {folder: chat, chat};
+		if (wanted !== undefined) throw new UserError(`--chat: "${name}" is another chat; choose a new name`, 2);
+	}
+}
+
+/**
+ * Calls `redeem` with this device's key for the chat. A new chat gets a random key, as does one that has removed the
+ * device. The key is stored first, so that an attempt with an unknown outcome can be repeated.
+ */
+async function withStoredKey(
+	folder: ChatFolder,
+	redeem: (identity: Identity) => Promise<Entry>,
+): Promise<Entry> {
+	const isNew = !isTaken(folder);
+	try {
+		return await redeem(await readStoredIdentity(isNew ? folder.path : identityDirectoryOf(folder.path)));
+	} catch (error) {
+		if (!(error instanceof UserError)) throw error;
+		// An unused key would hide the account's, which the chat may know through a cluster.json elsewhere.
+		if (isNew && error.exitCode !== unknownOutcomeCode) rmSync(folder.path, {recursive: true});
+		if (error.message !== describeDenial('deviceRemoved')) throw error;
+		const identity = createIdentity();
+		replaceIdentity(folder.path, identity);
+		return redeem(identity);
+	}
 }
 
 type Entry = {readonly isReader: boolean; readonly nick: string; readonly isUsedInIrc?: true};
@@ -149,6 +208,7 @@ async function checkInvitation(
 }
 
 const unreachableCode = 3;
+const unknownOutcomeCode = 4;
 const otherCluster = 'the replicas belong to a different cluster than this invitation: ask for a new one';
 
 function connectOnce(

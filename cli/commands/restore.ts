@@ -75,7 +75,11 @@ async function nextSteps(
 			`the backup lacks the certificate's private key: delete "certificate" from ${flags.config}, run ${programName} secret${clusterFlags(flags)}, and invite everyone again`,
 		);
 	const others = replicas.filter(({id}) => !founders.includes(id));
-	const files = [secretPath({data}), ...(areReplicasLogged ? [knownReplicasPath(data)] : [])].join(' and ');
+	const files = [
+		flags.config,
+		secretPath({data}),
+		...(areReplicasLogged ? [knownReplicasPath(data)] : []),
+	].join(' and ');
 	for (const place of others) {
 		const {id, host} = addressOf(cluster, place.id) ?? place;
 		steps.push(

@@ -1,4 +1,5 @@
 import {existsSync} from 'node:fs';
+import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
@@ -6,6 +7,7 @@ import {readParts} from '../../source/chat/client/log-reads.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
@@ -41,6 +43,7 @@ import {
 	startAdvice,
 } from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
+import {takeOver} from '../cluster/earlier-state.ts';
 import type {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
@@ -115,13 +118,17 @@ export class Application {
 		const {via} = replicas.flags;
 		const nick = nickOf(replicas.flags, cluster);
 		this.#options = options;
-		this.#conversationFile = new ConversationFile(cluster, nick);
+		const statePath = join(keyDirectory(cluster, credentials.identity), 'state.json');
+		this.#conversationFile = new ConversationFile(takeOver(statePath, 'rooms', cluster, nick));
 		this.#client = new Client({
 			cluster,
 			credentials,
 			...(via !== undefined && {via}),
 			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
+				const clusterId = this.#screen && this.#client.clusterId;
+				if (clusterId && this.#conversationFile.changeCluster(clusterId))
+					this.#screen?.dispatch({type: 'restored'});
 				// A replica that has come back may have another owner, even while there is no quorum.
 				if (state !== 'connecting' && state !== 'offline')
 					void replicas.checkOwner().catch(this.#reportError);
@@ -207,6 +214,7 @@ export class Application {
 		this.#screen = screen;
 		this.#showProfile();
 		this.#settingsFile.saveChangesOf(screen);
+		for (const {problem} of [this.#settingsFile, this.#conversationFile]) void problem.then(this.#notify);
 		if (isBuiltIn) this.#notify(builtInNotice);
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});

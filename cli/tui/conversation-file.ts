@@ -1,15 +1,11 @@
-import {readFileSync, renameSync, writeFileSync} from 'node:fs';
-import {dirname} from 'node:path';
 import * as v from 'valibot';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount} from '../../source/common/checks.ts';
-import {createPrivateDirectory} from '../../source/replication/index.ts';
 import {emptyLine, sanitizeInput} from '../../source/screen/line-editor.ts';
 import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
-import {statePathOf} from '../cluster/state-file.ts';
+import {StateFile} from './state-file.ts';
 
 const count = v.custom<number>(isCount);
 const inputText = v.pipe(v.string(), v.transform(sanitizeInput));
@@ -40,53 +36,56 @@ const conversationSchema = v.pipe(
 
 const savedSchema = v.pipe(
 	v.object({
+		cluster: v.optional(v.string()),
 		position: count,
 		devices: v.optional(v.unknown()),
 		notifyLevels: v.optional(v.array(v.tuple([v.string(), v.picklist(notifyLevels)])), []),
 		conversations: v.array(conversationSchema),
 	}),
 	v.check(({conversations}) => conversations[0]?.name === mainRoom),
-	v.transform(
-		(saved): SavedConversations => ({
-			conversations: saved.conversations,
-			countedPosition: saved.position,
-			devices: decodeDevices(saved.devices) ?? null,
-			notifyLevels: new Map(saved.notifyLevels),
-		}),
-	),
+	v.transform(saved => ({
+		cluster: saved.cluster,
+		conversations: saved.conversations,
+		countedPosition: saved.position,
+		devices: decodeDevices(saved.devices) ?? null,
+		notifyLevels: new Map(saved.notifyLevels),
+	})),
 );
 
 type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition' | 'devices' | 'notifyLevels'>;
 
 /**
  * Persists open conversations with their drafts, history and unread counts, and the user's devices, so that
- * changes to them are reported at the next start. I/O errors are ignored.
+ * changes to them are reported at the next start.
  */
 export class ConversationFile {
-	readonly path: string;
-	/** Resolves once the state directory exists, which `write` requires. */
-	readonly hasDirectory: Promise<void>;
-	#written = '';
+	readonly problem: StateFile['problem'];
+	readonly #file: StateFile;
+	/** The id of the cluster that the saved positions refer to. */
+	#cluster: string | undefined;
 
-	/** Each nick has its own file, because one OS user can run several TUIs at once. */
-	constructor(cluster: ClusterConfig, nick: string, environment?: Readonly<NodeJS.ProcessEnv>) {
-		this.path = statePathOf('rooms', cluster, nick, environment);
-		this.hasDirectory = createPrivateDirectory(dirname(this.path)).catch(() => {});
+	constructor(path: string) {
+		this.#file = new StateFile(path);
+		this.problem = this.#file.problem;
+	}
+
+	/** Records the id of the connected cluster. Returns true if it has changed, which voids all saved positions. */
+	changeCluster(id: string): boolean {
+		const previous = this.#cluster ?? id;
+		this.#cluster = id;
+		return previous !== id;
 	}
 
 	/** Returns the saved state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
-		try {
-			return v.parse(savedSchema, JSON.parse(readFileSync(this.path, 'utf8')));
-		} catch {
-			return undefined;
-		}
+		const content = this.#file.read(value => v.parse(savedSchema, value));
+		if (!content) return undefined;
+		const {cluster, ...saved} = content;
+		this.#cluster = cluster;
+		return saved;
 	}
 
-	/**
-	 * Saves the state atomically. Unread counts are valid up to `countedPosition`, or `lastPosition` if that is
-	 * null. The write is synchronous because the process may be killed soon after its terminal closes.
-	 */
+	/** Saves the state. Unread counts are valid up to `countedPosition`, or `lastPosition` if that is null. */
 	write({
 		conversations,
 		countedPosition,
@@ -94,7 +93,8 @@ export class ConversationFile {
 		lastPosition,
 		notifyLevels: levels,
 	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
-		const text = JSON.stringify({
+		this.#file.write({
+			cluster: this.#cluster,
 			position: countedPosition ?? lastPosition,
 			devices,
 			notifyLevels: [...levels],
@@ -112,11 +112,5 @@ export class ConversationFile {
 				}),
 			),
 		});
-		if (text === this.#written) return;
-		try {
-			writeFileSync(`${this.path}.new`, `${text}\n`, {mode: 0o600});
-			renameSync(`${this.path}.new`, this.path);
-			this.#written = text;
-		} catch {}
 	}
 }

@@ -1,9 +1,9 @@
-import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+import {join} from 'node:path';
 import * as v from 'valibot';
 import {userDirectory} from '../../source/common/user-directory.ts';
 import type {Screen} from '../../source/screen/screen-controller.ts';
 import {themeChoices} from '../../source/screen/theme.ts';
+import {StateFile} from './state-file.ts';
 
 const schema = v.partial(
 	v.object({
@@ -17,16 +17,13 @@ const schema = v.partial(
 type SavedSettings = v.InferOutput<typeof schema>;
 const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;
 
-/** Persists the settings that apply to all conversations across restarts. An invalid file is ignored. */
+/** Persists the settings that apply to all conversations across restarts. */
 export class SettingsFile {
-	readonly #path = join(userDirectory('STATE'), 'settings.json');
+	readonly #file = new StateFile(join(userDirectory('STATE'), 'settings.json'));
+	readonly problem = this.#file.problem;
 
 	read(): SavedSettings {
-		try {
-			return v.parse(schema, JSON.parse(readFileSync(this.#path, 'utf8')));
-		} catch {
-			return {};
-		}
+		return this.#file.read(value => v.parse(schema, value)) ?? {};
 	}
 
 	/**
@@ -38,17 +35,8 @@ export class SettingsFile {
 		screen.subscribe(() => {
 			const {state} = screen;
 			for (const name of names)
-				if (state[name] !== before[name]) this.#write({...this.read(), [name]: state[name]});
+				if (state[name] !== before[name]) this.#file.write({...this.read(), [name]: state[name]});
 			before = state;
 		});
-	}
-
-	#write(settings: SavedSettings): void {
-		const temporary = `${this.#path}.${process.pid}`;
-		try {
-			mkdirSync(dirname(this.#path), {recursive: true, mode: 0o700});
-			writeFileSync(temporary, `${JSON.stringify(settings)}\n`);
-			renameSync(temporary, this.#path);
-		} catch {}
 	}
 }

@@ -10,6 +10,8 @@ export type ReplicaAddress = {
 	readonly host: string;
 	readonly port: number;
 	readonly bind: string;
+	/** The address that clients try if no replica answers at `host` and `port`. */
+	readonly fallback?: {readonly host: string; readonly port: number};
 	/** Set if the replica is being removed; see `ReplicaPlace`. */
 	readonly isLeaving?: true;
 	/**
@@ -82,7 +84,7 @@ export type Invitation = {
 	readonly word: string;
 	/** The nick suggested to the invitee. */
 	readonly nick?: string;
-	/** Set if the invitation was redeemed over IRC, so the user's identity is derived from its word. */
+	/** Set by earlier versions if IRC had redeemed the invitation, so the identity is derived from its word. */
 	readonly isUsedInIrc?: true;
 	/** Set if the invitation adds a device to an existing person; see `paxos-chat link`. */
 	readonly isLink?: true;
@@ -106,19 +108,28 @@ const literalHostPattern = /^localhost$|^[\d.]+$|:/;
 /**
  * Returns the configuration with the replica list from the log, unless that list is empty. A replica listed
  * in cluster.json keeps the address given there, which may be the only one that works from this machine (a
- * forwarded port, for example).
+ * forwarded port, for example). A restore can give its id to another host, so a member who joined before
+ * the restore keeps the listed address only as a fallback.
  */
-export function withReplicas(cluster: ClusterConfig, {places}: Pick<KnownReplicas, 'places'>): ClusterConfig {
+export function withReplicas(
+	cluster: ClusterConfig,
+	{places, cluster: clusterId}: Pick<KnownReplicas, 'places' | 'cluster'>,
+): ClusterConfig {
 	if (places.length === 0) return cluster;
 	const {listed = cluster.replicas} = cluster;
 	const [first] = listed;
 	const certificate = first?.certificate;
 	// If all listed replicas bind to a wildcard address, so do replicas added later.
 	const isWildcard = listed.every(({bind}) => wildcardAddresses.has(bind));
+	const isRestored =
+		cluster.invitation && clusterId !== undefined && clusterId !== cluster.invitation.cluster;
 	const replicas = places.map(({id, host, port, isLeaving}) => {
 		const bind = isWildcard && first ? first.bind : defaultBind(host);
 		const learned = {id, host, port, bind, ...(certificate !== undefined && {certificate})};
-		return {...(addressOf({replicas: listed}, id) ?? learned), ...(isLeaving && {isLeaving})};
+		const given = addressOf({replicas: listed}, id) ?? learned;
+		const hasMoved = isRestored && (given.host !== host || given.port !== port);
+		const address = hasMoved ? {...learned, fallback: {host: given.host, port: given.port}} : given;
+		return {...address, ...(isLeaving && {isLeaving})};
 	});
 	const f = (replicas.filter(({isLeaving}) => !isLeaving).length - 1) / 2;
 	return {...cluster, f, replicas, listed};

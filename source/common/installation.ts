@@ -2,12 +2,13 @@
  * Finds the program's own files, and starts its own processes. The program runs from its TypeScript sources,
  * from the compiled package, or as a single executable; only this module knows the difference.
  */
-import {existsSync, mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
-import {basename, dirname, join} from 'node:path';
+import {existsSync, readFileSync} from 'node:fs';
+import {basename, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {heapFlags} from './node-flags.ts';
 import {toUserError} from './system-errors.ts';
 import {userDirectory} from './user-directory.ts';
+import {writeUserFile} from './user-file.ts';
 
 /** The files that the program reads at run time, relative to the root of the package. */
 export const bundledFiles = ['cluster.json', 'dist/playground.html', 'package.json'] as const;
@@ -41,11 +42,7 @@ export function unpack(name: BundledFile): string {
 	const path = join(userDirectory('CACHE'), basename(name));
 	const text = readBundledFile(name);
 	try {
-		if (existsSync(path) && readFileSync(path, 'utf8') === text) return path;
-		mkdirSync(dirname(path), {recursive: true, mode: 0o700});
-		// Rename the file into place, because another process may be reading it.
-		writeFileSync(`${path}.${process.pid}`, text);
-		renameSync(`${path}.${process.pid}`, path);
+		if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeUserFile(path, text);
 		return path;
 	} catch (error) {
 		throw toUserError(path, error);

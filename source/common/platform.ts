@@ -5,6 +5,7 @@
 import {execFileSync} from 'node:child_process';
 import {constants, fstatSync, openSync, readFileSync, readlinkSync} from 'node:fs';
 import {UserError} from './errors.ts';
+import {attempt} from './system-errors.ts';
 
 const isWindows = process.platform === 'win32';
 
@@ -80,11 +81,3 @@ export function openNonBlocking({fd, isTTY}: {readonly fd: number; readonly isTT
 
 const readProc = (name: string): string | undefined =>
 	process.platform === 'linux' ? attempt(() => readFileSync(`/proc/${name}`, 'latin1')) : undefined;
-
-function attempt<T>(action: () => T): T | undefined {
-	try {
-		return action();
-	} catch {
-		return undefined;
-	}
-}

@@ -28,6 +28,15 @@ export const unlessMissing = <Result>(access: Promise<Result>): Promise<Result |
 		throw error;
 	});
 
+/** Returns the result of `action`, or undefined if it throws. */
+export function attempt<Result>(action: () => Result): Result | undefined {
+	try {
+		return action();
+	} catch {
+		return undefined;
+	}
+}
+
 /** Returns whether an error has an errno code such as EIO, as opposed to one of Node's ERR_ codes. */
 export const isSystemError = (error: unknown): boolean => /^E[A-Z0-9]+$/.test(codeOf(error) ?? '');
 

@@ -12,6 +12,7 @@ import {
 	writeFileSync,
 } from 'node:fs';
 import {dirname, resolve} from 'node:path';
+import {canSyncDirectories} from './platform.ts';
 import {codeOf} from './system-errors.ts';
 
 type WriteOptions = {
@@ -19,6 +20,8 @@ type WriteOptions = {
 	readonly flush?: boolean;
 	/** Leaves an existing file unchanged, even one that another process creates at the same time. */
 	readonly keepExisting?: boolean;
+	/** Replaces a symbolic link itself instead of its target. */
+	readonly replaceLink?: boolean;
 };
 
 /**
@@ -29,13 +32,14 @@ type WriteOptions = {
 export function writeUserFile(
 	path: string,
 	text: string,
-	{flush = true, keepExisting = false}: WriteOptions = {},
+	{flush = true, keepExisting = false, replaceLink = false}: WriteOptions = {},
 ): void {
-	const target = followLinks(path);
+	const target = replaceLink ? path : followLinks(path);
 	const temporary = `${target}.${process.pid}`;
 	createUserDirectory(dirname(target));
+	rmSync(temporary, {force: true});
 	try {
-		writeFileSync(temporary, text, {mode: 0o600, flush});
+		writeFileSync(temporary, text, {flag: 'wx', mode: 0o600, flush});
 		(keepExisting ? linkSync : renameSync)(temporary, target);
 	} catch (error) {
 		if (!keepExisting || codeOf(error) !== 'EEXIST') throw error;
@@ -43,7 +47,7 @@ export function writeUserFile(
 		rmSync(temporary, {force: true});
 	}
 
-	if (flush) flushDirectory(dirname(target));
+	if (flush && canSyncDirectories) flushDirectory(dirname(target));
 }
 
 /** Creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */

@@ -511,4 +511,4 @@ export class IrcConnection {
 const saslPartLength = 400;
 const maxLoginLength = 16_384;
 const wrongPassword =
-	'the password is the line in ~/.local/share/paxos-chat/identity, or the one that `paxos-chat invite` prints for IRC clients';
+	'the password is the line in ~/.local/share/paxos-chat/chats/NAME/identity (else in paxos-chat/identity), or the one that `paxos-chat invite` prints for IRC clients';

@@ -20,7 +20,7 @@ export {
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
 export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
-export {createPrivateFile, readMountedFile, systemDisk} from './disk/system-disk.ts';
+export {readMountedFile, systemDisk} from './disk/system-disk.ts';
 export {writeAt} from './disk/write-at.ts';
 export {type Cancel, type Clock, type Environment, type Host, randomId} from './environment.ts';
 export {createStorage} from './journal/create-storage.ts';

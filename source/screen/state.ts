@@ -331,6 +331,8 @@ export type UiEvent =
 	| {readonly type: 'renamed'; readonly nick: string; readonly takenNick: string | null}
 	/** The user's names or devices may have changed. */
 	| {readonly type: 'profile'; readonly profile: Profile}
+	/** The saved positions are from another cluster. Precedes the first message. */
+	| {readonly type: 'restored'}
 	/** A page of messages missed while the TUI was closed, up to `position`. `isLast` marks the final page. */
 	| {
 			readonly type: 'missed';

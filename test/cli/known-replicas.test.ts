@@ -1,6 +1,6 @@
 import {mkdirSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {afterAll, beforeAll, expect, test} from '@jest/globals';
+import {expect, test} from '@jest/globals';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadCluster, rememberReplicas} from '../../cli/cluster/cluster-flags.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
@@ -13,14 +13,6 @@ import {newWord} from '../../source/chat/protocol/identity.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const home = temporaryDirectory();
-const {XDG_STATE_HOME: stateHome} = process.env;
-beforeAll(() => {
-	process.env.XDG_STATE_HOME = home;
-});
-afterAll(() => {
-	if (stateHome === undefined) delete process.env.XDG_STATE_HOME;
-	else process.env.XDG_STATE_HOME = stateHome;
-});
 
 const known = (slot: number, id: number) => ({
 	slot,
@@ -57,6 +49,17 @@ test('a joined cluster uses its own last known replica list', () => {
 	rememberReplicas(loadCluster(joined('one', '1')), known(8, 4));
 	expect(idsOf(joined('one', '1'))).toEqual([4]);
 	expect(idsOf(joined('two', '2'))).toEqual([0]);
+});
+
+test('a member prefers a learned address to the listed one only after a restore', () => {
+	const flags = flagsFor('moved', {invitation: {cluster: '3'.repeat(32), word: newWord()}});
+	const learnFrom = (digit: string) => {
+		const places = [{id: 0, host: 'dog', port: 7100}];
+		rememberReplicas(loadCluster(flags), {slot: 0, places, nextId: 1, cluster: digit.repeat(32)});
+		return loadCluster(flags).replicas;
+	};
+	expect(learnFrom('3')).toMatchObject([{host: '127.0.0.1'}]);
+	expect(learnFrom('4')).toMatchObject([{host: 'dog', fallback: {host: '127.0.0.1'}}]);
 });
 
 test('--replicas N creates a chat with N replicas, even with a local cluster.json', () => {

@@ -165,7 +165,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	expect(await run('eve', 'monitor --once')).toMatchObject(
 		failure("pass the replicas' directory with --data"),
 	);
-	const path = pathOn('bob', 'paxos-chat/cluster.json');
+	const path = pathOn('bob', 'paxos-chat/chats/ant/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
 	const tunnels = founders.map((name, machine) => [`tunnel-${name}`, network!.addresses[machine]!]);
 	network!.setHosts(names.indexOf('bob'), Object.fromEntries(tunnels));

@@ -13,7 +13,6 @@ import {
 	withCurrent,
 } from '../../source/screen/state.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
-import {clusterAt} from '../chat/client/fixtures.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {
 	applyEvents,
@@ -387,16 +386,19 @@ describe('after a restart', () => {
 		expect(receive(rest.state, [from('bob', 12), from('bob', 13)]).effects).toHaveLength(1);
 	});
 
-	test('saved unread counts are discarded if a different chat runs at the address', () => {
-		const conversations = before.conversations.map(each => ({...each, unreadCount: 7}));
-		const state = restart(initialUiState({...alice, ...before, conversations}), [main(1), ops(2)]);
+	test('a restore discards the saved positions, and keeps rooms and drafts', () => {
+		const line = {...emptyLine, text: 'draft', reference: {kind: 'edit', position: 2}} as const;
+		const conversations = before.conversations.map(each => ({...each, unreadCount: 7, line}));
+		const saved = initialUiState({...alice, ...before, conversations});
+		const restored = applyEvents(saved, [{type: 'restored'}], inputOf([])).state;
+		const state = restart(restored, [main(1), ops(2), main(12)]);
 		expect(listOf(state)).toBe('[#main]  #ops 1');
+		expect(state.conversations[1]!.line).toMatchObject({text: 'draft', reference: null});
 	});
 
 	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
 		const directory = temporaryDirectory();
-		const cluster = clusterAt(1);
-		const fileOf = (nick: string) => new ConversationFile(cluster, nick, {XDG_STATE_HOME: directory});
+		const fileOf = (nick: string) => new ConversationFile(`${directory}/${nick}`);
 		const file = fileOf('alice');
 		expect(file.read()).toBeUndefined();
 		const line = {...emptyLine, text: 'half a\nsentence', cursor: 15};
@@ -411,16 +413,18 @@ describe('after a restart', () => {
 			},
 			{...newConversation('#team'), line},
 		];
-		await file.hasDirectory;
+		expect(file.changeCluster('first')).toBe(false);
 		const saved = {conversations, devices: null, notifyLevels: new Map([['#left', 'never' as const]])};
 		file.write({...saved, countedPosition: null, lastPosition: 12});
 		expect(fileOf('alice').read()).toEqual({...saved, countedPosition: 12});
 		expect(initialUiState({...alice, ...file.read()})).toMatchObject(saved);
-		expect(fileOf('bob').read()).toBeUndefined();
+		const reopened = fileOf('alice');
+		reopened.read();
+		expect([reopened.changeCluster('second'), reopened.changeCluster('second')]).toEqual([true, false]);
 		for (const text of ['{', '{"position":-1,"conversations":[]}', '{"position":1,"conversations":[null]}']) {
-			await writeFile(file.path, text);
+			await writeFile(`${directory}/alice`, text);
 			expect(file.read()).toBeUndefined();
 		}
-		expect(await readFile(file.path, 'utf8')).not.toContain('alice');
+		expect(await readFile(`${directory}/alice`, 'utf8')).not.toContain('alice');
 	});
 });

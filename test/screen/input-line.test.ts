@@ -1,7 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
-import {readConfig} from '../../source/chat/config.ts';
 import {initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -54,10 +53,7 @@ describe('replying and editing', () => {
 	});
 
 	test('are restored with the draft after a restart', async () => {
-		const file = new ConversationFile(readConfig('cluster.json'), 'alice', {
-			XDG_STATE_HOME: temporaryDirectory(),
-		});
-		await file.hasDirectory;
+		const file = new ConversationFile(`${temporaryDirectory()}/state.json`);
 		const {state} = press(start, "'/edit' enter", input);
 		file.write({...state, conversations: conversationsAfterLeaving(state, input)});
 		const restored = initialUiState({

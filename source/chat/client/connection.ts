@@ -93,7 +93,9 @@ export class ReplicaConnection {
 	#status: Status | null = null;
 	readonly #options: ReplicaConnectionOptions;
 	readonly #environment: ClientEnvironment;
-	readonly #channel: Channel;
+	#channel: Channel;
+	/** The address to try next, until it has been dialed. */
+	#fallback: ReplicaAddress['fallback'];
 	/**
 	 * The secret that the replica must prove it knows. Undefined with TLS, where the certificate authenticates
 	 * it.
@@ -113,18 +115,37 @@ export class ReplicaConnection {
 		this.#nonce = randomId(this.#environment);
 		this.id = options.address.id;
 		this.#secret = options.address.certificate === undefined ? options.secret : undefined;
+		this.#fallback = options.address.fallback;
+		this.#channel = this.#dial(options.address);
+	}
+
+	#dial(address: ReplicaAddress): Channel {
 		const nonce = this.#secret && this.#nonce;
-		this.#channel = this.#environment.dial(
-			options.address,
+		const fallback = this.#fallback;
+		const isCurrent = () => fallback === this.#fallback;
+		this.#step = {name: 'tcp'};
+		const channel = this.#environment.dial(
+			address,
 			{version: protocolVersion, ...(nonce && {nonce})},
 			{
-				onProgress: step => this.#beginStep(step),
+				onProgress: step => isCurrent() && this.#beginStep(step),
 				onBytes: count => this.#onBytes(count),
-				onEvent: (name, value) => this.#onEvent(name, value),
-				onClosed: ({reason, kind}) => this.fail(reason, kind),
+				onEvent: (name, value) => isCurrent() && this.#onEvent(name, value),
+				onClosed: failure => isCurrent() && this.#onFailure(failure),
 			},
 		);
 		this.#beginStep(this.#step);
+		return channel;
+	}
+
+	/** Dials the fallback address if no replica has answered yet, and otherwise fails. */
+	#onFailure({reason, kind}: ConnectionFailure): void {
+		const fallback = this.#fallback;
+		if (fallback && this.#state === 'dialing' && this.challenge === null) {
+			this.#fallback = undefined;
+			this.#channel.close();
+			this.#channel = this.#dial({...this.#options.address, ...fallback});
+		} else this.fail(reason, kind);
 	}
 
 	/**
@@ -175,14 +196,25 @@ export class ReplicaConnection {
 
 	/** Gives up on connecting, and reports the step that has stalled through `onClosed`. */
 	timeOut(): void {
-		this.fail(describeStall(this.#step), this.#step.name === 'lookup' ? 'slowLookup' : 'noAnswer');
+		const {reason, kind} = this.#stall;
+		this.fail(reason, kind);
+	}
+
+	get #stall(): ConnectionFailure {
+		return {
+			reason: describeStall(this.#step),
+			kind: this.#step.name === 'lookup' ? 'slowLookup' : 'noAnswer',
+		};
 	}
 
 	#beginStep(step: ConnectStep): void {
 		if (this.#state !== 'dialing') return;
 		this.#step = step;
 		this.#cancelTimer?.();
-		this.#cancelTimer = this.#environment.clock.schedule(() => this.timeOut(), this.#timeoutOf(step));
+		this.#cancelTimer = this.#environment.clock.schedule(
+			() => this.#onFailure(this.#stall),
+			this.#timeoutOf(step),
+		);
 	}
 
 	#timeoutOf({name}: ConnectStep): number {

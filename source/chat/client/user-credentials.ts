@@ -1,5 +1,6 @@
 import type {ClusterConfig} from '../cluster.ts';
-import {readIdentity} from '../directory/identity-file.ts';
+import {chatFolderOf} from '../directory/chat-folder.ts';
+import {identityDirectoryOf, readIdentity} from '../directory/identity-file.ts';
 import type {Credentials} from './credentials.ts';
 import {identityOfInvitation} from './invitation.ts';
 
@@ -7,11 +8,13 @@ import {identityOfInvitation} from './invitation.ts';
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
  * user keeps their names across runs. For `secret`, see `Credentials`.
  */
-export const readCredentials = async (
-	{invitation}: ClusterConfig,
+export async function readCredentials(
+	cluster: ClusterConfig,
 	secret?: Credentials['secret'],
-): Promise<Credentials> => ({
-	identity: invitation?.isUsedInIrc ? identityOfInvitation(invitation.word) : await readIdentity(secret),
-	invitation: invitation?.word,
-	secret,
-});
+): Promise<Credentials> {
+	const {invitation} = cluster;
+	const identity = invitation?.isUsedInIrc
+		? identityOfInvitation(invitation.word)
+		: await readIdentity(secret, identityDirectoryOf(chatFolderOf(cluster).path));
+	return {identity, invitation: invitation?.word, secret};
+}

@@ -13,7 +13,8 @@ import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
-import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
+import {writeUserFile} from '../../common/user-file.ts';
+import {readKey, systemDisk} from '../../replication/index.ts';
 import type {ReplicaAddress} from '../cluster.ts';
 import {MissingCertificate, readConfig} from '../config.ts';
 import {readSecretFile, type SecretFile, type SecretLocation, secretPath} from './cluster-secret.ts';
@@ -130,8 +131,7 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 	if (!existsSync(path)) {
 		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
 		const {key, cert} = pemOf(privateKey, await createCertificate(privateKey));
-		await createPrivateDirectory(directory);
-		await createPrivateFile(path, key + cert);
+		writeUserFile(path, key + cert, {keepExisting: true});
 	}
 
 	return readCertificate(path);

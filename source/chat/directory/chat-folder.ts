@@ -1,12 +1,14 @@
 import {hash} from 'node:crypto';
 import {join} from 'node:path';
+import {type ChatFolder, chatNamed, joinedChats} from '../../common/config-path.ts';
 import {pinOf} from '../../common/sockets/key-pin.ts';
-import {userDirectory} from '../../common/user-directory.ts';
+import {attempt} from '../../common/system-errors.ts';
 import type {ClusterConfig} from '../cluster.ts';
+import {readConfig} from '../config.ts';
 import type {Identity} from '../protocol/identity.ts';
 
-const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
-const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
+export const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
+export const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
 	listed.map(({host, port}) => `${host}:${port}`).join(' ');
 
 /** Identifies a chat across restores: by its TLS key or, without TLS, by its ports on this machine. */
@@ -15,6 +17,20 @@ function chatIdOf(cluster: ClusterConfig): string {
 	return shortHash(certificate === undefined ? addressesOf(cluster) : pinOf(certificate));
 }
 
+/**
+ * Returns a chat's folder, which may not exist yet. A joined chat is recognized by the configuration in its folder,
+ * so replacing that file keeps the key. Any other chat's folder is named after its id.
+ */
+export function chatFolderOf(cluster: ClusterConfig): ChatFolder {
+	const id = chatIdOf(cluster);
+	const matches = joinedChats().flatMap(folder => {
+		const stored = attempt(() => readConfig(folder.config));
+		return stored && chatIdOf(stored) === id ? [{folder, word: stored.invitation?.word}] : [];
+	});
+	// Two folders match if the user joined anew after a change of certificate, and then updated the old one.
+	return (matches.find(({word}) => word === cluster.invitation?.word) ?? matches[0])?.folder ?? chatNamed(id);
+}
+
 /** Returns the directory for everything that was typed under one key in one chat. It may not exist yet. */
 export const keyDirectory = (cluster: ClusterConfig, {publicKey}: Identity): string =>
-	join(userDirectory('DATA'), 'chats', chatIdOf(cluster), shortHash(publicKey));
+	join(chatFolderOf(cluster).path, shortHash(publicKey));

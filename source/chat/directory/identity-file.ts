@@ -1,24 +1,33 @@
 import {createHash} from 'node:crypto';
-import {existsSync} from 'node:fs';
+import {existsSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
-import {createPrivateDirectory, createPrivateFile, readKey, systemDisk} from '../../replication/index.ts';
+import {followLinks, writeUserFile} from '../../common/user-file.ts';
+import {readKey, systemDisk} from '../../replication/index.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 import {isWord} from '../protocol/nonce.ts';
 import type {ClusterSecret} from './cluster-secret.ts';
 
 const pathIn = (directory: string) => join(directory, 'identity');
 
+/** Returns the directory with a chat's identity: its folder if `join` made a key for it, else the account's. */
+export const identityDirectoryOf = (chatFolder: string): string =>
+	existsSync(pathIn(chatFolder)) ? chatFolder : userDirectory('DATA');
+
+/** Stores another identity in a directory, and keeps the previous one beside it. Throws the system's error. */
+export function replaceIdentity(directory: string, {word}: Identity): void {
+	const path = pathIn(directory);
+	if (existsSync(path)) writeUserFile(`${path}.${Date.now()}.old`, readFileSync(path, 'utf8'));
+	writeUserFile(path, `${word}\n`);
+}
+
 /**
  * Reads the user's identity, creating the file if necessary. If it cannot be created, as in a container
  * without a home directory, the identity is derived from the cluster secret or, failing that, is new on every
  * run. Rejects if the file exists but is unusable.
  */
-export async function readIdentity(
-	secret?: ClusterSecret,
-	directory = userDirectory('DATA'),
-): Promise<Identity> {
+export async function readIdentity(secret: ClusterSecret | undefined, directory: string): Promise<Identity> {
 	try {
 		return await readStoredIdentity(directory);
 	} catch (error) {
@@ -28,14 +37,10 @@ export async function readIdentity(
 }
 
 /** Like `readIdentity`, but rejects if the identity cannot be stored. */
-export async function readStoredIdentity(directory = userDirectory('DATA')): Promise<Identity> {
+export async function readStoredIdentity(directory: string): Promise<Identity> {
 	const path = pathIn(directory);
-	if (!existsSync(path)) {
-		await createPrivateDirectory(directory);
-		await createPrivateFile(path, `${newWord()}\n`);
-	}
-
-	const word = (await readKey(path, systemDisk))?.trim() ?? '';
+	if (!existsSync(path)) writeUserFile(path, `${newWord()}\n`, {keepExisting: true});
+	const word = (await readKey(followLinks(path), systemDisk))?.trim() ?? '';
 	if (isWord(word)) return createIdentity(word);
 	throw new UserError(
 		`${path} is damaged: restore it from a copy, or remove it; without it you get a new identity and cannot use your old names`,

@@ -1,6 +1,6 @@
-import {closeSync, mkdirSync, renameSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+import {join} from 'node:path';
 import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/regular-file.ts';
+import {writeUserFile} from '../../common/user-file.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 
@@ -14,19 +14,11 @@ export const knownReplicasPath = (data: string): string => join(data, 'replicas'
  * catching up replays old changes. Errors are ignored; the next change rewrites the file.
  */
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
-	const newPath = `${path}.${process.pid}`;
 	try {
 		const known = replicas.slot > 0 ? readKnownReplicas(path) : undefined;
 		if (known && known.cluster === replicas.cluster && replicas.slot < known.slot) return;
-		mkdirSync(dirname(path), {recursive: true, mode: 0o700});
-		const fd = openRegularSync(newPath, 'overwrite');
-		try {
-			writeFileSync(fd, `${JSON.stringify(replicas)}\n`);
-		} finally {
-			closeSync(fd);
-		}
-
-		renameSync(newPath, path);
+		// A link in DATA must not redirect the write.
+		writeUserFile(path, `${JSON.stringify(replicas)}\n`, {flush: false, replaceLink: true});
 	} catch {}
 }
 

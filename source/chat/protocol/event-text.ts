@@ -272,8 +272,7 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 		'this invitation has already been used: to add a device, run `paxos-chat link` on one that is in the chat; otherwise ask for a new invitation',
 	invitationIsLink: 'this invitation adds a device to a person: give it to `paxos-chat join` on that device',
 	linkForbidden: 'a gateway cannot add or remove devices: run `paxos-chat link` on a device of your own',
-	deviceRemoved:
-		'this device was removed from the chat: to return, move its file paxos-chat/identity away, and join with a new `paxos-chat link`',
+	deviceRemoved: 'this device was removed from the chat: to return, join with a new `paxos-chat link`',
 	deviceTaken:
 		'this device already belongs to another person in this chat: ask an operator to `paxos-chat revoke` that name, and join again',
 	deviceUnknown: 'you have no such device: `paxos-chat devices` lists yours',

@@ -39,7 +39,7 @@ export class IrcWitness implements Witness {
 		let isStarted = false;
 		programs.startCommand(['irc', '--listen', `${host}:0`], {
 			// Keep the gateway's state in the cluster's directory, so that it is deleted with the cluster.
-			environment: {XDG_STATE_HOME: directory},
+			environment: {XDG_DATA_HOME: directory},
 			onLine(line) {
 				const port = /port (\d+)/.exec(line)?.[1];
 				if (port === undefined || isStarted) return;

@@ -142,11 +142,7 @@ export async function writeAtomically(
 }
 
 /** Writes and syncs a file with mode 0600. Its name is durable only after `syncDirectory`. */
-export async function writeDurably(
-	path: string,
-	content: string | Buffer,
-	files: FileOperations,
-): Promise<void> {
+async function writeDurably(path: string, content: string | Buffer, files: FileOperations): Promise<void> {
 	const fd = await files.create(path);
 	try {
 		await writeAll(files, fd, Buffer.from(content), 0);

@@ -1,4 +1,3 @@
-import {randomBytes} from 'node:crypto';
 import {
 	close,
 	constants,
@@ -10,16 +9,14 @@ import {
 	write,
 	writeSync,
 } from 'node:fs';
-import {link, mkdir, open, readdir, readFile, rename, rm, statfs, unlink} from 'node:fs/promises';
-import {dirname} from 'node:path';
+import {mkdir, open, readdir, readFile, rename, rm, statfs, unlink} from 'node:fs/promises';
 import {promisify} from 'node:util';
 import {UserError} from '../../common/errors.ts';
 import {canSyncDirectories} from '../../common/platform.ts';
 import {openRegular, openRegularDescriptor, withRegularFile} from '../../common/regular-file.ts';
-import {codeOf, retryWhenOutOfFiles, toUserError, unlessMissing} from '../../common/system-errors.ts';
+import {retryWhenOutOfFiles, toUserError, unlessMissing} from '../../common/system-errors.ts';
 import {lockDirectory, withLock} from './directory-lock.ts';
 import type {Disk, FileOperations, FileReader, LogFileSystem} from './disk.ts';
-import {writeDurably} from './disk.ts';
 import {takeLease} from './lease.ts';
 import {ensureDataDirectory, isPrivateDirectory, readPrivateFile} from './private-files.ts';
 
@@ -144,23 +141,3 @@ export const readMountedFile = (path: string): Promise<string | undefined> =>
 	unlessMissing(readFile(path, 'utf8')).catch((error: Error) => {
 		throw new UserError(`${path} cannot be read: ${error.message}; check its path, owner and mode`, 2);
 	});
-
-/**
- * Creates a file with mode 0600 unless it exists, and resolves with whether it did. If several processes
- * race, they all see the complete content of the winner.
- */
-export async function createPrivateFile(path: string, text: string): Promise<boolean> {
-	const temporary = `${path}.${randomBytes(8).toString('hex')}.new`;
-	try {
-		await writeDurably(temporary, text, files);
-		// Unlike `rename`, `link` never replaces an existing file.
-		await link(temporary, path);
-		return true;
-	} catch (error) {
-		if (codeOf(error) === 'EEXIST') return false;
-		throw error;
-	} finally {
-		await rm(temporary, {force: true});
-		await syncDirectory(dirname(path));
-	}
-}

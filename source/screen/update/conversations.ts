@@ -133,27 +133,29 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 /** On the first start, this many recent messages are scanned for unread private messages. */
 const firstStartLookback = 500;
 
+/** Forgets all positions in the log, and keeps the rooms and everything that was typed. */
+export const withoutPositions = (state: UiState): UiState => ({
+	...state,
+	countedPosition: null,
+	conversations: state.conversations.map(each => ({
+		...each,
+		unreadCount: 0,
+		mentions: [],
+		firstUnread: null,
+		line: {...each.line, reference: null},
+	})),
+});
+
 /** Starts counting the messages that arrived while the TUI was closed. */
 export function withMissed(state: UiState, input: ScreenInput): UpdateResult {
 	const through = input.client.lastPosition;
-	const {countedPosition, conversations} = state;
-	// A saved position beyond the end of the log means that a different chat now runs at this address.
-	const isOther = countedPosition !== null && countedPosition > through;
-	const after =
-		isOther || countedPosition === null ? Math.max(0, through - firstStartLookback) : countedPosition;
-	const known = isOther
-		? conversations.map(({name, line, inputHistory}) => ({
-				...newConversation(name),
-				line: {...line, reference: null},
-				inputHistory,
-			}))
-		: conversations;
+	const {countedPosition} = state;
+	const after = Math.min(through, countedPosition ?? Math.max(0, through - firstStartLookback));
 	const started: UiState = {
 		...state,
-		conversations: known,
 		countedPosition: after,
 		missedThrough: through,
-		isReturningUser: countedPosition !== null && !isOther,
+		isReturningUser: countedPosition !== null,
 	};
 	const edited = started.isReturningUser ? mentionedByEdit(started, after, input) : [];
 	const next = withUnread(started, {messages: [], edited}, input);

@@ -7,7 +7,7 @@ import {showsChat} from '../screen-size.ts';
 import {current, type Effect, type UiEvent, type UiState, type UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
-import {isReading, onMissed, showConversation} from './conversations.ts';
+import {isReading, onMissed, showConversation, withoutPositions} from './conversations.ts';
 import {showView} from './display.ts';
 import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
@@ -83,6 +83,8 @@ function react(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult
 		}
 		case 'profile':
 			return withEffects(withProfile(state, event.profile, input));
+		case 'restored':
+			return withEffects(withoutPositions(state));
 		case 'missed':
 			return onMissed(state, event, input);
 		case 'notice': {

@@ -53,6 +53,16 @@ function attempt(changes: Partial<ReplicaAddress> = {}, timeoutMs = waitTimeoutM
 	return promise.finally(() => connection.close());
 }
 
+describe('a fallback address', () => {
+	test('is dialed if the first address refuses the connection or stays silent', async () => {
+		const {host, port} = cluster.config.replicas[0]!;
+		const [closed] = await freePorts(1);
+		for (const first of [closed!, await listen(createServer())])
+			expect(await attempt({host, port: first, fallback: {host, port}}, 3000)).toBe('welcome');
+		expect(await attempt({host, port: closed!, fallback: {host, port: closed!}})).toBe('is not running');
+	});
+});
+
 describe('slow steps', () => {
 	test('replicas, clients, monitors and joining nodes outlast a silent first name server', async () => {
 		const slow = await InProcessCluster.create(1);

@@ -27,6 +27,7 @@ test('completes commands, their flags and their arguments', async () => {
 	expect(await wordsFor('verify', '--')).toEqual([
 		'--json',
 		'--config',
+		'--chat',
 		'--data',
 		'--secret-file',
 		'--id',

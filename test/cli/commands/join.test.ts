@@ -68,17 +68,19 @@ describe('a closed chat', () => {
 		const joined = await run('bob', ['join'], line.replaceAll(/.{70}/g, '$&\r\n'));
 		expect(joined).toEqual({
 			code: 0,
-			stdout: 'you are a member of the chat, as bob; to open it, run: npx paxos-chat\n',
+			stdout:
+				'you are a member of the chat, as bob; to open it, run: npx paxos-chat\n"local" is now your default chat\n',
 			stderr: '',
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
 		expect(await run('eve', ['join'], line)).toEqual(
 			failure(1, /this invitation has already been used: to add a device, run `paxos-chat link`/),
 		);
-		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'cluster.json'))).toBe(false);
+		expect(existsSync(join(directory.path, 'eve', 'paxos-chat', 'chats', 'local'))).toBe(false);
 		expect(await directory.run(['invite', 'bob'])).toEqual(failure(1, /belongs to somebody/));
 		expect(await run('eve', ['join'], await invite('eve'))).toMatchObject({
-			stdout: 'you are a member of the chat, as eve; to open it, run: npx paxos-chat\n',
+			stdout:
+				'you are a member of the chat, as eve; to open it, run: npx paxos-chat\n"local" is now your default chat\n',
 		});
 	});
 
@@ -109,7 +111,8 @@ describe('a closed chat', () => {
 		const line = await invite('guests', '--read-only');
 		for (const person of ['ann', 'ben'])
 			expect(await run(person, ['join'], line)).toMatchObject({
-				stdout: 'you can read the chat; to open it, run: npx paxos-chat --read-only\n',
+				stdout:
+					'you can read the chat; to open it, run: npx paxos-chat --read-only\n"local" is now your default chat\n',
 			});
 		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /is read-only/));
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});

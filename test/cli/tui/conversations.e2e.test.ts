@@ -1,6 +1,7 @@
 import {readdirSync, readFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {expect} from '@jest/globals';
+import {userDirectory} from '../../../source/common/user-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
@@ -51,10 +52,13 @@ testInTmux('two people talk in two rooms and privately, and one of them comes ba
 	await second.type('I am\r');
 	await alice.waitUntil(/bob @? *I am/);
 	// Drafts are saved periodically, so they survive an unclean exit.
-	const saved = join(directory.path, 'paxos-chat', 'rooms');
+	const saved = userDirectory('DATA');
 	const hasDraft = (name: string) =>
 		name.endsWith('.json') && readFileSync(join(saved, name), 'utf8').includes('not sent yet');
-	await waitUntil(() => readdirSync(saved).some(hasDraft), 'the draft to be saved');
+	await waitUntil(
+		() => readdirSync(saved, {recursive: true, encoding: 'utf8'}).some(hasDraft),
+		'the draft to be saved',
+	);
 });
 
 testInTmux(

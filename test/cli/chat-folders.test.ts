@@ -1,0 +1,90 @@
+import {mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeAll, describe, expect, test} from '@jest/globals';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {failure, success} from './results.ts';
+import {runCommand, TestDirectory} from './test-process.ts';
+
+describe('the chats of a device', () => {
+	const root = temporaryDirectory();
+	const work = new TestDirectory();
+	const club = new TestDirectory();
+	const pathOf = (device: string, path: string) => join(root, device, '.local/share/paxos-chat', path);
+	const run = (device: string, args: readonly string[], input = '') =>
+		runCommand(args, {cwd: root, environment: {HOME: join(root, device)}, input});
+	const enter = async (device: string, chat: TestDirectory, nick: string, ...args: readonly string[]) =>
+		run(device, ['join', ...args], (await chat.run(['invite', nick])).stdout);
+	const expectNick = async (device: string, nick: string, ...args: readonly string[]) =>
+		expect(await run(device, args, 'hello\n')).toEqual(success(new RegExp(`^#\\d+ ${nick}: hello\n$`)));
+	const edit = (path: string, change: (text: string) => string) =>
+		writeFileSync(path, change(readFileSync(path, 'utf8')));
+
+	async function start(chat: TestDirectory): Promise<void> {
+		await chat.run(['secret']);
+		await chat.start(['cluster']).waitForLog(/leads from slot/);
+	}
+
+	beforeAll(async () => {
+		await work.writeConfig(0, {open: false, tls: true});
+		await club.writeConfig(0, {open: false});
+		await Promise.all([work, club].map(start));
+	});
+
+	test('a second chat becomes the default, has its own key, and leaves the first one usable', async () => {
+		await enter('bob', work, 'bob', '--chat', 'work');
+		expect(await enter('bob', club, 'owl')).toEqual(
+			success(/"local" is now your default chat; .* --chat work\n/),
+		);
+		await expectNick('bob', 'owl');
+		await expectNick('bob', 'bob', '--chat', 'work');
+		const keyOf = (chat: string) => readFileSync(pathOf('bob', `chats/${chat}/identity`), 'utf8');
+		expect(keyOf('work')).not.toBe(keyOf('local'));
+		expect(await run('bob', ['--chat', 'play'])).toEqual(failure(2, /you have joined local, work/));
+	});
+
+	test("an earlier version's identity and chat survive another join", async () => {
+		await enter('ann', work, 'ann');
+		const configDirectory = join(root, 'ann/.config/paxos-chat');
+		mkdirSync(configDirectory, {recursive: true});
+		renameSync(pathOf('ann', 'chats/local/cluster.json'), join(configDirectory, 'cluster.json'));
+		renameSync(pathOf('ann', 'chats/local/identity'), pathOf('ann', 'identity'));
+		for (const path of ['chats', 'default-chat']) rmSync(pathOf('ann', path), {recursive: true});
+		await expectNick('ann', 'ann');
+		await enter('ann', club, 'lark');
+		await expectNick('ann', 'ann', '--chat', 'original');
+	});
+
+	test('joining again repairs a damaged configuration, and keeps the key', async () => {
+		const {stdout: line} = await club.run(['invite', 'joe']);
+		await run('joe', ['join'], line);
+		writeFileSync(pathOf('joe', 'chats/local/cluster.json'), '{');
+		await run('joe', ['join'], line);
+		await expectNick('joe', 'joe');
+	});
+
+	test('a removed device returns with a new key', async () => {
+		await enter('kim', club, 'kim');
+		const {stdout: line} = await club.run(['invite', 'kim', '--recover']);
+		expect(await run('kim', ['join'], line)).toMatchObject({code: 0, stderr: ''});
+		await expectNick('kim', 'kim');
+	});
+
+	test('rotating a leaked secret keeps the key', async () => {
+		await enter('eve', work, 'eve');
+		await work.run(['stop']);
+		renameSync(join(work.path, 'data'), join(work.path, 'old'));
+		await work.run(['restore', 'old']);
+		const config = join(work.path, 'cluster.json');
+		const setCertificate = (path: string, certificate?: string) =>
+			edit(path, text => JSON.stringify({...JSON.parse(text), certificate}));
+		edit(join(work.path, 'data/secret'), text => `${text.split('\n')[0]}\n`);
+		setCertificate(config, undefined);
+		await start(work);
+		expect(await run('eve', ['--timeout', '1'], 'hello\n')).toMatchObject({code: 3});
+		const own = pathOf('eve', 'chats/local/cluster.json');
+		setCertificate(own, JSON.parse(readFileSync(config, 'utf8')).certificate);
+		await expectNick('eve', 'eve');
+		writeFileSync(own, readFileSync(config));
+		await expectNick('eve', 'eve');
+	});
+});
