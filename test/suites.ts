@@ -42,6 +42,7 @@ export const slowFiles: readonly string[] = [
 	'simulation/partial-connectivity.test.ts',
 	'simulation/diagnosis.test.ts',
 	'simulation/slow-clients.test.ts',
+	'simulation/outbox.test.ts',
 	'chat/endpoint/sockets/keep-alive.test.ts',
 	'simulation/slow-links.test.ts',
 	'node/members.test.ts',

@@ -5,13 +5,14 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
+import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import {mainRoom} from '../../source/chat/state/rooms.ts';
+import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
@@ -26,6 +27,7 @@ import {
 	type Effect,
 	initialUiState,
 	joinedRooms,
+	newConversation,
 	outcome,
 	startedLoad,
 	type UiEvent,
@@ -63,6 +65,8 @@ export type TuiOptions = {
 	readonly credentials: Credentials;
 	/** Local replica processes; also carries the CLI flags. */
 	readonly replicas: LocalReplicas;
+	/** The window's outbox, if it has one, and the first problem with it. */
+	readonly outbox: {readonly file: OutboxFile | undefined; readonly problem: Promise<string>};
 	readonly isAscii: boolean;
 	/** Whether to use colour. If false, only attributes such as bold and dim are used. */
 	readonly hasColor: boolean;
@@ -123,6 +127,7 @@ export class Application {
 		this.#client = new Client({
 			cluster,
 			credentials,
+			outbox: options.outbox.file,
 			...(via !== undefined && {via}),
 			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
@@ -194,7 +199,7 @@ export class Application {
 			},
 			initialState: {
 				...initialUiState({
-					...this.#conversationFile.read(),
+					...this.#readConversations(),
 					nick: this.#session.nick,
 					view: initialView === 'chat' ? chatView : initialView,
 					theme: hasColor ? (saved.theme ?? 'auto') : 'mono',
@@ -212,9 +217,12 @@ export class Application {
 			onError: error => this.#exit.reject(error),
 		});
 		this.#screen = screen;
+		// This listener precedes the terminal's, so a message is on disk before it is drawn.
+		screen.subscribe(() => this.#client.outbox?.save());
 		this.#showProfile();
 		this.#settingsFile.saveChangesOf(screen);
-		for (const {problem} of [this.#settingsFile, this.#conversationFile]) void problem.then(this.#notify);
+		for (const {problem} of [this.#settingsFile, this.#conversationFile, this.#options.outbox])
+			void problem.then(this.#notify);
 		if (isBuiltIn) this.#notify(builtInNotice);
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});
@@ -348,6 +356,8 @@ export class Application {
 		const screen = this.#screen!;
 		// A user who started in the monitor view appears as present only after sending a message.
 		if (effect.type === 'say') this.#publishPresence(screen);
+		// Save the cleared input line first, or a sent text could come back as a draft.
+		if (effect.type === 'say') this.#saveConversations();
 		if (isUserAction(effect)) return this.#actions.perform(effect);
 		switch (effect.type) {
 			case 'presence':
@@ -412,6 +422,15 @@ export class Application {
 	#publishPresence({state}: ScreenController): void {
 		if (this.#options.replicas.flags.readOnly) return;
 		this.#client.setPresence([{nick: state.nick, rooms: joinedRooms(state), away: state.away}]);
+	}
+
+	/** Returns the saved state, with every conversation in which the outbox offers a message. */
+	#readConversations() {
+		const saved = this.#conversationFile.read();
+		const open = saved?.conversations ?? [newConversation(mainRoom)];
+		const rooms = this.#options.outbox.file?.entries.map(({target}) => toRoomName(target?.room ?? mainRoom));
+		const missing = [...new Set(rooms)].filter(name => !open.some(each => each.name === name));
+		return {...saved, conversations: [...open, ...missing.map(name => newConversation(name))]};
 	}
 
 	#saveConversations(): void {

@@ -1,4 +1,6 @@
+import {join} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {credentialsOf, optionalSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
@@ -32,6 +34,7 @@ export async function openTui(
 ): Promise<number> {
 	const input = new TerminalInput(process.stdin);
 	const {Application} = await withLeanInk(() => import('./application.ts'));
+	const {openOutbox} = await import('./outbox-file.ts');
 	const replicas = new LocalReplicas(cluster, flags);
 	// Only the replicas of an existing chat know whose nick this is. If they fail, the TUI retries and reports it.
 	if (flags.nick !== undefined && options.initialView === 'chat' && (await optionalSecret(cluster, flags)))
@@ -44,7 +47,20 @@ export async function openTui(
 			return stored.secret ?? replicas.newSecret;
 		},
 	};
-	const app = new Application({input, cluster, credentials, replicas, ...displayOf(flags), ...options});
+	const {promise: problem, resolve: onProblem} = Promise.withResolvers<string>();
+	const directory = join(keyDirectory(cluster, credentials.identity), 'outbox');
+	const canWrite = options.initialView !== 'batch' && !flags.readOnly;
+	const adopts = options.initialView === 'chat';
+	const outbox = {file: canWrite ? await openOutbox(directory, onProblem, {adopts}) : undefined, problem};
+	const app = new Application({
+		outbox,
+		input,
+		cluster,
+		credentials,
+		replicas,
+		...displayOf(flags),
+		...options,
+	});
 	return app.run().finally(async () => {
 		if (replicas.stopAtEnd) log('stopping the replicas');
 		await replicas.end();

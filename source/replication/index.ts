@@ -4,7 +4,7 @@
  */
 
 export {decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
-export {isLocked, lockName, waitForLock, withLock} from './disk/directory-lock.ts';
+export {isLocked, lockDirectory, lockName, waitForLock, withLock} from './disk/directory-lock.ts';
 export {
 	type Disk,
 	type FileOperations,

@@ -24,7 +24,7 @@ export function conversationOf(message: Addressed, {ownNicks, renames}: Reader):
 	const room = message.target?.room ?? mainRoom;
 	if (!room.startsWith('@')) return room;
 	const [author, recipient] = [renames.authorOf(message), renames.recipientOf(message)];
-	if (includesName(ownNicks, author)) return toRoomName(`@${recipient}`);
+	if (!('author' in message) || includesName(ownNicks, author)) return toRoomName(`@${recipient}`);
 	return includesName(ownNicks, recipient) ? toRoomName(`@${author}`) : null;
 }
 

@@ -6,6 +6,7 @@ import type {ClientEnvironment} from './client-environment.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 import type {LogReadsOptions} from './log-reads.ts';
+import type {OutboxFile} from './outbox.ts';
 import type {SubscriptionStart} from './subscription.ts';
 
 export type ClientOptions = LogReadsOptions & {
@@ -18,6 +19,8 @@ export type ClientOptions = LogReadsOptions & {
 	readonly credentials?: Credentials;
 	/** Called when the user's names and devices are first known, and when they may have changed. */
 	readonly onProfile?: (profile: Profile) => void;
+	/** Keeps the store's pending messages across restarts; see `Outbox`. Default: they are not kept. */
+	readonly outbox?: OutboxFile | undefined;
 	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
 	/** Where to start the subscription. If null or omitted, the client receives no messages. */

@@ -139,6 +139,8 @@ const trimSlackMessages = 1000;
 const keptCompleted = 200;
 const keptReplicas = 4;
 
+type OutboxLink = {readonly remove: (key: number) => void};
+
 /**
  * The observable state of a client, for user interfaces. Consumers call only `loadHistory`, `loadOriginal`,
  * `reveal`, `read`, `releaseHistory` and `forget`; the other mutators are for `Client`.
@@ -179,10 +181,16 @@ export class ClientStore extends Store<ClientSnapshot> {
 	readonly #pending = new Map<number, PendingMessage>();
 	/** Reads messages from the log without adding them to the store. */
 	readonly read: ReadPart;
+	readonly #outbox: OutboxLink | undefined;
 
-	constructor(read: ReadPart = ({after}) => Promise.resolve(emptyRange(after)), clock?: Clock) {
+	constructor(
+		read: ReadPart = ({after}) => Promise.resolve(emptyRange(after)),
+		clock?: Clock,
+		outbox?: OutboxLink,
+	) {
 		super(clock);
 		this.read = read;
+		this.#outbox = outbox;
 	}
 
 	/**
@@ -274,6 +282,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		const pending = this.#pending.get(key);
 		if (pending?.completedAt === undefined) return;
 		this.#pending.delete(key);
+		this.#outbox?.remove(key);
 		this.notifyNow();
 	}
 
@@ -408,9 +417,14 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.#entries = null;
 	}
 
-	addPending(client: string, nick: string, text: string, target?: Destination): number {
+	addPending(
+		client: string,
+		nick: string,
+		text: string,
+		target?: Destination,
+		sinceMs = this.clock.time(),
+	): number {
 		const key = ++this.#lastKey;
-		const sinceMs = this.clock.time();
 		this.#pending.set(key, {
 			key,
 			client,
@@ -448,7 +462,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	complete(
 		key: number,
-		change: Partial<Pick<PendingMessage, 'position' | 'slot' | 'reason' | 'isUnknown'>> & {
+		change: Partial<Pick<PendingMessage, 'position' | 'slot' | 'reason' | 'isUnknown' | 'target'>> & {
 			state: 'decided' | 'failed';
 		},
 	): void {
@@ -456,9 +470,10 @@ export class ClientStore extends Store<ClientSnapshot> {
 		if (pending === undefined) return;
 		this.#pending.set(key, {...pending, ...change, completedAt: this.clock.time()});
 		// Limit each state separately, so that decided messages never evict failed ones that the user may want to
-		// resend.
+		// resend. Those in an outbox must stay until they are forgotten.
+		const isLimited = change.state === 'decided' || this.#outbox === undefined;
 		const same = [...this.#pending.values()].filter(({state}) => state === change.state);
-		if (same.length > keptCompleted) this.#pending.delete(same[0]!.key);
+		if (isLimited && same.length > keptCompleted) this.#pending.delete(same[0]!.key);
 		this.notifyNow();
 	}
 

@@ -13,6 +13,7 @@ import {ClientStore} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {Failover} from './failover.ts';
 import {LogReads, readMatching} from './log-reads.ts';
+import {Outbox} from './outbox.ts';
 import {OwnMessages} from './own-messages.ts';
 import {Profiles} from './profiles.ts';
 import {RequestsInFlight} from './requests-in-flight.ts';
@@ -28,10 +29,12 @@ import {Ticker} from './ticker.ts';
  * - `Failover` keeps a connection to a healthy replica.
  * - Each `Session` turns its user's calls into requests, which `RequestsInFlight` sends until they are answered.
  * - `Subscription`, `LogReads` and `Profiles` receive new messages, older messages and the users' names.
+ * - `Outbox` keeps unacknowledged messages across restarts.
  * - `ClientStore` presents all of this to user interfaces.
  */
 export class Client {
 	readonly store: ClientStore;
+	readonly outbox: Outbox | undefined;
 	readonly #options: ClientOptions;
 	readonly #requestTimeoutMs: number;
 	readonly #ticker: Ticker;
@@ -65,7 +68,16 @@ export class Client {
 		this.store = new ClientStore(
 			request => this.#unlessClosed(() => this.#reads.read(request)),
 			environment.clock,
+			options.outbox && {remove: key => this.outbox?.remove(key)},
 		);
+		this.outbox =
+			options.outbox &&
+			new Outbox(options.outbox, {
+				store: this.store,
+				newNonce: () => randomId(environment),
+				time: () => environment.clock.time(),
+				reopen: (nick, secret) => this.#reopen(nick, secret),
+			});
 		this.#profiles = new Profiles(credentials, profile => this.#onOwnProfile(profile));
 		this.#ownMessages = options.subscribeFrom
 			? new OwnMessages(reason => options.onMismatch?.(reason))
@@ -85,6 +97,7 @@ export class Client {
 		this.#sessionClient = {
 			store: this.store,
 			newNonce: () => randomId(environment),
+			outbox: this.outbox,
 			sendRequest: session => this.#requests.send(session),
 			onSessionIdChanged: (session, oldId) => this.#requests.onSessionIdChanged(session, oldId),
 			personOf: session => this.personOf(session),
@@ -232,6 +245,7 @@ export class Client {
 	/** Disconnects, and fails all waiting and future calls with the code `closed`. */
 	close(reason = 'the client was closed'): void {
 		this.#closeError = new ClientError('closed', reason);
+		this.outbox?.close();
 		this.#ticker.stop();
 		const {connection} = this.#failover;
 		if (connection) this.#readMarks.sendIfDue(connection, Number.POSITIVE_INFINITY);
@@ -252,6 +266,14 @@ export class Client {
 		const hasSameKey = (other: Session) =>
 			other.credentials?.identity.publicKey === credentials?.identity.publicKey;
 		if (credentials && !this.#requests.sessions.some(hasSameKey)) this.#profiles.forget(credentials);
+	}
+
+	async #reopen(nick: string, secret: string): Promise<Session['progress'] | undefined> {
+		// The nick may no longer be the user's.
+		const session = this.session(nick, {secret, claimsName: false});
+		const failure = await session.open();
+		this.remove(session);
+		return failure ? undefined : session.progress;
 	}
 
 	/** Settles everything that waits for a replica. */
@@ -276,6 +298,7 @@ export class Client {
 		this.#subscription?.onConnected(serviceState.position);
 		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
 		this.#reads.onConnected(connection, () => this.#failover.position < seen);
+		this.outbox?.onConnected(connection.challenge!.cluster);
 		this.#requests.resendAll();
 		for (const each of [this.#presence, this.#readMarks]) each.onConnected(connection, this.#ticker.now);
 	}

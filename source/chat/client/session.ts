@@ -16,6 +16,7 @@ import type {
 import type {ClientErrorCode} from './client-error.ts';
 import type {ClientStore} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
+import type {Outbox} from './outbox.ts';
 
 /** The result of submitting a message. Every message gets exactly one. */
 export type SubmitResult = {
@@ -63,6 +64,7 @@ export type SessionClient = {
 	/** Returns the id of the session's person, if it is known. */
 	personOf?(session: Session): string | undefined;
 	readonly store: ClientStore;
+	readonly outbox?: Outbox | undefined;
 };
 
 /** An operation that a user has asked of a session. It takes as many requests as it needs, possibly none. */
@@ -156,6 +158,11 @@ export class Session {
 		return this.#id;
 	}
 
+	/** The slot that opened the session, and the last sequence number that it has used. */
+	get progress(): {readonly slot: Slot; readonly sequence: number} {
+		return {slot: this.#session, sequence: this.#sequence};
+	}
+
 	/**
 	 * Opens the session now, optionally under another of the person's names, so that the first message needs no
 	 * extra round trip.
@@ -198,7 +205,9 @@ export class Session {
 	submit(text: string, target?: Destination): Promise<SubmitResult> {
 		return new Promise(onResult => {
 			const key = this.#sessionClient.store.addPending(this.id, this.nick, text, target);
-			this.#enqueue({type: 'message', text, onResult, key, target: this.#withRecipient(target)});
+			const addressed = this.#withRecipient(target);
+			this.#sessionClient.outbox?.add(key, {nick: this.nick, text, target: addressed});
+			this.#enqueue({type: 'message', text, onResult, key, target: addressed});
 		});
 	}
 
@@ -276,7 +285,7 @@ export class Session {
 		return this.#busyCount;
 	}
 
-	/** Records that the request was sent, and returns whether this was a retry. */
+	/** Records that the request is about to be sent, and returns whether this is a retry. */
 	onSent(replica: ReplicaId): boolean {
 		if (this.#requestAttempts++ === 0)
 			this.#requestedAfter = Math.max(this.#lastSlot, this.#sessionClient.store.appliedSlot);
@@ -284,6 +293,8 @@ export class Session {
 			this.#messageAttempts++;
 			const key = keyOf(this.#current);
 			if (key !== undefined) this.#sessionClient.store.markSent(key, this.#request, replica);
+			if (key !== undefined && this.#messageAttempts === 1)
+				this.#sessionClient.outbox?.onSending(key, this.#secret, this.#request.sequence);
 		}
 
 		return this.#requestAttempts > 1;
@@ -554,15 +565,23 @@ export class Session {
 		notify(operation, result);
 	}
 
-	/** Shows the result of a tracked message in the store. */
+	/** Records the result of a tracked message in the store and the outbox. */
 	#record(operation: Operation, result: SubmitResult): void {
-		const key = keyOf(operation);
-		if (key === undefined) return;
-		const {store} = this.#sessionClient;
-		if (result.status === 'ok')
+		if (operation.type !== 'message' || operation.key === undefined) return;
+		const {key} = operation;
+		const {store, outbox} = this.#sessionClient;
+		if (result.status === 'ok') {
 			store.complete(key, {state: 'decided', position: result.position, slot: result.slot});
-		else
-			store.complete(key, {state: 'failed', reason: result.reason, isUnknown: result.status === 'unknown'});
+			outbox?.remove(key);
+			return;
+		}
+
+		const {status, reason, denial} = result;
+		// Once the user has been told that a name has a new owner, they may resend the message to that person.
+		const {recipient: _, ...target} = operation.target ?? {};
+		const readdressed = denial === 'recipientChanged' && {target};
+		store.complete(key, {state: 'failed', reason, isUnknown: status === 'unknown', ...readdressed});
+		outbox?.update(key, {delivery: {state: status, reason}, ...readdressed});
 	}
 
 	#attemptInfo(): {sequence: number | null; retries: number} {

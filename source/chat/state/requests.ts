@@ -279,4 +279,4 @@ const originalSchema = v.nullable(
 );
 
 /** A target as clients may send it. Only the replica may set `nameKey`, `readers` and `salt`. */
-const clientTargetSchema = v.omit(targetSchema, ['nameKey', 'readers', 'salt']);
+export const clientTargetSchema = v.omit(targetSchema, ['nameKey', 'readers', 'salt']);

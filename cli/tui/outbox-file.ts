@@ -1,0 +1,113 @@
+import {readdirSync, renameSync, rmSync} from 'node:fs';
+import {join} from 'node:path';
+import * as v from 'valibot';
+import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
+import {count, createDecoder, hexId, positiveInteger} from '../../source/chat/protocol/schema-parts.ts';
+import {clientTargetSchema} from '../../source/chat/state/requests.ts';
+import {messageOf} from '../../source/common/errors.ts';
+import {withRegularFile} from '../../source/common/regular-file.ts';
+import {unlessMissing} from '../../source/common/system-errors.ts';
+import {createUserDirectory, writeUserFile} from '../../source/common/user-file.ts';
+import {lockDirectory, type Unlock, withLock} from '../../source/replication/index.ts';
+
+const entrySchema = v.object({
+	id: hexId,
+	nick: v.string(),
+	text: v.string(),
+	target: v.optional(clientTargetSchema),
+	sinceMs: v.number(),
+	cluster: v.nullable(v.string()),
+	delivery: v.variant('state', [
+		v.object({state: v.literal('queued')}),
+		v.object({state: v.literal('sent'), secret: hexId, sequence: positiveInteger, after: count}),
+		v.object({state: v.picklist(['failed', 'unknown']), reason: v.string()}),
+	]),
+});
+const decodeEntries = createDecoder<readonly OutboxEntry[]>(
+	v.pipe(v.string(), v.parseJson(), v.array(entrySchema)),
+);
+
+type LockedFile = OutboxFile & {readonly unlock: Unlock};
+
+/**
+ * Opens a window's outbox, which takes over the messages of all closed windows if it `adopts`. It is a file
+ * `N.json` in `directory`, guarded by `N.lock`. Problems go to `onProblem`, and if the directory is unusable,
+ * the result is undefined.
+ */
+export async function openOutbox(
+	directory: string,
+	onProblem: (line: string) => void,
+	{adopts = true} = {},
+): Promise<LockedFile | undefined> {
+	let hasFailed = false;
+	const report = (error: unknown) => {
+		if (!hasFailed) onProblem(`unsent messages will be lost if this window closes: ${messageOf(error)}`);
+		hasFailed = true;
+	};
+	try {
+		createUserDirectory(directory);
+		// Windows take turns, or two of them could each adopt one half of an interrupted merge.
+		const file = await withLock(directory, () => claimFile(directory, onProblem, adopts));
+		const tryWrite = (entries: readonly OutboxEntry[]) => {
+			try {
+				file.write(entries);
+			} catch (error) {
+				report(error);
+				// An outdated file would offer a delivered message as not sent. Deleting works even on a full disk.
+				if (entries.length > 0) tryWrite([]);
+			}
+		};
+		return {...file, write: tryWrite};
+	} catch (error) {
+		report(error);
+		return undefined;
+	}
+}
+
+async function claimFile(
+	directory: string,
+	onProblem: (line: string) => void,
+	adopts: boolean,
+): Promise<LockedFile> {
+	const names = readdirSync(directory);
+	const highest = Math.max(0, ...names.map(name => Number(/^(\d{1,4})\.json/.exec(name)?.[1] ?? 0)));
+	const files: OutboxFile[] = [];
+	const unlocks: Unlock[] = [];
+	try {
+		for (let number = 1; number <= highest || files.length === 0; number++) {
+			if (!adopts && names.includes(`${number}.json`)) continue;
+			// Lock files are never deleted, since another process may have them open.
+			const unlock = await lockDirectory(directory, `${number}.lock`);
+			if (!unlock) continue;
+			unlocks.push(unlock);
+			// A process that is killed while writing leaves texts in a temporary file.
+			for (const name of names)
+				if (name.startsWith(`${number}.json.`)) rmSync(join(directory, name), {force: true});
+			files.push(await readFile(join(directory, `${number}`), onProblem));
+		}
+
+		const own = files.shift()!;
+		const entries = mergeOutboxes(own, files);
+		return {entries, write: own.write, unlock: unlocks.shift()!};
+	} finally {
+		for (const unlock of unlocks) await unlock();
+	}
+}
+
+async function readFile(stem: string, onProblem: (line: string) => void): Promise<OutboxFile> {
+	const path = `${stem}.json`;
+	const text = await unlessMissing(withRegularFile(path, 'read', file => file.readFile('utf8')));
+	const entries = decodeEntries(text ?? '[]');
+	if (!entries) {
+		renameSync(path, `${stem}.damaged`);
+		onProblem(`a file of unsent messages is damaged: look for their texts in ${stem}.damaged`);
+	}
+
+	return {
+		entries: entries ?? [],
+		write(content) {
+			if (content.length === 0) rmSync(path, {force: true});
+			else writeUserFile(path, `${JSON.stringify(content)}\n`);
+		},
+	};
+}

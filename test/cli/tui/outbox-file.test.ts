@@ -1,0 +1,67 @@
+import {mkdirSync, readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {openOutbox} from '../../../cli/tui/outbox-file.ts';
+import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
+import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {onCleanup} from '../../support/cleanup.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+
+const entryOf = (text: string): OutboxEntry => ({
+	id: newNonce(),
+	nick: 'amy',
+	text,
+	target: {room: '@bob', recipient: newNonce(), reference: {kind: 'reply', position: 3}},
+	sinceMs: 1,
+	cluster: null,
+	delivery: {state: 'sent', secret: newNonce(), sequence: 1, after: 0},
+});
+
+function setUp() {
+	const directory = temporaryDirectory();
+	const problems: string[] = [];
+	async function open(adopts = true) {
+		const file = (await openOutbox(directory, line => problems.push(line), {adopts}))!;
+		onCleanup(file.unlock);
+		return file;
+	}
+
+	const dataFiles = () => readdirSync(directory).filter(name => !name.endsWith('lock'));
+	return {directory, problems, open, dataFiles};
+}
+
+describe('openOutbox', () => {
+	test('gives the messages of closed windows to one of two that start at once', async () => {
+		const {directory, open, dataFiles} = setUp();
+		const entries = ['one', 'still open', 'three'].map(entryOf);
+		const files = [await open(), await open(), await open()] as const;
+		for (const [index, file] of files.entries()) file.write([entries[index]!]);
+		await files[0].unlock();
+		await files[2].unlock();
+		writeFileSync(join(directory, '3.json.12345'), 'half written');
+		expect((await open(false)).entries).toEqual([]);
+		const adopted = (await Promise.all([open(), open()])).map(file => file.entries);
+		expect(adopted.filter(each => each.length > 0)).toEqual([[entries[0], entries[2]]]);
+		expect(dataFiles()).toEqual(['1.json', '2.json']);
+		expect(statSync(join(directory, '1.json')).mode & 0o777).toBe(0o600);
+	});
+
+	test('sets a damaged file aside, with one notice', async () => {
+		const {directory, open, problems} = setUp();
+		writeFileSync(join(directory, '1.json'), '[{"text":"hel');
+		await (await open()).unlock();
+		expect((await open()).entries).toEqual([]);
+		expect(problems).toEqual([expect.stringContaining('1.damaged')]);
+		expect(readFileSync(join(directory, '1.damaged'), 'utf8')).toBe('[{"text":"hel');
+	});
+
+	test('deletes a file that it cannot update, with one notice', async () => {
+		const {directory, open, problems, dataFiles} = setUp();
+		const file = await open();
+		file.write([entryOf('one')]);
+		mkdirSync(join(directory, `1.json.${process.pid}`));
+		for (const text of ['two', 'three']) file.write([entryOf(text)]);
+		expect(problems).toEqual([expect.stringContaining('unsent messages will be lost')]);
+		expect(dataFiles()).not.toContain('1.json');
+	});
+});
