@@ -18,7 +18,7 @@ import {loadCommands, requestCommands} from './slash-commands/requests.ts';
 import {roomCommands} from './slash-commands/rooms.ts';
 import {paneCommands, searchCommands, viewCommands} from './slash-commands/views.ts';
 import type {Completion, UiState, UpdateResult} from './state.ts';
-import {openMenu} from './update/display.ts';
+import {openList} from './update/display.ts';
 import {showNotice, withEffects} from './update/results.ts';
 
 const helpCommands = {
@@ -31,7 +31,7 @@ const helpCommands = {
 		hint: 'commands',
 		run: ({state, input, texts}: CommandContext): UpdateResult => {
 			const name = nameOf(texts.command);
-			if (name === undefined) return withEffects(openMenu(state));
+			if (name === undefined) return withEffects(openList(state, 'menu'));
 			return showNotice(state, describeCommand(name, input.info), input);
 		},
 		runInLineMode: ({texts, isMember}: LineContext): LineResult => {

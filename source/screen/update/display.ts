@@ -3,9 +3,9 @@ import {type ScreenView, showsChat} from '../screen-size.ts';
 import {current, normalMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects, withToast} from './results.ts';
 
-export const openMenu = (state: UiState): UiState => ({
+export const openList = (state: UiState, type: 'menu' | 'history'): UiState => ({
 	...state,
-	mode: {type: 'menu', query: '', index: 0},
+	mode: {type, query: '', index: 0},
 });
 
 /** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */
@@ -31,11 +31,11 @@ export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenI
 }
 
 /** Cycles through the views: chat, monitor, log, events and, if one was started, the load. */
-export function showNextView(state: UiState, input: ScreenInput): UiState {
-	if (hidesCluster(input.info)) return state;
+export function showNextView(state: UiState, input: ScreenInput): UpdateResult {
+	if (hidesCluster(input.info)) return withEffects(state);
 	const views = [state.chatView, 'monitor', 'log', 'events', 'batch'] as const;
 	const shown = views.filter(view => refusalOfView(view, state, input) === null);
-	return showView(state, shown[(shown.indexOf(state.view) + 1) % shown.length]!);
+	return withEffects(showView(state, shown[(shown.indexOf(state.view) + 1) % shown.length]!));
 }
 
 /** Closes the replica details, or else returns to the chat. A running load continues. */

@@ -64,14 +64,6 @@ export function completeInput(state: UiState, input: ScreenInput): UpdateResult 
 	return withEffects(hasMore ? withPopup(completed, input, false) : completed);
 }
 
-export function moveCompletion(state: InMode<'popup'>, by: -1 | 1): UpdateResult {
-	const {choices, index} = state.mode;
-	return withEffects({
-		...state,
-		mode: {...state.mode, index: (index + by + choices.length) % choices.length},
-	});
-}
-
 /** Ends a search of the input history, and puts its match into the input line. */
 export function acceptEarlierInput(state: InMode<'history'>): UpdateResult {
 	const text = historyMatches(state, state.mode.query)[state.mode.index];

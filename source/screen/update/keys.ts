@@ -5,12 +5,12 @@ import {commandOf, isOffered, slashNames} from '../slash-commands.ts';
 import {current, type UiState, type UpdateResult} from '../state.ts';
 import {confirmQuit, interrupt, isRunning, quitFromPanes, stopLoad} from './confirmations.ts';
 import {showConversation, showNextConversation} from './conversations.ts';
-import {leaveView, refusalOfView, showNextView} from './display.ts';
+import {leaveView, openList, refusalOfView, showNextView} from './display.ts';
 import {browseHistory, completeInput, editLine} from './input.ts';
 import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
 import {showError, stopSearch, withEffects, withoutReference} from './results.ts';
-import {scroll, scrollToEnd} from './scrolling.ts';
+import {scrollToEnd} from './scrolling.ts';
 import {startSelection} from './selection.ts';
 import {runCommand, submitInput} from './submit.ts';
 
@@ -23,6 +23,10 @@ const move =
 	(by: number, isPage = false): KeyHandler =>
 	(state, input) =>
 		moveSelection(state, input, by, isPage);
+const cycle =
+	(by: -1 | 1): KeyHandler =>
+	(state, input) =>
+		showNextConversation(state, input, by);
 const {NEGATIVE_INFINITY: first, POSITIVE_INFINITY: last} = Number;
 /** Chat rows scrolled per notch of the mouse wheel. */
 const wheelRows = 3;
@@ -54,22 +58,9 @@ const keyTable: KeyTable = {
 		[['enter'], 'details of the replica', toggleDetail],
 	],
 	anywhere: [
-		[
-			['shift+tab'],
-			'next screen: chat, monitor, log, events',
-			(state, input) => withEffects(showNextView(state, input)),
-			nextViewHint,
-		],
-		[
-			['alt+down'],
-			'next room or private conversation',
-			(state, input) => showNextConversation(state, input, 1),
-		],
-		[
-			['alt+up'],
-			'previous room or private conversation',
-			(state, input) => showNextConversation(state, input, -1),
-		],
+		[['shift+tab'], 'next screen: chat, monitor, log, events', showNextView, nextViewHint],
+		[['alt+down'], 'next room or private conversation', cycle(1)],
+		[['alt+up'], 'previous room or private conversation', cycle(-1)],
 		[digitKeys, 'switch to the conversation at that position in the list', showNumberedConversation],
 		[['wheelup'], 'scroll back', wheel(-1)],
 		[['wheeldown'], 'scroll forward', wheel(1)],
@@ -92,17 +83,13 @@ const keyTable: KeyTable = {
 			startSelection,
 			lineHint('select'),
 		],
-		[['pageup'], 'scroll back', (state, input) => scroll(state, input, -1, true)],
-		[['pagedown'], 'scroll forward', (state, input) => scroll(state, input, 1, true)],
-		[['ctrl+home'], 'first message', (state, input) => scroll(state, input, first, false)],
+		[['pageup'], 'scroll back', move(-1, true)],
+		[['pagedown'], 'scroll forward', move(1, true)],
+		[['ctrl+home'], 'first message', move(first)],
 		[['ctrl+end'], 'last message', scrollToEnd],
 		[['up', 'ctrl+p'], 'earlier input', state => withEffects(browseHistory(state, -1))],
 		[['down', 'ctrl+n'], 'later input', state => withEffects(browseHistory(state, 1))],
-		[
-			['ctrl+r'],
-			'search the input history',
-			state => withEffects({...state, mode: {type: 'history', query: '', index: 0}}),
-		],
+		[['ctrl+r'], 'search the input history', state => withEffects(openList(state, 'history'))],
 		[['left', 'ctrl+b'], 'left', edit('left')],
 		[['right', 'ctrl+f'], 'right', edit('right')],
 		[['home', 'ctrl+a'], 'start of the line', edit('home')],

@@ -7,15 +7,16 @@ import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.
 import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';
-import {acceptEarlierInput, completeInput, moveCompletion} from './input.ts';
-import {type Binding, type KeyTable, toBindings} from './key-table.ts';
+import {acceptEarlierInput, completeInput} from './input.ts';
+import {type Binding, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {commandBindings, plainBindings} from './keys.ts';
 import {showError, withEffects, withToast} from './results.ts';
-import {closeSearch, editQuery, repeatSearch, selectResult, showResult} from './search.ts';
+import {editQuery, repeatSearch, selectResult, showResult} from './search.ts';
 import {selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
 const close = (state: UiState): UpdateResult => withEffects(leaveMode(state));
+const deleteCharacter = (state: UiState) => editQuery(state, text => graphemesOf(text).slice(0, -1).join(''));
 
 /** Key bindings of the modes: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
@@ -24,52 +25,42 @@ const keyTable: KeyTable = {
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],
-		[['up', 'ctrl+p'], 'select the previous entry', state => moveCompletion(state, -1), 'choose'],
-		[['down', 'ctrl+n'], 'select the next entry', state => moveCompletion(state, 1)],
+		[['up', 'ctrl+p'], 'select the previous entry', move(-1), 'choose'],
+		[['down', 'ctrl+n'], 'select the next entry', move(1)],
 		[['escape'], 'close', close, 'close'],
 		[['alt+enter'], 'close and send, like Esc followed by Enter', submitInput],
 	],
 	dialog: [
-		[
-			['left'],
-			'select the button to the left; the first is Cancel',
-			state => selectButton(state, -1),
-			'→ choose',
-		],
-		[['right'], 'select the button to the right', state => selectButton(state, 1)],
-		[['tab', 'shift+tab'], 'select the next button', state => selectButton(state)],
+		[['left'], 'select the button to the left; the first is Cancel', selectButton(-1), '→ choose'],
+		[['right'], 'select the button to the right', selectButton(1)],
+		[['tab', 'shift+tab'], 'select the next button', selectButton()],
 		[['enter'], 'press the selected button', pressButton, 'press'],
 		[['escape', 'ctrl+c'], 'cancel', cancelDialog, 'cancel'],
 	],
 	menu: [
 		[['enter'], 'run', runEntry, 'run'],
 		[['escape', 'ctrl+c', 'ctrl+g'], 'close', close, 'close'],
-		[['up', 'ctrl+p'], 'up', (state, input) => moveInList(state, input, -1)],
-		[['down', 'ctrl+n'], 'down', (state, input) => moveInList(state, input, 1)],
-		[['pageup'], 'page up', (state, input) => moveInList(state, input, -input.rows / 2)],
-		[['pagedown'], 'page down', (state, input) => moveInList(state, input, input.rows / 2)],
+		[['up', 'ctrl+p'], 'up', move(-1)],
+		[['down', 'ctrl+n'], 'down', move(1)],
+		[['pageup'], 'page up', move(-1, true)],
+		[['pagedown'], 'page down', move(1, true)],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
 	search: [
 		[['enter'], 'go to the selected message', showResult, 'go to message'],
-		[
-			['up', 'ctrl+p'],
-			'select a newer message',
-			(state, input) => selectResult(state, input, -1),
-			'↓ choose',
-		],
-		[['down', 'ctrl+n'], 'select an older message', (state, input) => selectResult(state, input, 1)],
-		[['pageup'], 'page up', (state, input) => selectResult(state, input, -input.rows / 2)],
-		[['pagedown'], 'page down', (state, input) => selectResult(state, input, input.rows / 2)],
+		[['up', 'ctrl+p'], 'select a newer message', move(-1), '↓ choose'],
+		[['down', 'ctrl+n'], 'select an older message', move(1)],
+		[['pageup'], 'page up', move(-1, true)],
+		[['pagedown'], 'page down', move(1, true)],
 		[['ctrl+s'], 'return to the previous search if nothing is typed; otherwise like ↓', repeatSearch],
-		[['escape', 'ctrl+c', 'ctrl+g'], 'close', closeSearch, 'close'],
+		[['escape', 'ctrl+c', 'ctrl+g'], 'close', state => close({...state, searchText: ''}), 'close'],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 		[['ctrl+u'], 'clear the query', state => editQuery(state, () => '')],
 	],
 	history: [
 		[['enter'], 'accept the match', acceptEarlierInput, 'accept'],
-		[['up', 'ctrl+r', 'ctrl+s'], 'previous match', (state, input) => moveInList(state, input, 1), 'older'],
-		[['down', 'ctrl+n'], 'next match', (state, input) => moveInList(state, input, -1), 'newer'],
+		[['up', 'ctrl+r', 'ctrl+s'], 'previous match', move(1), 'older'],
+		[['down', 'ctrl+n'], 'next match', move(-1), 'newer'],
 		[['escape', 'ctrl+c', 'ctrl+g'], 'close', close, 'close'],
 		[['backspace', 'ctrl+h'], 'delete', deleteCharacter],
 	],
@@ -94,12 +85,13 @@ export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | u
 	scopes.map(scope => bindingsByKey.get(`${scope} ${key}`)).find(binding => binding !== undefined);
 
 /** Moves the dialog's selection left (-1) or right (1). Without `by`, moves right and wraps around. */
-function selectButton(state: InMode<'dialog'>, by?: -1 | 1): UpdateResult {
-	const {mode} = state;
-	const buttons = ['cancel', 'confirm', ...(mode.alternative ? ['alternative' as const] : [])] as const;
-	const index = buttons.indexOf(mode.selectedButton) + (by ?? 1);
-	const selectedButton = buttons[by === undefined ? index % buttons.length : index] ?? mode.selectedButton;
-	return withEffects({...state, mode: {...mode, selectedButton}});
+function selectButton(by?: -1 | 1): KeyHandler<InMode<'dialog'>> {
+	return ({mode, ...state}) => {
+		const buttons = ['cancel', 'confirm', ...(mode.alternative ? ['alternative' as const] : [])] as const;
+		const index = buttons.indexOf(mode.selectedButton) + (by ?? 1);
+		const selectedButton = buttons[by === undefined ? index % buttons.length : index] ?? mode.selectedButton;
+		return withEffects({...state, mode: {...mode, selectedButton}});
+	};
 }
 
 function pressButton(state: InMode<'dialog'>, input: ScreenInput): UpdateResult {
@@ -112,19 +104,18 @@ function pressButton(state: InMode<'dialog'>, input: ScreenInput): UpdateResult 
 		: runConfirmed(closed, confirmed, input);
 }
 
-function deleteCharacter(state: UiState): UpdateResult {
-	return editQuery(state, query => graphemesOf(query).slice(0, -1).join(''));
-}
-
-/**
- * Moves down the command menu, or to an older match in the input history; a negative `by` moves the other
- * way.
- */
-function moveInList(state: InMode<'menu' | 'history'>, input: ScreenInput, by: number): UpdateResult {
-	const {mode} = state;
-	const list = mode.type === 'menu' ? entriesOf(mode.query, state, input) : historyMatches(state, mode.query);
-	const index = Math.max(0, Math.min(list.length - 1, mode.index + Math.trunc(by)));
-	return withEffects({...state, mode: {...mode, index}});
+/** Returns a handler that moves down a list, by an entry or by half a screen; -1 moves up. */
+function move(by: -1 | 1, isPage = false): KeyHandler<InMode<'popup' | 'menu' | 'history' | 'search'>> {
+	return (state, input) => {
+		const {mode} = state;
+		const step = isPage ? by * Math.floor(input.rows / 2) : by;
+		if (mode.type === 'search') return selectResult({...state, mode}, input, step);
+		const select = (index: number) => withEffects({...state, mode: {...mode, index}});
+		if (mode.type === 'popup') return select((mode.index + by + mode.choices.length) % mode.choices.length);
+		const list =
+			mode.type === 'menu' ? entriesOf(mode.query, state, input) : historyMatches(state, mode.query);
+		return select(Math.max(0, Math.min(list.length - 1, mode.index + step)));
+	};
 }
 
 /** Runs the selected menu entry with any arguments typed after its name. */
@@ -132,7 +123,7 @@ function runEntry(state: InMode<'menu'>, input: ScreenInput): UpdateResult {
 	const {mode} = state;
 	const entry = entriesOf(mode.query, state, input)[mode.index];
 	if (entry === undefined) return withEffects(state);
-	const closed: UiState = leaveMode(state);
+	const closed = leaveMode(state);
 	if ('binding' in entry.run) return entry.run.binding.run(closed, input);
 	const {name, given} = entry.run;
 	// Do not run a destructive command that ranks first only because its description matches the query.

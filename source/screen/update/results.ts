@@ -21,12 +21,9 @@ export const withEffects = (state: UiState, ...effects: readonly Effect[]): Upda
 });
 
 /** Chains reducer steps: applies `step` to a result's state and concatenates the effects. */
-export function andThen(
-	{state, effects}: UpdateResult,
-	step: (state: UiState) => UpdateResult,
-): UpdateResult {
-	const next = step(state);
-	return {state: next.state, effects: [...effects, ...next.effects]};
+export function andThen(result: UpdateResult, step: (state: UiState) => UpdateResult): UpdateResult {
+	const {state, effects} = step(result.state);
+	return {state, effects: [...result.effects, ...effects]};
 }
 
 /** Replaces the input line, gives it the keyboard, and ends history browsing. */

@@ -17,9 +17,8 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	const list = new MessageList(state, input, size.width);
 	if (by === Number.NEGATIVE_INFINITY) {
 		if (isUnloaded(entriesIn(state, input)[0])) return find(state, input, {type: 'first'}, 1, 0);
-		return withEffects(
-			withCurrent(state, {anchor: list.scroll({position: 0, hiddenRows: 0}, 0, size.height)}),
-		);
+		const anchor = list.scroll({position: 0, hiddenRows: 0}, 0, size.height);
+		return withEffects(withCurrent(state, {anchor}));
 	}
 
 	const rows = by * (isPage ? Math.max(1, size.height - 1) : 1);
@@ -45,10 +44,10 @@ export function loadQuotations(state: UiState, input: ScreenInput): UpdateResult
 }
 
 /** Scrolls to the newest message and marks the conversation as read. */
-export const scrollToEnd = (state: UiState): UpdateResult =>
-	withEffects(withCurrent({...state, search: null}, {anchor: null, foundPosition: null, firstUnread: null}), {
-		type: 'atEnd',
-	});
+export function scrollToEnd(state: UiState): UpdateResult {
+	const scrolled = withCurrent(state, {anchor: null, foundPosition: null, firstUnread: null});
+	return withEffects({...scrolled, search: null}, {type: 'atEnd'});
+}
 
 /** Scrolls to a message and highlights it, switching to its conversation if necessary. */
 function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateResult {

@@ -2,7 +2,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {filterOf, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
 import {
 	type InMode,
-	normalMode,
+	leaveMode,
 	type SearchState,
 	type UiEvent,
 	type UiState,
@@ -100,10 +100,6 @@ export function showResult(state: InMode<'search'>, input: ScreenInput): UpdateR
 	if (position === undefined) return withEffects(state);
 	const {query} = mode;
 	const searchText = parseQuery(query, state.conversation)!.words.join(' ');
-	const closed = {...state, mode: normalMode, searchText, lastSearch: {query, selected: position}};
+	const closed = {...leaveMode(state), searchText, lastSearch: {query, selected: position}};
 	return find(closed, input, {type: 'position', position}, -1);
 }
-
-/** Closes the list, and removes the highlights of an earlier search. */
-export const closeSearch = (state: UiState): UpdateResult =>
-	withEffects({...state, mode: normalMode, searchText: ''});

@@ -15,12 +15,15 @@ import type {ParsedValues} from '../slash-commands/command.ts';
 import {isOffered, type SlashName} from '../slash-commands.ts';
 import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {toggleFold} from './folding.ts';
-import type {KeyHandler, KeyTable} from './key-table.ts';
+import type {Hint, KeyHandler, KeyTable} from './key-table.ts';
 import {showError, withEffects} from './results.ts';
 import {find, scrollToEnd} from './scrolling.ts';
 import {runCommand} from './submit.ts';
 
 type Selection = {readonly message: ChatMessage; readonly state: UiState; readonly input: ScreenInput};
+type Action = (selection: Selection) => UpdateResult;
+/** The hint of an action; false if it does not apply. */
+type Label = (selection: Selection) => string | false;
 
 /** Selects the search match, or else the last visible message. */
 export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
@@ -60,25 +63,27 @@ const move =
 
 const endSelection = (state: UiState): UpdateResult => scrollToEnd(leaveMode(state));
 
-/** Creates a key handler that acts on the selected message. It ends the selection, so that text can follow. */
-const onSelected =
-	(act: (selection: Selection) => UpdateResult): KeyHandler<InMode<'message'>> =>
-	(state, input) => {
+/** Binds keys to an action on the selected message. The action ends the selection, so that text can follow. */
+function action(keys: readonly string[], description: string, act: Action, label?: Label) {
+	const handler: KeyHandler<InMode<'message'>> = (state, input) => {
 		const message = messageAt(input.client.entries, state.mode.position);
 		return message ? act({message, state: leaveMode(state), input}) : endSelection(state);
 	};
-
-/** Returns a hint that is shown only if the action applies to the selected message. */
-const hintIf =
-	(label: (selection: Selection) => string | false) =>
-	(state: InMode<'message'>, input: ScreenInput): string | undefined => {
+	const hint: Hint<InMode<'message'>> = (state, input) => {
 		const message = messageAt(input.client.entries, state.mode.position);
-		return (message && label({message, state, input})) || undefined;
+		return (message && label?.({message, state, input})) || undefined;
 	};
+	return [keys, description, handler, hint] as const;
+}
 
-const run = ({message, state, input}: Selection, name: SlashName, texts: ParsedValues['texts'] = {}) =>
-	runCommand(state, name, {numbers: {number: message.position}, texts}, input);
+const run =
+	(name: SlashName, texts: ParsedValues['texts'] = {}): Action =>
+	({message, state, input}) =>
+		runCommand(state, name, {numbers: {number: message.position}, texts}, input);
+const copy: Action = ({message: {text}, state}) =>
+	withEffects(state, {type: 'copy', text, description: 'the message'});
 
+const isReply = ({message}: Selection): boolean => repliedPosition(message) !== undefined;
 const canRefer = ({message, input}: Selection): boolean =>
 	message.text !== '' &&
 	!message.target?.isTopic &&
@@ -87,6 +92,7 @@ const canRefer = ({message, input}: Selection): boolean =>
 	!isRemovedDevice(input);
 const canAmend = (selection: Selection): boolean =>
 	canRefer(selection) && isAuthor(selection.message, selection.state, selection.input);
+const canEdit = (each: Selection): boolean => canAmend(each) && !hasReachedEditLimit(each.message);
 /** A message with the maximum number of reactions only lets the user take back their own. */
 function canReact(selection: Selection, emoji: EmojiName): boolean {
 	const {reactions = []} = selection.message;
@@ -96,6 +102,7 @@ function canReact(selection: Selection, emoji: EmojiName): boolean {
 
 const canRedact = ({message, input: {info}}: Selection): boolean =>
 	message.text !== '' && isOffered('redact', info) && info.faultsDisabledReason === null;
+const removalOf = (each: Selection) => (canAmend(each) ? 'delete' : canRedact(each) && 'redact');
 
 function showOriginal({message, state, input}: Selection): UpdateResult {
 	const position = repliedPosition(message);
@@ -107,55 +114,28 @@ function showOriginal({message, state, input}: Selection): UpdateResult {
 
 /** Key bindings for the selected message, in hint bar order. */
 export const selectionKeys: NonNullable<KeyTable['message']> = [
-	[
-		['r', 'enter'],
-		'reply',
-		onSelected(each => run(each, 'reply')),
-		hintIf(each => canRefer(each) && 'reply'),
-	],
-	[
-		['e'],
-		'edit your own message',
-		onSelected(each => run(each, 'edit')),
-		hintIf(each => canAmend(each) && !hasReachedEditLimit(each.message) && 'edit'),
-	],
-	[
+	action(['r', 'enter'], 'reply', run('reply'), each => canRefer(each) && 'reply'),
+	action(['e'], 'edit your own message', run('edit'), each => canEdit(each) && 'edit'),
+	action(
 		['d', 'delete'],
 		"delete your own message; with the cluster secret, redact another person's",
-		onSelected(each => (!canAmend(each) && canRedact(each) ? run(each, 'redact') : run(each, 'delete'))),
-		hintIf(each => (canAmend(each) ? 'delete' : canRedact(each) && 'redact')),
-	],
-	...emojiNames.map(
-		(emoji, index) =>
-			[
-				[`${index + 1}`],
-				`add or remove ${emojiByName[emoji]}`,
-				onSelected(each => run(each, 'react', {emoji})),
-				hintIf(each => canReact(each, emoji) && (each.input.info.isAscii ? emoji : emojiByName[emoji])),
-			] as const,
+		each => run(removalOf(each) || 'delete')(each),
+		removalOf,
+	),
+	...emojiNames.map((emoji, index) =>
+		action(
+			[`${index + 1}`],
+			`add or remove ${emojiByName[emoji]}`,
+			run('react', {emoji}),
+			each => canReact(each, emoji) && (each.input.info.isAscii ? emoji : emojiByName[emoji]),
+		),
 	),
 	[['escape', 'ctrl+c'], 'back to the input line', endSelection, 'back'],
-	[
-		['o'],
-		'select the original of a reply',
-		onSelected(showOriginal),
-		hintIf(({message}) => repliedPosition(message) !== undefined && 'original'),
-	],
-	[
-		['y'],
-		'copy the text',
-		onSelected(({message: {text}, state}) =>
-			withEffects(state, {type: 'copy', text, description: 'the message'}),
-		),
-		'copy',
-	],
-	[
-		[' ', 'alt+m'],
-		'unfold or fold a long message',
-		onSelected(({message: {position}, state, input}) =>
-			withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),
-		),
-	],
+	action(['o'], 'select the original of a reply', showOriginal, each => isReply(each) && 'original'),
+	action(['y'], 'copy the text', copy, () => 'copy'),
+	action([' ', 'alt+m'], 'unfold or fold a long message', ({message: {position}, state, input}) =>
+		withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),
+	),
 	[['up', 'shift+up', 'ctrl+up'], 'previous message', move(-1), '↓ move'],
 	[['down', 'shift+down', 'ctrl+down'], 'next message', move(1)],
 ];

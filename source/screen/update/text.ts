@@ -4,7 +4,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {keyScopesOf} from '../layout.ts';
 import {insert, type Line, maxDraftLength, sanitizeInput, withText} from '../line-editor.ts';
 import {showsChat} from '../screen-size.ts';
-import {current, type DialogState, type UiState, type UpdateResult} from '../state.ts';
+import {current, type UiState, type UpdateResult} from '../state.ts';
 import {chooseReplicas} from './confirmations.ts';
 import {showChat} from './display.ts';
 import {isPopupRequested, withPopup} from './input.ts';
@@ -26,7 +26,13 @@ export function onText(state: UiState, text: string, input: ScreenInput): Update
 	const [character = ''] = text;
 	if (isForInputLine(state, character)) return typeIntoLine(state, text, input);
 	const {mode} = state;
-	if (mode.type === 'dialog') return onDialogText(state, mode, character, input);
+	// Text never confirms a dialog, but in a fault dialog a digit selects a replica.
+	if (mode.type === 'dialog') {
+		const reset: UiState = {...state, mode: {...mode, selectedButton: 'cancel'}};
+		const told = withToast(reset, 'to confirm, press → and then Enter', input);
+		return chooseReplicas(state, mode, character, input) ?? withEffects(told);
+	}
+
 	if ('query' in mode) return editQuery(state, query => query + character);
 	return bindingOf(character, keyScopesOf(state))?.run(state, input) ?? withEffects(state);
 }
@@ -75,11 +81,3 @@ export function onPaste(state: UiState, text: string, input: ScreenInput): Updat
 			)
 		: withEffects(next);
 }
-
-/** Handles text typed in a dialog. It never confirms, but in a fault dialog a digit selects a replica. */
-const onDialogText = (state: UiState, mode: DialogState, text: string, input: ScreenInput): UpdateResult =>
-	chooseReplicas(state, mode, text, input) ??
-	withEffects({
-		...withToast(state, 'to confirm, press → and then Enter', input),
-		mode: {...mode, selectedButton: 'cancel'},
-	});
