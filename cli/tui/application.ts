@@ -238,6 +238,9 @@ export class Application {
 			// Save periodically in case of a crash or power loss.
 			this.#saveConversations();
 		}, saveIntervalMs);
+		// Drawing on a closed terminal exits the process, possibly before SIGHUP is handled.
+		const saveOnExit = () => this.#saveConversations();
+		process.once('exit', saveOnExit);
 		const terminal = new TerminalSession(screen, this.#options.input);
 		this.#terminal = terminal;
 		if (load !== undefined) void this.#actions.showLoad(load).then(quit, error => this.#exit.reject(error));
@@ -247,6 +250,7 @@ export class Application {
 			await Promise.race([this.#exit.promise, terminal.ended, started.then(() => this.#exit.promise)]);
 		} finally {
 			clearInterval(saveTimer);
+			process.off('exit', saveOnExit);
 			shutdownSignal.removeEventListener('abort', quit);
 			await this.#close(screen);
 		}

@@ -39,7 +39,7 @@ describe('a TUI that is killed', () => {
 
 	async function open(): Promise<TestTerminal> {
 		const screen = new TestTerminal(['--nick', 'amy'], {cwd: directory.path, rows: 40});
-		await screen.waitUntil(text => /up 3\/3/.test(text) && !text.includes('still checking'));
+		await screen.waitUntil(text => /up 3\/3/.test(text) && !text.includes('checking'));
 		return screen;
 	}
 
@@ -51,7 +51,7 @@ describe('a TUI that is killed', () => {
 	/** Sends a message, and returns the texts in the log once it is there. */
 	async function logThrough(screen: TestTerminal, last: string): Promise<readonly string[]> {
 		const path = join(directory.path, 'data', 'replica-0', 'chat.log');
-		await screen.type(`${last}\r`);
+		screen.write(`${last}\r`);
 		await waitUntil(() => readFileSync(path, 'utf8').includes(last), last);
 		return parseLog({replica: 0, bytes: readFileSync(path)}).messages.map(({text}) => text);
 	}
@@ -73,8 +73,9 @@ describe('a TUI that is killed', () => {
 		}
 
 		expect(counts).toMatchObject({lost: 0, doubled: 0});
-		if (screen.text.includes('/resend')) await screen.type('/cancel\r');
-		await screen.waitUntil(text => !text.includes('/resend'));
+		if (screen.text.includes('/resend')) screen.write('/cancel\r');
+		// The completion popup also hides the offers, so wait for an empty input line.
+		await screen.waitUntil(text => !text.includes('/resend') && /amy> +│/.test(text));
 		return screen;
 	}
 
