@@ -61,6 +61,9 @@ export const serviceLog: Logger = (line, level = 'info') => {
 const withTimeAndLevel = (line: string, level: LogLevel): string =>
 	`${new Date().toISOString()} ${level.toUpperCase().padEnd(5)} ${line}`;
 
+/** Whether `serviceLog` wrote a line at the level `debug`. */
+export const isDebugLine = (line: string): boolean => /^\S+ DEBUG /.test(line);
+
 /** Logs an error as one line and returns its exit code. PAXOS_CHAT_DEBUG=1 adds the stack trace. */
 export function logError(error: unknown): number {
 	const message = explainError(error);

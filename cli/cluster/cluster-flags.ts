@@ -98,7 +98,7 @@ export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): 
 	if (path !== undefined) writeKnownReplicas(path, known);
 }
 
-export const builtInNotice = 'no cluster.json here: using the built-in one, three replicas on this machine';
+export const builtInNotice = 'using the built-in cluster.json, with all replicas on this machine';
 
 export const isOnOneMachine = ({replicas}: ClusterConfig): boolean =>
 	replicas.every(({host}) => isLoopback(host));

@@ -102,7 +102,7 @@ export class LocalReplicas {
 		await refuseOtherVersion(data);
 		await ensureDataDirectory(data);
 		const names = ids.map(id => `r${id}`).join(' ');
-		logStart(`no replica is responding: starting ${names}; their output goes to ${this.#logPath}`);
+		logStart(`starting replicas ${names}; their output goes to ${this.#logPath}`);
 		closeSync(openRegularSync(this.#logPath, 'overwrite'));
 		// If the cluster cannot be bootstrapped, the replicas report the reason when they start.
 		this.newSecret = await ensureFounded(this.#flags, this.#cluster).catch(() => undefined);

@@ -13,7 +13,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {startReplicas} from '../cluster/local-cluster.ts';
 import {findOwnReplicas} from '../cluster/own-replicas.ts';
-import {log, serviceLog} from '../output.ts';
+import {isDebugLine, log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
 /**
@@ -36,7 +36,9 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		secretFile: flags.secretFile,
 		extraArguments: flags.noFaults ? [] : ['--faults'],
 		// Relay the lines, because a replica that shared this process's output could be blocked by it.
-		output: (_id, line) => log(line),
+		output: (_id, line) => {
+			if (ids.length === 1 || !isDebugLine(line)) log(line);
+		},
 		onExit: async (id, how, exitCode) => {
 			if (shutdownSignal.aborted) return;
 			const code = exitCode ?? 1;

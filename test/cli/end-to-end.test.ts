@@ -23,9 +23,7 @@ describe('line mode', () => {
 		const host = directory.start(['--nick', 'host']);
 		host.process.stdin!.write('welcome\n\n');
 		await waitUntil(() => host.stdout === '#1 host: welcome\n', 'the first line');
-		expect(host.stderr).toMatch(
-			/^no replica is responding: starting r0 r1 r2; their output goes to data\/replicas\.log\n/,
-		);
+		expect(host.stderr).toMatch(/^starting replicas r0 r1 r2; their output goes to data\/replicas\.log\n/);
 		const guest = directory.start(['--nick', 'guest']);
 		guest.process.stdin!.write('thanks\n');
 		await waitUntil(() => host.stdout.endsWith('#2 guest: thanks\n'), 'the guest');
@@ -108,6 +106,7 @@ describe('paxos-chat cluster', () => {
 			);
 		for (const line of cluster.stderr.trimEnd().split('\n'))
 			expect(line).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]{12}Z (?:INFO |WARN ) r\d /);
+		expect(cluster.stderr).not.toMatch(/empty log|applied slot 1:/);
 	});
 
 	test('exports a room as readable text', async () => {

@@ -9,7 +9,7 @@ import {TestTerminal} from '../support/terminal.ts';
 import {runCommand, TestProcess} from './test-process.ts';
 
 const textOf = (path: string) => readFileSync(path, 'utf8');
-const notice = 'no cluster.json here: using the built-in one, three replicas on this machine\n';
+const notice = 'using the built-in cluster.json, with all replicas on this machine\n';
 
 describe('installed package', () => {
 	const prefix = temporaryDirectory();
@@ -67,9 +67,7 @@ describe('installed package', () => {
 			input: 'hello\n',
 		});
 		expect({code, stdout}).toEqual({code: 0, stdout: '#1 ann: hello\n'});
-		expect(stderr).toBe(
-			`${notice}no replica is responding: starting r0 r1 r2; their output goes to data/replicas.log\n`,
-		);
+		expect(stderr).toBe(`${notice}starting replicas r0 r1 r2; their output goes to data/replicas.log\n`);
 		const logs = [0, 1, 2].map(id => textOf(join(folder, 'data', `replica-${id}`, 'chat.log')));
 		expect(logs[0]).toContain('"text":"hello"');
 		expect(new Set(logs).size).toBe(1);
@@ -92,7 +90,7 @@ describe('installed package', () => {
 		for (const args of [['--read-only'], ['monitor']]) {
 			const screen = new TestTerminal(args, {cwd: folder, program});
 			await screen
-				.waitUntil(text => screen.isAlternate && /no cluster\.json here/.test(text))
+				.waitUntil(text => screen.isAlternate && /using the built-in/.test(text))
 				.finally(() => screen.dispose());
 		}
 	});

@@ -43,7 +43,7 @@ describe('TUI', () => {
 		await alice.waitUntil(/up 3\/3/);
 		expect(alice.rawOutput).not.toMatch(/NO QUORUM|\bdown\b/);
 		// The start of the replicas is reported under Events, and not as a notice in the chat.
-		expect(alice.text).not.toMatch(/-- +no replica is responding/);
+		expect(alice.text).not.toMatch(/-- +starting replicas/);
 		expect(alice.isAlternate).toBe(true);
 		const bob = open(['--nick', 'bob'], {columns: 80, rows: 24});
 		await bob.waitUntil(/● online/);

@@ -36,6 +36,14 @@ const maxStatusIntervalMs = 600;
 
 /** Minimum interval between progress lines in the log. */
 const progressIntervalMs = 2000;
+/** The events that are routine in a new cluster. */
+const foundingSteps: ReadonlySet<ReportedEvent['type']> = new Set([
+	'started',
+	'viewEntered',
+	'electionStarted',
+	'promiseReceived',
+	'following',
+]);
 
 /** Whether a replica starting at this slot has never run before. Slot 1 only names the initial voters. */
 const isNew = (ownSlot: Slot): boolean => ownSlot <= 1;
@@ -113,11 +121,16 @@ export class StatusReporter {
 		for (const event of reported)
 			log(
 				`view ${viewName(event.view)}${'slot' in event ? ` slot ${event.slot}:` : ''} ${describeEvent(event)}`,
-				levelOf(event),
+				this.#isFounding && foundingSteps.has(event.type) ? 'debug' : levelOf(event),
 			);
 		// Send the status first, so that monitors never show an event next to an older state.
 		this.#publish();
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
+	}
+
+	/** Whether the log holds at most its first slot, which names the founders. */
+	get #isFounding(): boolean {
+		return this.#sources.chat.state.appliedSlot <= 1;
 	}
 
 	/** Returns false for an event of the core that would suggest a problem that does not exist. */
@@ -183,6 +196,7 @@ export class StatusReporter {
 		this.#logged = {slot: chat.appliedSlot, atMs: nowMs};
 		this.#sources.log(
 			`applied slot ${chat.appliedSlot}: ${countOf(chat.position, 'message')}, log hash ${chat.hash.slice(0, 8)}`,
+			this.#isFounding ? 'debug' : 'info',
 		);
 	}
 

@@ -77,7 +77,7 @@ describe('StatusReporter', () => {
 		}
 
 		expect(logged).toEqual([
-			'info applied slot 1: 2 messages, log hash 11111111',
+			'debug applied slot 1: 2 messages, log hash 11111111',
 			'info applied slot 21: 42 messages, log hash 21212121',
 			'info applied slot 30: 60 messages, log hash 30303030',
 		]);
