@@ -4,7 +4,7 @@
 export const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
 export const simplePunctuation = '«»–—‘’“”、。';
 /**
- * The characters that `searchable` only lowercases, and that never combine with each other, as the content of
+ * The characters that `foldCase` only lowercases, and that never combine with each other, as the content of
  * a character class.
  */
 export const simpleCharacters = simpleLetters + simplePunctuation;
@@ -12,10 +12,10 @@ export const simpleCharacters = simpleLetters + simplePunctuation;
 const simpleText = new RegExp(`^[${simpleCharacters}]*(?: [${simpleCharacters}]+)* ?$`);
 
 /**
- * Normalizes text for searching, ignoring case, Unicode composition, invisible characters and differences in
+ * Normalizes a name or a text, ignoring case, Unicode composition, invisible characters and differences in
  * whitespace. The Turkish İ and ı both become i.
  */
-export function searchable(text: string): string {
+export function foldCase(text: string): string {
 	if (simpleText.test(text)) return text.toLowerCase();
 	return text
 		.normalize('NFKC')
@@ -26,6 +26,19 @@ export function searchable(text: string): string {
 		.toLowerCase()
 		.replaceAll('ς', 'σ')
 		.replaceAll('i\u0307', 'i')
+		.normalize('NFC');
+}
+
+/**
+ * Normalizes text for searching: like `foldCase`, but also drops the accents of Latin and Greek letters. In
+ * other scripts, a mark makes a different letter, as in й and が.
+ */
+export function searchable(text: string): string {
+	const folded = foldCase(text);
+	if (!/[\u00c0-\u03ff\u1e00-\u1fff]/.test(folded)) return folded;
+	return folded
+		.normalize('NFD')
+		.replace(/(?<=[a-zα-ω])[\u0300-\u036f]+/g, '')
 		.normalize('NFC');
 }
 

@@ -607,7 +607,7 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		for (const message of messages.filter(isPrivate))
 			for (const delivery of this.#deliveries.values()) delivery.sendPrivate(message);
 		for (const [room, group] of Map.groupBy(publicMessages, roomOf)) this.#sendToRoom(room, group);
-		for (const message of publicMessages.filter(({text}) => addressedNicks(text).size > 0))
+		for (const message of publicMessages.filter(each => addressedNicks(each).size > 0))
 			for (const delivery of this.#deliveries.values()) delivery.sendMention(message);
 		// Record the messages as sent as late as possible. Sockets are flushed on a later tick, and a crash in
 		// between loses them.

@@ -2,14 +2,14 @@ import type {ReadRequest} from '../chat/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/protocol/limits.ts';
 import {isLoad, loadRoom, privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
-import {searchable, searchWords} from '../common/searchable.ts';
+import {foldCase, searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {conversationOf} from './conversations.ts';
 import type {SearchState, UiState} from './state.ts';
 
 /** What a search asks for. */
 export type SearchQuery = {
-	/** The words that a message must all contain, normalized by `searchable`. */
+	/** The words and quoted phrases that a message must all contain, normalized by `searchable`. */
 	readonly words: readonly string[];
 	/** The nick after `from:`. */
 	readonly from: string | undefined;
@@ -22,11 +22,13 @@ export type SearchQuery = {
  * room is searched only if it is named or on the screen.
  */
 export function parseQuery(text: string, shown: string): SearchQuery | null {
-	const terms = text.split(/\s+/);
+	const terms = text.match(/["“„][^"“”]*["“”]?|\S+/g) ?? [];
 	const valueAfter = (key: RegExp) => terms.findLast(term => key.test(term))?.replace(key, '') || undefined;
 	const from = valueAfter(/^from:@?/i);
 	const place = valueAfter(/^in:(?:#|@$)?/i);
-	const words = searchWords(terms.filter(term => !/^(?:from|in):/i.test(term)).join(' '));
+	const words = terms
+		.filter(term => !/^(?:from|in):/i.test(term))
+		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
 	if (words.length === 0 && from === undefined && place === undefined) return null;
 	if (place === undefined) return {words, from, conversation: shown === loadRoom ? loadRoom : undefined};
 	return {words, from, conversation: toRoomName(place.startsWith('@') ? place : `#${place}`)};
@@ -79,8 +81,8 @@ export function resultsOf(
 /** Tests for the person who last used `nick` in `messages`. Every message passes if there is no nick. */
 function createAuthorTest(nick: string | undefined, messages: readonly ChatMessage[]) {
 	if (nick === undefined) return () => true;
-	const wanted = searchable(nick);
-	const latest = messages.findLast(message => searchable(message.nick) === wanted);
+	const wanted = foldCase(nick);
+	const latest = messages.findLast(message => foldCase(message.nick) === wanted);
 	return (message: ChatMessage) =>
 		latest !== undefined &&
 		(latest.author === '' ? message.nick === latest.nick : message.author === latest.author);

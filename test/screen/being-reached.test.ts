@@ -53,6 +53,23 @@ describe('a mention', () => {
 		expect(opens).toBe(counts && text.includes('@'));
 	});
 
+	test.each([
+		['alice', 'こんにちは@alice', 2],
+		['alice', '＠aliceさん', 2],
+		['alice', '你好@alice你好', 2],
+		['alice', 'alice：你好', 2],
+		['alice', '@alice님', 2],
+		['田中', '@田中さん', 2],
+		['alice', 'aliceさん', 1],
+		['alice', '田中@alice.org', 1],
+		['alice', '@alicette @alice-b @alicé', 0],
+		['田', '田中さん', 0],
+	])('of %s in %j rings in %i of a joined and another room', (nick, text, count) => {
+		const rings = (room: string) =>
+			receive({...alice, ownNicks: [nick]}, [inRoom(room, 2, text)]).effects.length > 0;
+		expect([rings('#ops'), rings('#new')]).toEqual([count > 0, count > 1]);
+	});
+
 	test.each(['#main', '#ops', '#new'])('that an edit adds in %s rings once', room => {
 		const {state} = receive(alice, [inRoom(room, 2, '@alce look')]);
 		const edited = receive(state, [{...inRoom(room, 2, '@alice look'), lastEdit: 3}], {lastPosition: 3});
@@ -252,6 +269,7 @@ describe('a message with @ before a name', () => {
 		['/me greets @zed', ['nobody named zed is known here']],
 		['@alice @bob @cy @dave @david @ERIN', []],
 		['note: `@zed` zed@example.org https://example.org/@zed', []],
+		['@cyさん 你好@zed你好', ['nobody named zed is known here']],
 		['/msg bob @zed', []],
 	])('is sent, with a warning if the name is unknown: %s', (text, warnings) => {
 		const {state, effects} = applyEvents(

@@ -41,6 +41,11 @@ function positionsOf({state}: UpdateResult): readonly number[] {
 describe('the list of search results', () => {
 	test.each([
 		['review PR', [12, 11]],
+		['"please  review"', [11]],
+		['“review my” in:ops', [12]],
+		['"review PR"', []],
+		['"quiet rev', [14]],
+		['révièw PR', [12, 11]],
 		['review from:robert', [13, 11]],
 		['from:@Bob', [13, 11]],
 		['review in:#ops', [13, 12]],

@@ -1,4 +1,10 @@
-import {searchable, searchWords, simpleLetters, simplePunctuation} from '../../common/searchable.ts';
+import {
+	foldCase,
+	searchable,
+	searchWords,
+	simpleLetters,
+	simplePunctuation,
+} from '../../common/searchable.ts';
 import {isAmendment} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
@@ -28,9 +34,9 @@ export type MessageTest = (message: ChatMessage) => boolean;
 /** Returns the test of a filter, which no amendment passes. */
 export function createTest(filter: ResolvedFilter): MessageTest {
 	const passes = createEditTest(filter);
-	const nick = filter.author === undefined && filter.from !== undefined ? searchable(filter.from) : undefined;
+	const nick = filter.author === undefined && filter.from !== undefined ? foldCase(filter.from) : undefined;
 	return message =>
-		!isAmendment(message) && (nick === undefined || searchable(message.nick) === nick) && passes(message);
+		!isAmendment(message) && (nick === undefined || foldCase(message.nick) === nick) && passes(message);
 }
 
 /**
@@ -58,7 +64,7 @@ export function createPattern({author, from, room, text}: ResolvedFilter): RegEx
 	const place = room === undefined && text === undefined ? '' : placePattern(room);
 	// The longest word is likely to be the rarest, and so to rule out a line first.
 	const words = searchWords(text ?? '').toSorted((one, other) => other.length - one.length);
-	const wanted = words.map(word => `(?=[^"]*?(?:${escapePattern(word)}|${anything}))`).join('');
+	const wanted = words.map(word => `(?=[^"]*?(?:${wordPattern(word)}|${anything}))`).join('');
 	return new RegExp(`${head}${place}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${wanted}`, 'gi');
 }
 
@@ -78,6 +84,23 @@ const pictograph = '\\ud83c(?=[\\udf00-\\udfff])|\\ud83d|\\ud83e(?![\\udf00-\\ud
 const anything = `\\\\|[^ ${simpleLetters}](?<![${simplePunctuation}\\udc00-\\udfff]|${pictograph})`;
 
 const escapePattern = (text: string): string => text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
+
+/** The `simpleLetters` that `searchable` turns into each plain letter. */
+const accented: Readonly<Record<string, string>> = {
+	a: 'à-å',
+	c: 'ç',
+	e: 'è-ë',
+	i: 'ì-ï',
+	n: 'ñ',
+	o: 'ò-ö',
+	u: 'ù-ü',
+	y: 'ýÿ',
+};
+
+const wordPattern = (word: string): string =>
+	escapePattern(word).replace(/[a-z]/g, letter =>
+		accented[letter] ? `[${letter}${accented[letter]}]` : letter,
+	);
 
 /**
  * Decodes the messages in `lines` that match `pattern`, in log order. Returns undefined if one of their lines

@@ -4,7 +4,7 @@ import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
 import {nicksAfterAt} from '../../chat/text/addressing.ts';
 import {safeLine} from '../../common/safe-text.ts';
-import {searchable} from '../../common/searchable.ts';
+import {foldCase} from '../../common/searchable.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeChanges} from '../panes/participants.ts';
@@ -56,13 +56,13 @@ export function withUnknownNames(
 	input: ScreenInput,
 ): UiState {
 	const {members, messages, people, renames} = input.client;
-	const mentioned = [...nicksAfterAt(text)];
+	const mentioned = nicksAfterAt(text);
 	if (mentioned.length === 0 || people === null || target?.isTopic || target?.room?.startsWith('@'))
 		return state;
 	const nicks = new Set([...state.ownNicks, ...members, ...[...people, ...messages].map(({nick}) => nick)]);
-	const known = new Set(Array.from(nicks, searchable));
-	return mentioned
-		.filter(name => !known.has(name) && !renames.isKnown(name))
+	const known = new Set(Array.from(nicks, foldCase));
+	const unknown = mentioned.filter(names => !names.some(name => known.has(name) || renames.isKnown(name)));
+	return [...new Set(unknown.map(names => names[0]!))]
 		.slice(0, maxUnknownNames)
 		.map(name => safeLine(`nobody named ${name} is known here${suggestion(name, nicks)}`))
 		.reduce((next, warning) => withNotice(next, warning, input, {isError: true}), state);

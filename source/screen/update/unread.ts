@@ -2,10 +2,9 @@
 import {messageAt} from '../../chat/client/message-history.ts';
 import {isPrivate} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
-import {isMentionOf} from '../../chat/text/addressing.ts';
+import {isMentionOf, mentions} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, notifyLevelOf} from '../conversations.ts';
-import {mentions} from '../message-search.ts';
 import {type Conversation, maxUnreadMentions, newConversation, type UiState, withCurrent} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
