@@ -15,6 +15,7 @@ import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
+import {setBackMs, steadyTime} from '../../source/common/steady-time.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import type {RunningLoad} from '../../source/load/running-load.ts';
@@ -184,6 +185,8 @@ export class Application {
 		const screen = new ScreenController({
 			client: this.#client.store,
 			monitor: this.#monitor.store,
+			now: steadyTime,
+			setBackMs,
 			info: {
 				replicaCount: cluster.replicas.length,
 				client: this.#session.id,

@@ -2,6 +2,7 @@ import {ClientStore} from '../../source/chat/client/client-store.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {Recorder} from '../../source/chat/monitor/recorder.ts';
+import {setBackMs, steadyTime} from '../../source/common/steady-time.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
 import {type DemoContent, drawDemo, type Paragraph} from '../../source/screen/demo-content.ts';
 import type {Key} from '../../source/screen/key-names.ts';
@@ -69,6 +70,8 @@ export class DemoScreen implements Presenter, Screen {
 		this.#controller = new ScreenController({
 			client,
 			monitor,
+			now: steadyTime,
+			setBackMs,
 			info: {
 				replicaCount: replicas.length,
 				client: '',

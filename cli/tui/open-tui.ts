@@ -11,6 +11,7 @@ import type {TuiOptions} from './application.ts';
 import type {DemoScreen, DemoScreenOptions} from './demo-screen.ts';
 import {withLeanInk} from './terminal/lean-ink.ts';
 import {TerminalInput} from './terminal/terminal-input.ts';
+import {followTimeZone} from './time-zone.ts';
 
 /**
  * Creates the TUI for `paxos-chat demo --watch`. It takes over the terminal when the first cluster starts.
@@ -35,6 +36,7 @@ export async function openTui(
 	const input = new TerminalInput(process.stdin);
 	const {Application} = await withLeanInk(() => import('./application.ts'));
 	const {openOutbox} = await import('./outbox-file.ts');
+	followTimeZone();
 	const replicas = new LocalReplicas(cluster, flags);
 	// Only the replicas of an existing chat know whose nick this is. If they fail, the TUI retries and reports it.
 	if (flags.nick !== undefined && options.initialView === 'chat' && (await optionalSecret(cluster, flags)))

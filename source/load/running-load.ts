@@ -6,6 +6,7 @@ import type {Session, SubmitResult} from '../chat/client/session.ts';
 import type {ClusterConfig} from '../chat/cluster.ts';
 import {loadRoom} from '../chat/state/rooms.ts';
 import {monotonicMs} from '../common/monotonic.ts';
+import {steadyTime} from '../common/steady-time.ts';
 import {type ReplicaId, type View, viewsBetween} from '../consensus/index.ts';
 import {LoadMeter} from './load-meter.ts';
 import type {LoadMetrics} from './load-metrics.ts';
@@ -95,7 +96,7 @@ export class RunningLoad {
 	readonly messages: number;
 	readonly clients: number;
 	/** Start time of the load, in Unix milliseconds. */
-	readonly startedAt = Date.now();
+	readonly startedAt = steadyTime();
 	/** Resolves with the result when the load ends. Never rejects. */
 	readonly ended: Promise<LoadResult>;
 	readonly #options: LoadOptions;

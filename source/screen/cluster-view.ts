@@ -42,8 +42,9 @@ export type ScreenInput = {
 	readonly info: SessionInfo;
 	readonly columns: number;
 	readonly rows: number;
-	/** The current time, in Unix milliseconds. */
+	/** The current time, in Unix milliseconds that never decrease. The wall clock is `setBackMs` behind it. */
 	readonly now: number;
+	readonly setBackMs: number;
 };
 
 /**

@@ -1,3 +1,4 @@
+import type {MonitoredEvent} from '../chat/monitor/monitor-store.ts';
 import {describeEvent, eventKind} from '../chat/protocol/event-text.ts';
 import type {ReplicaEvent} from '../chat/protocol/events.ts';
 import {searchable} from '../common/searchable.ts';
@@ -8,8 +9,9 @@ import type {LocalEvent, UiState} from './state.ts';
 
 /** An entry in the events pane. Identical reports from several replicas are merged into one entry. */
 export type FeedEvent = {
-	/** Time of the first report, in Unix milliseconds. */
+	/** Time of the first report, in Unix milliseconds: as shown, and on the clock of `ScreenInput.now`. */
 	readonly at: number;
+	readonly steadyAt: number;
 	/** The replicas that reported the event or were affected by it; empty for what the user did. */
 	readonly replicas: readonly ReplicaId[];
 	readonly kind: string;
@@ -73,13 +75,12 @@ function combineEvents(
 }
 
 const sortByTime = (events: readonly FeedEvent[]): readonly FeedEvent[] =>
-	events.toSorted((one, other) => one.at - other.at);
+	events.toSorted((one, other) => one.steadyAt - other.steadyAt);
 
-const fromLocalEvent = ({at, replica, kind, text}: LocalEvent): FeedEvent => ({
-	at,
+const fromLocalEvent = ({replica, ...event}: LocalEvent): FeedEvent => ({
+	steadyAt: event.at,
+	...event,
 	replicas: replica === null ? [] : [replica],
-	kind,
-	text,
 	slot: null,
 	isImportant: true,
 });
@@ -111,7 +112,7 @@ const importantTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
 ]);
 
 /** Merges identical reports, for example from five replicas that enter the same view. */
-function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
+function mergeEvents(events: readonly MonitoredEvent[]): readonly FeedEvent[] {
 	const all: Array<FeedEvent & {replicas: ReplicaId[]; text: string}> = [];
 	const indexByKey = new Map<string, number>();
 	/**
@@ -119,7 +120,7 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 	 */
 	const startIndexes = new Map<ReplicaId, number>();
 	for (const event of events) {
-		const {at, replica, view} = event;
+		const {at, steadyAt = at, replica, view} = event;
 		const slot = 'slot' in event ? event.slot : null;
 		const kind = eventKind(event);
 		const text = textOf(event, 1);
@@ -135,7 +136,7 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 			(isCount || !same.replicas.includes(replica));
 		if (event.type === 'started') startIndexes.set(replica, isMerged ? index : all.length);
 		if (isMerged) {
-			if (isCount) Object.assign(same, {at, text});
+			if (isCount) Object.assign(same, {at, steadyAt, text});
 			else {
 				same.replicas.push(replica);
 				same.text = textOf(event, same.replicas.length);
@@ -145,7 +146,7 @@ function mergeEvents(events: readonly ReplicaEvent[]): readonly FeedEvent[] {
 		}
 
 		indexByKey.set(key, all.length);
-		all.push({at, replicas: [replica], kind, text, slot, isImportant: isImportant(event)});
+		all.push({at, steadyAt, replicas: [replica], kind, text, slot, isImportant: isImportant(event)});
 	}
 
 	for (const {replicas} of all) replicas.sort((one, other) => one - other);

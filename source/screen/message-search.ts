@@ -1,6 +1,5 @@
 import type {ChatMessage} from '../chat/state/types.ts';
-import {proseOf} from '../chat/text/markdown.ts';
-import {searchable} from '../common/searchable.ts';
+import {mentions} from '../chat/text/addressing.ts';
 
 /** A message to jump to. `position` is a message number. */
 export type SearchGoal =
@@ -9,18 +8,6 @@ export type SearchGoal =
 	| {readonly type: 'first'}
 	| {readonly type: 'position'; readonly position: number}
 	| {readonly type: 'slot'; readonly slot: number};
-
-/**
- * Whether a message replies to one of a person's nicks, or contains one as a whole word in any case, outside
- * code and links.
- */
-export const mentions = ({target, text}: ChatMessage, nicks: readonly string[]): boolean =>
-	nicks.some(nick => {
-		if (target?.reference?.nick === nick && text !== '') return true;
-		const word = new RegExp(`(?<![\\p{L}\\p{N}_-])${searchable(nick)}(?![\\p{L}\\p{N}_-])`, 'u');
-		// Parsing Markdown is slow, so first look for the nick in the raw text.
-		return word.test(searchable(text)) && word.test(searchable(proseOf(text)));
-	});
 
 export function matches(goal: SearchGoal, message: ChatMessage): boolean {
 	switch (goal.type) {

@@ -31,6 +31,7 @@ export type ScreenControllerOptions = {
 	/** Receives fatal exceptions from the reducer or renderer. If omitted, they are rethrown. */
 	readonly onError?: (error: unknown) => void;
 	readonly now?: () => number;
+	readonly setBackMs?: () => number;
 	/** Builds a frame; defaults to `drawScreen`. */
 	readonly draw?: (state: UiState, input: ScreenInput) => ScreenContent;
 };
@@ -47,7 +48,6 @@ export type Screen = Pick<
  */
 export class ScreenController {
 	readonly #options: ScreenControllerOptions;
-	readonly #now: () => number;
 	readonly #draw: (state: UiState, input: ScreenInput) => ScreenContent;
 	readonly #listeners = new Set<() => void>();
 	readonly #unsubscribers: ReadonlyArray<() => void>;
@@ -66,7 +66,6 @@ export class ScreenController {
 
 	constructor(options: ScreenControllerOptions) {
 		this.#options = options;
-		this.#now = options.now ?? Date.now;
 		this.#info = options.info;
 		this.#state = options.initialState;
 		this.#draw = options.draw ?? drawScreen;
@@ -184,7 +183,7 @@ export class ScreenController {
 
 	/** The current store snapshots, session info, window size and time. */
 	get input(): ScreenInput {
-		const {client, monitor, size} = this.#options;
+		const {client, monitor, size, now = Date.now, setBackMs} = this.#options;
 		const snapshot = monitor.getSnapshot();
 		return {
 			client: client.getSnapshot(),
@@ -192,7 +191,8 @@ export class ScreenController {
 			// Replicas can be added and removed at runtime.
 			info: {...this.#info, replicaCount: snapshot.replicas.length},
 			...size(),
-			now: this.#now(),
+			now: now(),
+			setBackMs: setBackMs?.() ?? 0,
 		};
 	}
 }

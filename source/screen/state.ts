@@ -57,6 +57,7 @@ export type Incident = {
 /** An event recorded by the TUI itself: something the user did to the cluster, or a change it observed. */
 export type LocalEvent = {
 	readonly at: number;
+	readonly steadyAt?: number;
 	/** The replica whose state changed; null for something the user did. */
 	readonly replica: ReplicaId | null;
 	readonly kind: 'command' | 'down' | 'silent' | 'unseen' | 'back';

@@ -1,6 +1,7 @@
 import type {Client} from '../chat/client/client.ts';
 import type {Session} from '../chat/client/session.ts';
 import {messageOf} from '../common/errors.ts';
+import {steadyTime} from '../common/steady-time.ts';
 import type {Slot} from '../consensus/index.ts';
 import {formatLoadSummary} from '../load/load-summary.ts';
 import type {RunningLoad} from '../load/running-load.ts';
@@ -106,7 +107,7 @@ export class UserActions {
 		);
 		const {report} = await load.ended.finally(() => clearInterval(refresh));
 		const summary = formatLoadSummary(report).join('\n');
-		dispatch({type: 'batch', load: {metrics: load.getMetrics(), summary, endedAt: Date.now()}});
+		dispatch({type: 'batch', load: {metrics: load.getMetrics(), summary, endedAt: steadyTime()}});
 	}
 
 	stopLoad(): void {

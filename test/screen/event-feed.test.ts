@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {ReplicaEvent} from '../../source/chat/protocol/events.ts';
 import {eventsOf} from '../../source/screen/event-feed.ts';
 import {noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
@@ -82,6 +83,17 @@ describe('eventsOf', () => {
 			screenInputOf({monitor: {events: [late, early]}}),
 		);
 		expect(merged.map(({slot, text}) => slot ?? text)).toEqual([1, 'kill r0', 9]);
+	});
+
+	test.each([
+		['every clock', 7_200_000],
+		["a replica's clock", 0],
+	])('keeps the newest event last after %s is set back', (_, setBackMs) => {
+		const store = new MonitorStore([], 0);
+		const old = eventOf(0, {at: noon + 7_200_000, slot: 1});
+		store.onEvents([old], noon + setBackMs);
+		store.onEvents([old, eventOf(0, {at: noon + 5000, slot: 2})], noon + 5000 + setBackMs, setBackMs);
+		expect(eventsFrom(store.getSnapshot().events)).toMatchObject([{slot: 1}, {slot: 2, at: noon + 5000}]);
 	});
 
 	test('filters by replica, kind, slot and text', () => {

@@ -199,6 +199,7 @@ export function screenInputOf(
 		columns: change.columns ?? 120,
 		rows: change.rows ?? 36,
 		now: change.now ?? noon,
+		setBackMs: 0,
 	};
 }
 

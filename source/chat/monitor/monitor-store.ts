@@ -9,6 +9,11 @@ import type {ReplicaEvent, Status} from '../protocol/events.ts';
 import {minBytesPerMs} from '../protocol/slow-links.ts';
 import type {ReplicaPlace} from '../state/types.ts';
 
+export type MonitoredEvent = ReplicaEvent & {
+	/** The event's `steadyTime`, if that is not `at`, because a clock was set back or the replica's is ahead. */
+	readonly steadyAt?: number;
+};
+
 export type MonitoredReplica = {
 	readonly id: ReplicaId;
 	/** The replica's address, as `host:port`. */
@@ -65,7 +70,7 @@ export type MonitorSnapshot = {
 	/** Messages applied per second: the current rate, and the rates for the last 60 seconds, oldest first. */
 	readonly throughput: {readonly perSecond: number; readonly history: readonly number[]};
 	/** The latest 2,000 events from all replicas, in order of arrival. */
-	readonly events: readonly ReplicaEvent[];
+	readonly events: readonly MonitoredEvent[];
 };
 
 /** A replica that sends no status for this long is considered down. */
@@ -79,6 +84,7 @@ const staleReportMs = 2000;
 const behindSlots = 1000;
 const behindMs = 2000;
 export const keptEvents = 2000;
+const minClockStepMs = 1000;
 const keptSeconds = 60;
 
 type ReplicaRecord = {
@@ -118,7 +124,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		leftOut: [],
 		description: 'not compared yet',
 	};
-	#events: ReplicaEvent[] = [];
+	#events: MonitoredEvent[] = [];
 	/** The keys of `#events` and of some older events, for deduplication. */
 	#knownEventKeys = new Set<string>();
 	#messageCount: number | null = null;
@@ -245,11 +251,16 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		if (replica.roundTrip.ms !== before) this.notifySoon();
 	}
 
-	onEvents(events: readonly ReplicaEvent[], now: number): void {
+	/** Adds events. `setBackMs` is how far `now` is ahead of the wall clock. */
+	onEvents(events: readonly ReplicaEvent[], now: number, setBackMs = 0): void {
 		// Deduplicate, because a replica resends its latest events after a reconnect.
 		const newEvents = events.filter(event => !this.#knownEventKeys.has(eventKey(event)));
 		if (newEvents.length === 0) return;
-		this.#events = [...this.#events, ...newEvents].slice(-keptEvents);
+		const timed = newEvents.map(event => {
+			const steadyAt = Math.min(now, event.at + setBackMs);
+			return Math.abs(steadyAt - event.at) < minClockStepMs ? event : {...event, steadyAt};
+		});
+		this.#events = [...this.#events, ...timed].slice(-keptEvents);
 		for (const event of newEvents) {
 			const replica = this.#find(event.replica);
 			if (replica === undefined || event.type !== 'faultInjected' || event.fault !== 'kill') continue;
@@ -376,7 +387,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	}
 }
 
-const eventKey = (event: ReplicaEvent): string => JSON.stringify(event);
+const eventKey = ({steadyAt: _, ...event}: MonitoredEvent): string => JSON.stringify(event);
 
 function isSameStatus({now: _, ...one}: Status, {now: __, ...other}: Status): boolean {
 	return JSON.stringify(one) === JSON.stringify(other);

@@ -1,4 +1,5 @@
 import {formatAddress} from '../../common/sockets/address.ts';
+import {setBackMs, steadyTime} from '../../common/steady-time.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {ClientError} from '../client/client-error.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
@@ -51,7 +52,7 @@ export class Monitor {
 	readonly #replicaMonitors: Map<ReplicaId, ReplicaMonitor>;
 	readonly #compareIntervalMs: number;
 	#timer: NodeJS.Timeout;
-	#scannedAt = now();
+	#scannedAt = steadyTime();
 	#comparedAt = Number.NEGATIVE_INFINITY;
 	#isComparing = false;
 	/** The cluster id reported by each replica that has responded. */
@@ -66,7 +67,7 @@ export class Monitor {
 		this.#cluster = cluster;
 		this.#credentials = credentials;
 		this.#compareIntervalMs = compareIntervalMs;
-		this.store = new MonitorStore(cluster.replicas, now());
+		this.store = new MonitorStore(cluster.replicas, steadyTime());
 		this.#replicaMonitors = new Map(cluster.replicas.map(address => [address.id, this.#watch(address)]));
 		this.#timer = setTimeout(() => this.#scan(), scanMs);
 	}
@@ -82,7 +83,7 @@ export class Monitor {
 		);
 		const mark = this.store.appliedSlot;
 		const hole = this.#findHole();
-		const deadline = now() + behindMs;
+		const deadline = steadyTime() + behindMs;
 		const [freshThrough] = await Promise.all([
 			this.#confirm(deadline),
 			// A replica that does not reach the current slot within `behindMs` counts as behind.
@@ -99,7 +100,7 @@ export class Monitor {
 		const agreement = await this.#compare();
 		if (this.#isClosed) throw new ClientError('closed', 'the monitor was closed');
 		this.store.setAgreement(agreement);
-		this.store.refresh(now());
+		this.store.refresh(steadyTime());
 		const {outage, warnings} = diagnoseCluster(this.#replicas);
 		const isBriefHole = outage?.code === 'hole' && !outage.isSkipped && outage.slot !== hole;
 		const health = healthOf({outage: isBriefHole ? null : outage, warnings});
@@ -150,7 +151,7 @@ export class Monitor {
 	#watch(address: ReplicaAddress): ReplicaMonitor {
 		return new ReplicaMonitor(address, this.#credentials, this.store, {
 			onStatus: () => {
-				if (now() - this.#scannedAt >= scanMs) this.#scan();
+				if (steadyTime() - this.#scannedAt >= scanMs) this.#scan();
 			},
 			onChallenge: ({cluster}) => this.#onClusterId(address.id, cluster),
 			onClosed: () => {
@@ -194,7 +195,7 @@ export class Monitor {
 			this.#replicaMonitors.delete(id);
 		}
 
-		this.store.setReplicas(replicas, now());
+		this.store.setReplicas(replicas, steadyTime());
 		for (const address of replicas)
 			if (!this.#replicaMonitors.has(address.id)) this.#replicaMonitors.set(address.id, this.#watch(address));
 	}
@@ -212,7 +213,7 @@ export class Monitor {
 
 	/** Detects whether this process was suspended or busy, leaving reports unread. Returns the current time. */
 	#checkPause(): number {
-		const nowMs = now();
+		const nowMs = steadyTime();
 		if (nowMs - this.#scannedAt > maxScanDelayMs) this.store.onResumed(nowMs);
 		this.#scannedAt = nowMs;
 		return nowMs;
@@ -287,7 +288,7 @@ export class Monitor {
 	}
 
 	async #waitUntil(deadline: number, isTrue: () => boolean): Promise<void> {
-		while (!this.#isClosed && !isTrue() && now() < deadline)
+		while (!this.#isClosed && !isTrue() && steadyTime() < deadline)
 			await new Promise(resolve => setTimeout(resolve, 20));
 	}
 }
@@ -400,7 +401,7 @@ class ReplicaMonitor {
 				this.#isOpen = true;
 				this.#failures = 0;
 			},
-			onBytes: count => this.#store.onBytes(this.id, count, now()),
+			onBytes: count => this.#store.onBytes(this.id, count, steadyTime()),
 			onServerEvent: event => this.#onServerEvent(event),
 			onClosed: failure => {
 				this.refusal = isRefusal(failure) || failure.kind === 'otherSecret' ? failure : undefined;
@@ -414,13 +415,14 @@ class ReplicaMonitor {
 		switch (event.name) {
 			case 'status':
 				if (event.data.id !== this.id) return;
-				this.#store.onStatus(event.data, now());
+				this.#store.onStatus(event.data, steadyTime());
 				this.#callbacks.onStatus();
 				break;
 			case 'events':
 				this.#store.onEvents(
 					event.data.filter(({replica}) => replica === this.id),
-					now(),
+					steadyTime(),
+					setBackMs(),
 				);
 				break;
 			case 'hash':
@@ -456,14 +458,4 @@ class ReplicaMonitor {
 		this.#pendingHashes = [];
 		for (const {answer} of pending) answer(null);
 	}
-}
-
-let clockOffsetMs = performance.timeOrigin;
-/**
- * Returns monotonic Unix milliseconds. Follows the wall clock forward, because `performance.now` stops during
- * sleep.
- */
-function now(): number {
-	clockOffsetMs = Math.max(clockOffsetMs, Date.now() - performance.now());
-	return clockOffsetMs + performance.now();
 }

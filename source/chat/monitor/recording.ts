@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import {steadyTime} from '../../common/steady-time.ts';
 import {type ClientSnapshot, ClientStore} from '../client/client-store.ts';
 import {indexOfPosition, isMessage, isOmission, isUnloaded} from '../client/message-history.ts';
 import {decodeMessagePage, encodeMessagePage} from '../protocol/client-codec.ts';
@@ -61,7 +62,7 @@ export class RecordingEncoder {
 			: Math.max(0, events.length - earlierEntries);
 		if (first < events.length) changed.push(`"events":${JSON.stringify(events.slice(first))}`);
 		this.#event = events.at(-1);
-		return changed.length === 0 ? undefined : `[${Date.now()},{${changed.join()}}]`;
+		return changed.length === 0 ? undefined : `[${steadyTime()},{${changed.join()}}]`;
 	}
 
 	/** Returns the recorded messages that have been edited, deleted, redacted or reacted to since. */

@@ -103,7 +103,7 @@ export function header(state: UiState, input: ScreenInput): HeaderContent {
 				span(state.away === null ? '' : ' (away)', 'dim'),
 			],
 		],
-		['time', [span(`  ${formatTime(now, false)}`, 'dim')]],
+		['time', [span(`  ${formatTime(now - input.setBackMs, false)}`, 'dim')]],
 	]);
 	const without = (dropped: readonly string[]): HeaderContent => ({
 		left: [

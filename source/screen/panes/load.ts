@@ -39,7 +39,7 @@ export function loadRows(
 	return [
 		progressRow(load, width),
 		countsRow(load),
-		throughputRow(load),
+		throughputRow(load, input),
 		...(chartRows === 0 ? [] : throughputChart(load, events, width, chartRows)),
 		latencyRow(load.metrics),
 		...(hasBars ? histogram(load.metrics, barRows) : []),
@@ -72,7 +72,8 @@ export function eventsDuringLoad(
 ): readonly FeedEvent[] {
 	const events = eventsOf({...state, events: {filter: '', offset: 0}}, input);
 	return events.filter(
-		({at, isImportant}) => isImportant && at >= startedAt && at <= (endedAt ?? Number.POSITIVE_INFINITY),
+		({steadyAt: at, isImportant}) =>
+			isImportant && at >= startedAt && at <= (endedAt ?? Number.POSITIVE_INFINITY),
 	);
 }
 
@@ -109,7 +110,7 @@ function countsRow({metrics}: LoadState): Row {
 	];
 }
 
-function throughputRow({metrics, startedAt, endedAt}: LoadState): Row {
+function throughputRow({metrics, startedAt, endedAt}: LoadState, {setBackMs}: ScreenInput): Row {
 	const {currentRate, acknowledged, elapsedMs, longestPause, sinceLastAckMs, progress} = metrics;
 	const mean = Math.round((acknowledged * 1000) / Math.max(1, elapsedMs));
 	const isOver = endedAt !== null;
@@ -120,7 +121,7 @@ function throughputRow({metrics, startedAt, endedAt}: LoadState): Row {
 		...(longestPause !== null && longestPause.durationMs >= 100 && !isStalled
 			? [
 					span(
-						`  longest pause ${formatMs(longestPause.durationMs)} at ${formatTime(startedAt + longestPause.startedAfterMs)}`,
+						`  longest pause ${formatMs(longestPause.durationMs)} at ${formatTime(startedAt - setBackMs + longestPause.startedAfterMs)}`,
 						'warn',
 					),
 				]
@@ -155,8 +156,8 @@ function throughputChart(
 		],
 	);
 	const marks = Array.from({length: values.length}, () => ' ');
-	for (const {at} of events) {
-		const column = Math.floor((at - startedAt) / (metrics.intervalMs * each));
+	for (const {steadyAt} of events) {
+		const column = Math.floor((steadyAt - startedAt) / (metrics.intervalMs * each));
 		if (column >= 0 && column < marks.length) marks[column] = glyphs.mark;
 	}
 

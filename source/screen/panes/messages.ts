@@ -9,12 +9,12 @@ import {
 import {describeAmendment, isAmendment} from '../../chat/state/amendments.ts';
 import {loadRoom, mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
+import {mentions} from '../../chat/text/addressing.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, isByUser, messagesIn, noteOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {layoutOf} from '../layout.ts';
-import {mentions} from '../message-search.ts';
 import {bestMatch, isFoldRow, renderText, type TextFormat} from '../message-text/render-text.ts';
 import {type Anchor, current, type Notice, type UiState} from '../state.ts';
 import {
@@ -60,7 +60,7 @@ export class MessageList {
 		// Scan backwards to find the last message that precedes each notice, since timestamps can be out of
 		// order.
 		let index = this.#entries.length - 1;
-		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at;
+		const isLater = (entry: HistoryEntry, at: number) => isOmission(entry) || entry.at > at - input.setBackMs;
 		const hasEvents = layoutOf(state, input).sizes.events !== undefined;
 		for (const notice of state.notices.toReversed()) {
 			const {at, afterPosition, conversation} = notice;
@@ -258,7 +258,7 @@ export class MessageList {
 		const quoted = replyLine(message, this.#input.client);
 		const labels =
 			isOwn && !this.#input.info.isMember ? decidedLabels(message.position, pending, this.#input.now) : [];
-		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.ownNicks} ${this.#state.searchText} ${isFound} ${labels}`;
+		const key = `${this.#width} ${isSelected} ${quoted} ${format} ${tone} ${note} ${this.#state.ownNicks} ${this.#state.searchText} ${isFound} ${labels} ${formatTime(message.at)}`;
 		const cached = rowCache.get(message);
 		if (cached?.key === key) return cached.rows;
 		const {nick, at} = message;
@@ -297,7 +297,7 @@ export class MessageList {
 		const {glyph = glyphs[pending.state], labels, tone} = pendingStatus(pending, this.#input);
 		const original = this.#input.info.isMember ? 'a message' : undefined;
 		const rows = this.#layoutRows({
-			at: pending.sinceMs,
+			at: pending.sinceMs - this.#input.setBackMs,
 			nick: safeNick(pending.nick),
 			tone: nickTone(pending.nick, this.#state.nickTones),
 			glyph,
@@ -342,7 +342,7 @@ export class MessageList {
 	#noticeRows(notices: readonly Notice[] = []): readonly Row[] {
 		return notices.flatMap(({at, text, isError}) =>
 			this.#layoutRows({
-				at,
+				at: at - this.#input.setBackMs,
 				nick: '--',
 				tone: 'dim',
 				glyph: isError ? '!' : ' ',

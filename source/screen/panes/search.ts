@@ -71,11 +71,11 @@ export function searchPane(search: SearchState, state: UiState, input: ScreenInp
 }
 
 /** Returns a function that lays out the conversation, author and time of a result in aligned columns. */
-function createLabels(results: readonly ChatMessage[], state: UiState, {now}: ScreenInput) {
+function createLabels(results: readonly ChatMessage[], state: UiState, {now, setBackMs}: ScreenInput) {
 	const spansOf = (message: ChatMessage) => [
 		span(truncate(safeLine(conversationOf(message, state)!), maxNameWidth), 'accent'),
 		span(safeNick(message.nick), nickTone(message.nick, state.nickTones)),
-		span(timeOf(message.at, now), 'dim'),
+		span(timeOf(message.at, now - setBackMs), 'dim'),
 	];
 	const all = results.map(spansOf);
 	const widths = [0, 1, 2].map(column =>

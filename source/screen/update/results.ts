@@ -65,8 +65,8 @@ export function withNotice(state: UiState, text: string, {now}: Clock, more?: Pa
 }
 
 /** Records something that the user did to the cluster, for the events pane. */
-export function withCommandEvent(state: UiState, text: string, {now}: Clock): UiState {
-	const event = {at: now, replica: null, kind: 'command', text} as const;
+export function withCommandEvent(state: UiState, text: string, {now, setBackMs}: ScreenInput): UiState {
+	const event = {at: now - setBackMs, steadyAt: now, replica: null, kind: 'command', text} as const;
 	return {...state, localEvents: [...state.localEvents, event].slice(-maxNotices)};
 }
 

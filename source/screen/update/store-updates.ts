@@ -122,7 +122,7 @@ const isGone = (state: ReplicaState): state is 'down' | 'silent' | 'unseen' =>
 	['down', 'silent', 'unseen'].includes(state);
 
 /** Records local events for replicas that went down or came back, which no replica reports itself. */
-function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState {
+function withReplicaStates(state: UiState, {monitor, now, setBackMs}: ScreenInput): UiState {
 	const replicaStates = monitor.replicas.map(each => (each.lastSeenAt === null ? null : stateOf(each)));
 	if (replicaStates.every((replicaState, id) => replicaState === state.replicaStates[id])) return state;
 	const changes = monitor.replicas.flatMap((replica, index): LocalEvent[] => {
@@ -130,11 +130,10 @@ function withReplicaStates(state: UiState, {monitor, now}: ScreenInput): UiState
 		if (before === null || after === null || before === after) return [];
 		// A restarting replica reaches its peers before this monitor, so it briefly appears as `unseen`.
 		if (isGone(before) && isGone(after)) return [];
-		const {id, sinceMs} = replica;
-		const at = Math.min(now, sinceMs);
-		if (isGone(after))
-			return [{at, replica: id, kind: after, text: safeLine(describeProblem(replica)) || after}];
-		return isGone(before) ? [{at, replica: id, kind: 'back', text: 'answers again'}] : [];
+		const steadyAt = Math.min(now, replica.sinceMs);
+		const event = {at: steadyAt - setBackMs, steadyAt, replica: replica.id};
+		if (isGone(after)) return [{...event, kind: after, text: safeLine(describeProblem(replica)) || after}];
+		return isGone(before) ? [{...event, kind: 'back', text: 'answers again'}] : [];
 	});
 	return {...state, replicaStates, localEvents: [...state.localEvents, ...changes].slice(-maxNotices)};
 }

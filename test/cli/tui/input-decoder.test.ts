@@ -115,6 +115,7 @@ describe('InputDecoder', () => {
 		// Latin layouts may swap keys, such as Z and Y; there the shortcut follows the letter.
 		['German Ctrl+Z', `${csi}122::121;5u`, '<ctrl+z>'],
 		['French Alt+1', `${csi}38:49:49;4u`, '<alt+1>'],
+		["xterm's Shift+Enter", `${csi}27;2;13~`, '<shift+enter>'],
 		['Shift+Backspace', `${csi}127;2u`, '<backspace>'],
 		[
 			"rxvt's Alt+Up, Shift+Up and Ctrl+Home",
