@@ -4,7 +4,6 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
-import {readMentions} from '../../source/chat/client/mentions.ts';
 import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
@@ -53,6 +52,7 @@ import {shutdownSignal} from '../shutdown.ts';
 import {ConversationFile} from './conversation-file.ts';
 import {searchHistory} from './history-search.ts';
 import {NotifierRunner} from './notifier.ts';
+import {readOlderUnread} from './older-unread.ts';
 import {SettingsFile} from './settings-file.ts';
 import {openInEditor, presentDemo, saveFile} from './side-actions.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
@@ -447,9 +447,9 @@ export class Application {
 	}
 
 	/** Reads the messages that arrived while the TUI was closed, and dispatches them page by page. */
-	async #readMissed({after, through, withOlderMentions}: Effect & {type: 'readMissed'}): Promise<void> {
-		if (withOlderMentions) {
-			const messages = await readMentions(this.#client.store.read, this.#screen!.state.ownNicks, 0, after);
+	async #readMissed({after, through, withOlder}: Effect & {type: 'readMissed'}): Promise<void> {
+		if (withOlder) {
+			const messages = await readOlderUnread(this.#client.store, this.#screen!, after);
 			this.#screen!.dispatch({type: 'missed', messages, position: after, isLast: false});
 		}
 

@@ -232,8 +232,8 @@ export type UiState = {
 	readonly conversations: readonly Conversation[];
 	/** Position up to which missed messages have been counted as unread; null once counting has caught up. */
 	readonly countedPosition: number | null;
-	/** Position of the newest message at the time the TUI started. */
-	readonly missedThrough: number;
+	/** Position of the newest message at the time the TUI started; null until that is known. */
+	readonly missedThrough: number | null;
 	/** Whether the user has opened this chat here before; if so, messages missed in #main count as unread. */
 	readonly isReturningUser: boolean;
 	/**
@@ -408,7 +408,7 @@ export type Effect =
 			readonly type: 'readMissed';
 			readonly after: number;
 			readonly through: number;
-			readonly withOlderMentions?: true;
+			readonly withOlder?: true;
 	  }
 	/** Look up a slot in the chat log; results in a `slotFound` event. */
 	| {readonly type: 'lookUp'; readonly slot: Slot}
@@ -482,8 +482,8 @@ export const initialUiState = ({
 	notifyLevels: new Map(),
 	...given,
 	conversation: shown.name,
-	conversations: [{...shown, unreadCount: 0, mentions: []}, ...others],
-	missedThrough: 0,
+	conversations: [{...shown, unreadCount: 0}, ...others],
+	missedThrough: null,
 	isReturningUser: false,
 	lastActivity: null,
 	readMarks: null,

@@ -5,6 +5,7 @@ import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {current, newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
+import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {applyEvents, chatMessageOf, news, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const first = chatMessageOf(1);
@@ -111,6 +112,24 @@ describe('a mention', () => {
 			{lastPosition: 5},
 		).state;
 		expect([titleOf(after), namesOf(after)]).toEqual(['paxos-chat', ['#main', '#ops']]);
+		expect(after.conversations[1]?.unreadCount).toBe(change.text === '' ? 0 : 1);
+	});
+
+	test('rings if it is the very first message of the chat', () => {
+		const empty = screenInputOf({client: {messages: [], lastPosition: 0}});
+		const {state} = applyEvents(uiStateOf(), [news], empty);
+		const input = screenInputOf({client: {messages: [inRoom('#main', 1, '@alice')], lastPosition: 1}});
+		expect(applyEvents(state, [news], input).effects).toMatchObject([{type: 'bell'}]);
+	});
+
+	test.each(['#main', '#ops'])('in %s stays unread until it has been on the screen', room => {
+		const input = inputOf(
+			Array.from({length: 80}, (_, index) => inRoom(room, index + 2, index === 20 ? '@alice' : 'chatter')),
+		);
+		const {state} = press(applyEvents(alice, [focus(true), news], input).state, 'alt+2 alt+1', input);
+		expect(titleOf(state)).toBe('(1) paxos-chat');
+		expect(readMarksOf(state, input).find(([name]) => name === room)?.[1]).toBe(21);
+		expect(titleOf(press(state, "'/mention' enter", input).state)).toBe('paxos-chat');
 	});
 });
 

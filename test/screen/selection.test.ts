@@ -284,7 +284,7 @@ describe('a mention', () => {
 			type: 'readMissed',
 			after: 400,
 			through: 900,
-			withOlderMentions: true,
+			withOlder: true,
 		});
 		const missed = [inOps(7, '@alice look'), chatMessageOf(8, {text: '@alice hello'})];
 		const {state} = applyEvents(

@@ -119,7 +119,7 @@ export class TerminalSession {
 				return;
 			case 'redraw':
 				// Ink redraws the whole frame when it resumes.
-				return this.suspendWhile(async () => {});
+				return this.#suspend(async () => {});
 			case 'suspend':
 				if (hasJobControl) this.#onStop();
 				else this.#screen.dispatch({type: 'toast', text: 'this system cannot suspend a program'});
@@ -127,8 +127,15 @@ export class TerminalSession {
 		}
 	}
 
-	/** Restores the terminal while `work` uses it, then redraws the TUI. */
+	/** Lends the terminal to `work`. Messages that arrive meanwhile are unread, as in a window without focus. */
 	async suspendWhile(work: () => Promise<void>): Promise<void> {
+		if (!this.#screen.state.hasTerminalFocus) return this.#suspend(work);
+		this.#screen.dispatch({type: 'focusChange', hasFocus: false});
+		await this.#suspend(work).finally(() => this.#screen.dispatch({type: 'focusChange', hasFocus: true}));
+	}
+
+	/** Restores the terminal while `work` uses it, then redraws the TUI. */
+	async #suspend(work: () => Promise<void>): Promise<void> {
 		if (this.#isSuspended) return;
 		this.#isSuspended = true;
 		try {

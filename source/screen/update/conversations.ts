@@ -3,8 +3,8 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
-import {isCovered} from '../layout.ts';
-import {unreadCount} from '../panes/messages.ts';
+import {isCovered, messageArea} from '../layout.ts';
+import {MessageList, unreadCount} from '../panes/messages.ts';
 import {isTiny, showsChat} from '../screen-size.ts';
 import {
 	type Conversation,
@@ -25,10 +25,11 @@ import {mentionedByEdit, withUnread} from './unread.ts';
  * messages marked as read.
  */
 export function conversationsAfterLeaving(state: UiState, input: ScreenInput): readonly Conversation[] {
-	const firstUnread = firstUnseen(state, input);
-	const count = unreadCount(withCurrent(state, {firstUnread}), input);
-	const unread = count === 0 ? {mentions: [], firstUnread: null} : {firstUnread};
-	return withCurrent(state, {...unread, unreadCount: count}).conversations;
+	const mentioned = current(state).mentions.map(({position}) => position);
+	const firstUnread = Math.min(firstUnseen(state, input) ?? Number.POSITIVE_INFINITY, ...mentioned);
+	const count = Math.max(mentioned.length, unreadCount(withCurrent(state, {firstUnread}), input));
+	return withCurrent(state, {firstUnread: count === 0 ? null : firstUnread, unreadCount: count})
+		.conversations;
 }
 
 /** Returns the position from which the user has presumably not seen the current conversation, if any. */
@@ -60,6 +61,20 @@ export const isReading = (state: UiState, input: ScreenInput): boolean =>
 	!isTiny(input) &&
 	!isCovered(state);
 
+/** Marks the mentions that are on the screen as read. */
+export function withMentionsRead(state: UiState, input: ScreenInput): UiState {
+	const {anchor, mentions: unread} = current(state);
+	const size =
+		unread.length > 0 && isReading(withCurrent(state, {anchor: null}), input) && messageArea(state, input);
+	// A search that is still loading is about to take the user elsewhere.
+	if (!size || state.search !== null) return state;
+	const {from} = new MessageList(state, input, size.width).visibleRows(anchor, size.height);
+	const mentions = unread.filter(
+		({position}) => position < from || position > (anchor?.position ?? position),
+	);
+	return withCurrent(state, {mentions});
+}
+
 /** Switches to a conversation, restoring its draft and scroll position, or opens it if it is new. */
 export function showConversation(state: UiState, wanted: string, input: ScreenInput): UpdateResult {
 	const name = state.renames.conversationOf(wanted);
@@ -75,7 +90,7 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 		conversation: name,
 		roomChanges: known?.isJoined ? state.roomChanges : withRoomChange(state, name, true),
 		conversations: (known ? conversations : [...conversations, next]).map(each =>
-			each === next ? {...each, unreadCount: 0, mentions: [], isJoined: true} : each,
+			each === next ? {...each, unreadCount: 0, isJoined: true} : each,
 		),
 	};
 	if (known?.isJoined) return withEffects(shown, ...effects);
@@ -130,7 +145,7 @@ export function leaveConversation(state: UiState, input: ScreenInput): UpdateRes
 	);
 }
 
-/** On the first start, this many recent messages are scanned for unread private messages. */
+/** On the first start, this many recent messages are read in full, and older ones are searched. */
 const firstStartLookback = 500;
 
 /** Forgets all positions in the log, and keeps the rooms and everything that was typed. */
@@ -159,10 +174,10 @@ export function withMissed(state: UiState, input: ScreenInput): UpdateResult {
 	};
 	const edited = started.isReturningUser ? mentionedByEdit(started, after, input) : [];
 	const next = withUnread(started, {messages: [], edited}, input);
-	const withOlderMentions = !next.isReturningUser && after > 0;
+	const withOlder = !next.isReturningUser && after > 0;
 	return after === through
 		? withEffects({...next, countedPosition: null})
-		: withEffects(next, {type: 'readMissed', after, through, ...(withOlderMentions && {withOlderMentions})});
+		: withEffects(next, {type: 'readMissed', after, through, ...(withOlder && {withOlder})});
 }
 
 /**

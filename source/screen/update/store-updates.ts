@@ -42,13 +42,15 @@ export function onStoreUpdate(before: UiState, input: ScreenInput): UpdateResult
 	let next = state;
 	const {entries, messages} = input.client;
 	const lastPosition = entries.at(-1)?.position ?? 0;
-	if (lastPosition > state.lastPosition && state.lastPosition === 0) {
+	const isEmpty = input.client.connection.state === 'online' && input.client.lastPosition === 0;
+	const isLoaded = lastPosition > 0 || (isEmpty && !state.countedPosition);
+	if (isLoaded && state.missedThrough === null && state.lastPosition === 0) {
 		const missed = withMissed({...state, lastPosition}, input);
 		next = {...missed.state, lastActivity: {at: input.now, position: lastPosition}};
 		effects.push(...missed.effects);
 	} else if (lastPosition > state.lastPosition) {
 		const isSeen = isReading(state, input);
-		const last = Math.max(state.lastPosition, state.missedThrough);
+		const last = Math.max(state.lastPosition, state.missedThrough ?? 0);
 		const seen = messages.findLastIndex(({position}) => position <= last);
 		const arrivals = {
 			messages: messages.slice(seen + 1),

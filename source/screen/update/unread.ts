@@ -5,7 +5,7 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf, mentions} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, notifyLevelOf} from '../conversations.ts';
-import {type Conversation, maxUnreadMentions, newConversation, type UiState, withCurrent} from '../state.ts';
+import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
 /** Whether a message is private or mentions the user, going by its current text. */
@@ -25,36 +25,26 @@ type Arrivals = {
  * an explicit mention opens its conversation, and a message that the user sent from another client marks
  * everything before it as read.
  */
-export function withUnread(
-	state: UiState,
-	{messages, edited = [], isWatching}: Arrivals,
-	input: ScreenInput,
-): UiState {
+export function withUnread(state: UiState, {messages, edited = []}: Arrivals, input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
 	const count = (message: ChatMessage, since: number): void => {
 		const name = conversationOf(message, state);
-		if (name === null || message.target?.isTopic) return;
+		if (name === null || message.target?.isTopic || message.isDeleted) return;
 		if (!open.has(name) && !isPrivate(message) && !isMentionOf(message, state.ownNicks)) return;
 		const before = open.get(name) ?? {...newConversation(name), isJoined: false};
 		if (isByUser(message, state, input)) {
+			const isJoined = before.isJoined || isPrivate(message);
 			if (name === state.conversation) open.set(name, {...before, mentions: []});
 			else if (message.position >= (before.firstUnread ?? 0))
-				open.set(name, {...asRead(before), isJoined: before.isJoined || isPrivate(message)});
+				open.set(name, {...before, unreadCount: 0, mentions: [], firstUnread: null, isJoined});
 		} else if (name !== state.conversation)
 			open.set(name, withMention(withMessage(before, message, since), message, since, state));
-		else if (!isWatching) open.set(name, withMention(before, message, since, state));
+		else open.set(name, withMention(before, message, since, state));
 	};
 	for (const message of edited) count(message, message.lastEdit!);
 	for (const message of messages) count(message, message.position);
 	return {...state, conversations: withoutSurplus([...open.values()])};
 }
-
-const asRead = (conversation: Conversation): Conversation => ({
-	...conversation,
-	unreadCount: 0,
-	mentions: [],
-	firstUnread: null,
-});
 
 /** Counts a message as unread, unless it has only been edited (at `since`) and is still unread anyway. */
 function withMessage(conversation: Conversation, {position}: ChatMessage, since: number): Conversation {
@@ -105,15 +95,14 @@ export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: S
 			return !isChanged || isForUser(message, state);
 		});
 		if (remaining.length === each.mentions.length) return [each];
+		const deleted = each.mentions.filter(({position}) => messageAt(messages, position)?.text === '');
+		const unreadCount = Math.max(0, each.unreadCount - deleted.length);
 		return remaining.length === 0 && !each.isJoined && each.name.startsWith('#')
 			? []
-			: [{...each, mentions: remaining}];
+			: [{...each, mentions: remaining, unreadCount}];
 	});
 	return {...state, conversations, messages};
 }
-
-/** Marks the mentions in the current conversation as read. */
-export const withMentionsRead = (state: UiState): UiState => withCurrent(state, {mentions: []});
 
 /**
  * Returns the message that the user should be notified of, if any. One that is meant for the user comes

@@ -7,7 +7,7 @@ import {showsChat} from '../screen-size.ts';
 import {current, type Effect, type UiEvent, type UiState, type UpdateResult} from '../state.ts';
 import {graphemesOf} from '../text-rows.ts';
 import {refreshDialog} from './confirmations.ts';
-import {isReading, onMissed, showConversation, withoutPositions} from './conversations.ts';
+import {onMissed, showConversation, withMentionsRead, withoutPositions} from './conversations.ts';
 import {showView} from './display.ts';
 import {hold} from './held-input.ts';
 import {lookUpSlot} from './navigation.ts';
@@ -28,21 +28,19 @@ import {onMatches, readMoreResults} from './search.ts';
 import {onFocusChange, onStoreUpdate} from './store-updates.ts';
 import {runCommand} from './submit.ts';
 import {isForInputLine, onPaste, onText} from './text.ts';
-import {withMentionsRead} from './unread.ts';
 
 /** The TUI's pure reducer: returns the next state and the effects to run. */
 export function update(state: UiState, event: UiEvent, input: ScreenInput): UpdateResult {
 	const isActivity = event.type === 'key' || event.type === 'paste' || event.type === 'focusChange';
-	const active = isActivity ? withActivity(state, input) : state;
+	const active = isActivity ? withMentionsRead(withActivity(state, input), input) : state;
 	// Text cancels a running search, whose result could switch conversations in the middle of a sentence.
 	const isText = event.type === 'key' ? 'text' in event.key : event.type === 'paste' || event.type === 'hold';
 	const reacted = andThen(isText ? stopSearch(active) : withEffects(active), next =>
 		react(next, event, input),
 	);
 	const result = andThen(reacted, next => {
-		// A search that is still loading is about to take the user elsewhere.
-		const hasRead = isActivity && isReading(next, input) && next.search === null;
-		return lookUpSlot(hasRead ? withMentionsRead(next) : next, input);
+		const isThere = isActivity || event.type === 'found' || next.hasTerminalFocus === true;
+		return lookUpSlot(isThere ? withMentionsRead(next, input) : next, input);
 	});
 	const searched = andThen(result, next => readMoreResults(next, input));
 	return andThen(searched, next => loadQuotations(next, input));

@@ -1,0 +1,43 @@
+import type {ClientStore} from '../../source/chat/client/client-store.ts';
+import {readMatching} from '../../source/chat/client/log-reads.ts';
+import {readMentions} from '../../source/chat/client/mentions.ts';
+import {mainRoom, privately} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {conversationOf, isByUser} from '../../source/screen/conversations.ts';
+import type {ScreenController} from '../../source/screen/screen-controller.ts';
+import {joinedRooms} from '../../source/screen/state.ts';
+
+/** The maximum number of unread messages that are fetched for each room, and for all private conversations. */
+const limit = 500;
+
+/**
+ * Reads the messages up to position `through` that a new device shows as unread, oldest first: mentions,
+ * private messages, and messages in the user's rooms. A read mark or the user's own answer covers everything
+ * before it.
+ */
+export async function readOlderUnread(
+	{read}: Pick<ClientStore, 'read'>,
+	screen: Pick<ScreenController, 'state' | 'input' | 'dispatch'>,
+	through: number,
+): Promise<readonly ChatMessage[]> {
+	const found = [...(await readMentions(read, screen.state.ownNicks, 0, through))];
+	// The read marks have arrived by now, and they name the user's rooms.
+	screen.dispatch({type: 'storeUpdate'});
+	const {state, input} = screen;
+	const marks = new Map<string | null, number>();
+	const mark = (name: string | null, position: number) =>
+		marks.set(name, Math.max(position, marks.get(name) ?? 0));
+	for (const [room, position] of input.client.readMarks) mark(state.renames.conversationOf(room), position);
+	const isUnread = (message: ChatMessage) =>
+		message.position > (marks.get(conversationOf(message, state)) ?? 0);
+	const rooms = joinedRooms(state).filter(room => room !== mainRoom && marks.has(room));
+	for (const room of [privately, ...rooms]) {
+		const wanted = {room, after: marks.get(room) ?? 0, before: through + 1, by: -1, limit} as const;
+		found.push(...(await readMatching(read, wanted, isUnread)));
+	}
+
+	for (const message of found)
+		if (isByUser(message, state, input)) mark(conversationOf(message, state), message.position);
+	const unique = new Map(found.filter(isUnread).map(message => [message.position, message]));
+	return [...unique.values()].sort((one, other) => one.position - other.position);
+}
