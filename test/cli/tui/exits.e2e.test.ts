@@ -44,8 +44,11 @@ const trap = `
 	}, 20);
 	timer.unref();`;
 
-/** Prints the exit code, and the terminal settings before and after the program. */
-const shell = 'stty -g; "$@"; echo "code $?"; stty -g';
+/**
+ * Prints the exit code, and the terminal settings before and after the program. The shell then stays, because
+ * node-pty discards any output that it has not read within 200 ms of the exit.
+ */
+const shell = 'stty -g; "$@"; echo "code $?"; stty -g; echo finished; exec sleep 3600';
 const boom = 'paxos-chat: internal error: boom';
 
 const exits: ReadonlyArray<readonly [kind: string, code: number, message: string]> = [
@@ -82,8 +85,8 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 			await screen.waitUntil(() => screen.isMouseTracked);
 			expect({kind, modes: screen.modes}).not.toEqual({kind, modes: before});
 			writeFileSync(join(directory.path, kind), '');
-			await screen.waitForExit();
-			const [set, ...after] = screen.text.trim().split('\n');
+			await screen.waitUntil(/finished/);
+			const [set, ...after] = screen.text.trim().split('\n').slice(0, -1);
 			const settled = after.pop();
 			expect({kind, modes: screen.modes, after, settled}).toEqual({
 				kind,
