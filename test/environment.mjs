@@ -8,16 +8,20 @@ import {TestEnvironment} from 'jest-environment-node';
 export default class Environment extends TestEnvironment {
 	#home;
 
-	constructor(...args) {
+	constructor(config, context) {
 		// Jest's own global object is a proxy, which turns every access to `Math`, `Map` or `JSON` into a native
 		// call that cannot be optimized. Simulations run twice as fast without it.
 		const {createContext} = vm;
 		vm.createContext = () => createContext(vm.constants.DONT_CONTEXTIFY);
 		try {
-			super(...args);
+			super(config, context);
 		} finally {
 			vm.createContext = createContext;
 		}
+
+		// These tests draw thousands of frames, and React's development build records a stack for each element.
+		if (context.testPath.startsWith(join(import.meta.dirname, 'screen')))
+			this.global.process.env.NODE_ENV = 'production';
 	}
 
 	async setup() {
