@@ -368,7 +368,9 @@ export class ClientStore extends Store<ClientSnapshot> {
 	/** Updates the members and the renamed people, unless they come from a replica that lags behind the last. */
 	setRoster(roster: Roster): void {
 		if (roster.slot < this.#renames.slot) return;
+		const before = this.#renames;
 		this.#renames = new Renames(roster);
+		this.correspondents.onRenamesChanged(before);
 		this.#members = roster.members.toSorted((one, other) => one.localeCompare(other));
 		this.#people &&= this.#renames.presenceOf(this.#announced);
 		this.notifySoon();

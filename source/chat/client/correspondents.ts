@@ -37,6 +37,18 @@ export class Correspondents {
 		this.#set(keyOf(recipient, `@${nick}`), author, false);
 	}
 
+	/**
+	 * Binds all nicks of the people who have lost them since `before`. A conversation has followed their renames,
+	 * so it may have a name that no message has used.
+	 */
+	onRenamesChanged(before: Renames): void {
+		for (const [key, person] of this.#people) {
+			const [user = '', name = ''] = key.split(' @');
+			if (before.ownerOf(name) !== person || this.#renames().ownerOf(name) === person) continue;
+			for (const nick of before.nicksOf(name)) this.#set(keyOf(user, `@${nick}`), person, false);
+		}
+	}
+
 	/** Lets the next message go to the name's new owner. Call it once the user has been told of the change. */
 	forget(user: string, room: string): void {
 		for (const key of this.#keysOf(user, room)) this.#people.delete(key);
