@@ -1,0 +1,313 @@
+/**
+ * Follows text from the keyboard to the readers that the log records. Each piece of text has a marker: one
+ * character that occurs nowhere else, so that no edit or split can disguise where it was typed.
+ */
+import {setImmediate} from 'node:timers/promises';
+import {expect, jest, test} from '@jest/globals';
+import fc from 'fast-check';
+import {describeDenial} from '../../source/chat/protocol/event-text.ts';
+import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
+import {roomOf} from '../../source/chat/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {OuterEffect} from '../../source/screen/screen-controller.ts';
+import {current, type KeyboardEvent, type UiEvent} from '../../source/screen/state.ts';
+import {bindings} from '../../source/screen/update/overlay-keys.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {personOf} from '../support/person-of.ts';
+import {noon, parseKeyScript} from './fixtures.ts';
+import {ScreenInChat} from './screen-in-chat.ts';
+
+const friends = ['bob', 'carol'] as const;
+type Friend = (typeof friends)[number];
+
+/** An event that the user has not caused. */
+type Incoming =
+	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood'}
+	| {readonly type: 'rename' | 'replace'; readonly friend: Friend}
+	| {readonly type: 'post'; readonly friend: Friend; readonly room: string}
+	| {readonly type: 'readElsewhere'; readonly room: string; readonly changes: number};
+
+/** A string is a key script, in which `%` stands for a new marker. `bytes` is the approximate size of a text. */
+type Step =
+	| string
+	| Incoming
+	| {readonly type: 'type' | 'paste'; readonly bytes: number}
+	| {readonly type: 'editor'; readonly bytes: number; readonly meanwhile: readonly Step[]}
+	| {readonly type: 'hold'; readonly answer: string; readonly meanwhile: readonly Incoming[]};
+
+const markersIn = (text: string) => new Set(text.match(/\p{Script=Han}/gu));
+/** Returns a conversation's first name. A rename appends a number to the nick. */
+const firstNameOf = (conversation: string) => conversation.replace(/\d+$/, '');
+const successorOf = (friend: Friend) => `successor of ${friend}`;
+
+/** Plays steps, and remembers whom each text is meant for. */
+class Run {
+	readonly #chat = new ScreenInChat(effect => this.#onEffect(effect));
+	/** For each marker: how it was entered, and in which conversation, followed by any that /msg has named. */
+	readonly #origins = new Map<string, {readonly via: string; readonly meantFor: string[]}>();
+	readonly #replaced = new Set<Friend>();
+	/** For each conversation: the length of the log when the user was told that its nick has a new owner. */
+	readonly #warnedAt = new Map<string, number>();
+	readonly #cover: (situation: string) => void;
+	/** Whether the event in progress has found /msg in the input line. */
+	#namesRecipient = false;
+	#renames = 0;
+
+	constructor(cover: (situation: string) => void) {
+		this.#cover = cover;
+	}
+
+	async check(steps: readonly Step[]): Promise<void> {
+		const chat = this.#chat;
+		// Messages 1 to 4 are not loaded at first, and 5 to 8 are.
+		for (const text of ['old', 'recent']) {
+			chat.post('bob', '#main', `${text}, @alice`);
+			for (const friend of friends) chat.post(friend, '@alice', text);
+			chat.post('alice', '@bob', text);
+		}
+
+		chat.publishMessages(4);
+		try {
+			await this.#play([{type: 'tick'}, "'/msg carol' enter '/msg bob' enter"]);
+			await this.#play([...steps, {type: 'answerReads'}, {type: 'apply'}]);
+		} finally {
+			chat.screen.close();
+		}
+
+		expect(chat.log.flatMap(message => this.#leaksIn(message))).toEqual([]);
+	}
+
+	#leaksIn(message: ChatMessage): readonly string[] {
+		const audience = this.#audienceOf(message);
+		return [...markersIn(message.text)].flatMap(marker => {
+			const {via, meantFor} = this.#origins.get(marker)!;
+			if (!meantFor[0]!.startsWith('@')) return [];
+			const kind = message.target?.reference?.kind ?? 'message';
+			this.#cover(`entered by ${via}`);
+			this.#cover(Buffer.byteLength(message.text) > maxTextBytes - 500 ? `long ${kind}` : kind);
+			if (/\d$/.test(roomOf(message))) this.#cover('sent to a new nick');
+			return meantFor.includes(audience) ? [] : [`text for ${meantFor[0]} reached ${audience} (${kind})`];
+		});
+	}
+
+	/** Names those who can read a message. The new owner of a nick is a stranger until the user chooses them. */
+	#audienceOf(message: ChatMessage): string {
+		const {readers, reference} = message.target ?? {};
+		if (readers === undefined) return roomOf(message);
+		for (const friend of friends) {
+			if (readers.includes(personOf(friend))) return `@${friend}`;
+			if (!readers.includes(personOf(successorOf(friend)))) continue;
+			const wasWarned = message.position > (this.#warnedAt.get(`@${friend}`) ?? message.position);
+			// A reply goes to the author of the message that the user has picked.
+			return wasWarned || reference ? `@${friend}` : `the ${successorOf(friend)}`;
+		}
+
+		return '@alice';
+	}
+
+	#onEffect(effect: OuterEffect): void {
+		if (effect.type === 'loadOriginal' && effect.command) this.#cover('waited for an original');
+		if (effect.type !== 'say') return;
+		const {pending} = this.#chat.store.getSnapshot();
+		if (pending.some(({state, text}) => state === 'failed' && text === effect.text)) this.#cover('resent');
+		if (!this.#namesRecipient) return;
+		for (const marker of markersIn(effect.text)) this.#origins.get(marker)!.meantFor.push(this.#conversation);
+	}
+
+	get #conversation(): string {
+		return firstNameOf(this.#chat.screen.state.conversation);
+	}
+
+	#newText(via: string, bytes = 0): string {
+		const marker = String.fromCodePoint(0x4e00 + this.#origins.size);
+		this.#origins.set(marker, {via, meantFor: [this.#conversation]});
+		// A word has 500 bytes. Letters of four bytes make long texts cheap to edit.
+		return marker + ` ${'𐐨'.repeat(124)}${marker}`.repeat(bytes / 500);
+	}
+
+	#dispatch(event: UiEvent): void {
+		const {screen} = this.#chat;
+		this.#namesRecipient = /^\s*\/msg /.test(current(screen.state).line.text);
+		screen.dispatch(event);
+		this.#namesRecipient = false;
+	}
+
+	async #play(steps: readonly Step[]): Promise<void> {
+		for (const step of steps) {
+			await this.#perform(step);
+			await setImmediate();
+		}
+	}
+
+	async #perform(step: Step): Promise<void> {
+		if (typeof step === 'string') {
+			for (const key of parseKeyScript(step)) {
+				const marked = 'text' in key ? {text: key.text.replace('%', () => this.#newText('type'))} : key;
+				this.#dispatch({type: 'key', key: marked});
+			}
+
+			return;
+		}
+
+		switch (step.type) {
+			case 'type':
+				return this.#dispatch({type: 'key', key: {text: this.#newText(step.type, step.bytes)}});
+			case 'paste':
+				return this.#dispatch({type: 'paste', text: this.#newText(step.type, step.bytes)});
+			case 'editor': {
+				const opened = await this.#openEditor();
+				const added = this.#newText(step.type, step.bytes);
+				await this.#play(step.meanwhile);
+				return opened && this.#dispatch({...opened, type: 'edited', text: opened.text + added});
+			}
+			case 'hold': {
+				const keys = parseKeyScript(`'${this.#newText(step.type)}' enter '...'`);
+				this.#dispatch({type: 'hold', events: keys.map((key): KeyboardEvent => ({type: 'key', key}))});
+				return this.#play([...step.meanwhile, step.answer]);
+			}
+			default:
+				return this.#receive(step);
+		}
+	}
+
+	async #openEditor(): Promise<ScreenInChat['editor']> {
+		this.#chat.editor = undefined;
+		await this.#perform('ctrl+x');
+		return this.#chat.editor;
+	}
+
+	async #receive(event: Incoming): Promise<void> {
+		const chat = this.#chat;
+		const ownerOf = (friend: Friend) => (this.#replaced.has(friend) ? successorOf(friend) : friend);
+		switch (event.type) {
+			case 'apply':
+				chat.applyRequests('alice');
+				chat.publishMessages();
+				await setImmediate();
+				return this.#noteWarnings();
+			case 'refuse':
+				return chat.refuseRequest('alice', 'the disk is full');
+			case 'answerReads':
+				return chat.answerReads();
+			// The store and the screen are throttled, so they lag behind the other events until time passes.
+			case 'tick':
+				return jest.advanceTimersByTime(400);
+			case 'flood':
+				for (let room = 0; room < 105; room++) chat.post('mallory', `#flood${room}`, '@alice');
+				chat.publishMessages();
+				jest.advanceTimersByTime(400);
+				if (chat.screen.state.conversations.length > 100) this.#cover('reached the conversation limit');
+				return;
+			case 'post':
+				chat.post(ownerOf(event.friend), event.room, 'hello, @alice');
+				return chat.publishMessages();
+			case 'rename':
+				return chat.rename(ownerOf(event.friend), `${event.friend}${++this.#renames}`);
+			case 'replace':
+				if (!this.#replaced.has(event.friend)) chat.replace(event.friend, successorOf(event.friend));
+				this.#replaced.add(event.friend);
+				return;
+			case 'readElsewhere':
+				return chat.store.setReadMarks([[event.room, chat.log.length, event.changes]]);
+		}
+	}
+
+	#noteWarnings(): void {
+		for (const {reason, target} of this.#chat.store.getSnapshot().pending) {
+			const name = firstNameOf(target?.room ?? '');
+			if (reason !== describeDenial('recipientChanged') || this.#warnedAt.has(name)) continue;
+			this.#warnedAt.set(name, this.#chat.log.length);
+			this.#cover('declined for a new owner');
+		}
+	}
+}
+
+const weighted = <Value>(...choices: ReadonlyArray<readonly [number, fc.Arbitrary<Value>]>) =>
+	fc.oneof(...choices.map(([weight, arbitrary]) => ({weight, arbitrary})));
+const oneOf = fc.constantFrom;
+
+const friend = oneOf(...friends);
+const changeOfName = fc.record({type: oneOf('rename', 'rename', 'replace'), friend});
+const incoming = weighted<Incoming>(
+	[60, fc.record({type: oneOf('apply', 'refuse', 'answerReads', 'tick')})],
+	[20, changeOfName],
+	[10, fc.record({type: oneOf('post'), friend, room: oneOf('@alice', '#main', '#ops')})],
+	[10, fc.record({type: oneOf('readElsewhere'), room: oneOf('@bob', '#ops'), changes: fc.nat(4)})],
+	[2, fc.record({type: oneOf('flood')})],
+);
+const position = fc.integer({min: 1, max: 8});
+const move = weighted<string>(
+	[4, oneOf('alt+1', 'alt+2', 'alt+3', 'alt+up', 'alt+down', 'ctrl+o')],
+	[2, oneOf('msg bob', 'msg carol', 'join #ops', 'part').map(command => `'/${command}' enter`)],
+	[1, position.map(number => `'/goto ${number}' enter`)],
+);
+const anyKey = oneOf(...new Set(bindings.flatMap(({keys}) => keys))).map(key => (key === ' ' ? "' '" : key));
+const interruptions = fc.array(weighted<Step>([4, incoming], [1, move], [1, anyKey]), {maxLength: 2});
+const bytes = weighted([5, oneOf(0)], [1, fc.integer({min: maxTextBytes, max: 3 * maxTextBytes})]);
+const meanwhile = fc.array(incoming, {maxLength: 2});
+const start = weighted<string>(
+	[3, oneOf('')],
+	[3, oneOf('shift+up r', 'shift+up up r', "'/edit' enter")],
+	[3, oneOf("'/me '", "'/topic '", "'/msg carol '", "' /me '", "ctrl+g 'me '")],
+	[2, fc.tuple(oneOf('reply', 'edit'), position).map(([name, number]) => `'/${name} ${number} '`)],
+);
+const text = weighted<Step>(
+	[4, fc.record({type: oneOf('type', 'paste'), bytes})],
+	[1, fc.record({type: oneOf('editor'), bytes, meanwhile: interruptions})],
+	[1, fc.record({type: oneOf('hold'), answer: oneOf('right enter', 'right right enter'), meanwhile})],
+);
+const end = weighted<string>(
+	[4, oneOf('enter')],
+	[1, oneOf('', 'enter right enter', 'escape', 'ctrl+c', 'ctrl+u')],
+);
+const recall = oneOf('', 'up', 'up up', 'down', 'ctrl+r enter', 'ctrl+y', 'ctrl+_', "'/resend'");
+/** Uniformly random keys would hardly ever send anything, so most steps come in the order of a real task. */
+const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
+	[6, fc.tuple(start, text, interruptions, end, interruptions)],
+	[3, fc.tuple(move, recall, oneOf('enter'))],
+	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter"))],
+	[1, fc.array(anyKey, {maxLength: 6})],
+	[1, fc.array(incoming, {maxLength: 4})],
+	[2, fc.tuple(fc.oneof(changeOfName, incoming), oneOf({type: 'tick'}))],
+);
+const scripts = fc
+	.array(task, {minLength: 1, maxLength: 16, size: 'max'})
+	.map((tasks): readonly Step[] => tasks.flat(2));
+
+/** Scripts that once leaked, or whose leak no other test would notice. */
+const counterexamples: ReadonlyArray<readonly Step[]> = [
+	['shift+up r', {type: 'paste', bytes: 2 * maxTextBytes}, 'enter'],
+	["'%' enter alt+1 up enter"],
+	["'%' enter alt+1 ctrl+r enter enter"],
+	["'%' ctrl+u alt+1 ctrl+y enter"],
+	["'/reply 1 %' enter alt+1"],
+	["'/goto 1' enter", {type: 'editor', bytes: 0, meanwhile: [{type: 'answerReads'}]}, 'enter'],
+	[{type: 'editor', bytes: 0, meanwhile: ['alt+1']}, 'enter'],
+	["'/goto 1' enter", {type: 'hold', answer: 'right enter', meanwhile: [{type: 'answerReads'}]}],
+	["'/goto 1' enter ctrl+g 'me %'", {type: 'answerReads'}, 'enter'],
+	[{type: 'rename', friend: 'bob'}, {type: 'tick'}, {type: 'replace', friend: 'bob'}, "'%' enter"],
+];
+
+test('text typed in a private conversation reaches nobody else', async () => {
+	jest.useFakeTimers({now: noon, doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate']});
+	onCleanup(() => void jest.useRealTimers());
+	const covered = new Set<string>();
+	await fc.assert(
+		fc.asyncProperty(scripts, steps => new Run(situation => covered.add(situation)).check(steps)),
+		{numRuns: 250, examples: counterexamples.map(steps => [steps])},
+	);
+	const situations = [
+		...['type', 'paste', 'editor', 'hold'].map(via => `entered by ${via}`),
+		'message',
+		'long message',
+		'reply',
+		'long reply',
+		'edit',
+		'resent',
+		'sent to a new nick',
+		'declined for a new owner',
+		'waited for an original',
+		'reached the conversation limit',
+	];
+	expect(situations.filter(each => !covered.has(each))).toEqual([]);
+});
