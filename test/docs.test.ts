@@ -147,11 +147,11 @@ describe('messages', () => {
 		expect(rows.filter(row => !messageTypes.includes(row))).toEqual([]);
 	});
 
-	test('docs/protocol.md names every event of the wire protocol', () => {
+	test('docs/protocol.md and docs/chat-protocol.md name every event of the wire protocol', () => {
 		const events = Object.keys({...clientEvents, ...serverEvents});
 		events.push(...matchesOf(/^ \* {3}(\w+) +\w+ -> /gm, textOf('source/replication/wire/peer-events.ts')));
 		expect(events).toEqual(expect.arrayContaining(['submit', 'storageLost']));
-		const protocol = textOf('docs/protocol.md');
+		const protocol = textOf('docs/protocol.md') + textOf('docs/chat-protocol.md');
 		expect([...new Set(events)].filter(name => !protocol.includes(`\`${name}\``))).toEqual([]);
 	});
 });

@@ -1,7 +1,7 @@
 import {execFileSync} from 'node:child_process';
 import {matchesGlob} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {filesIn, root, textOf} from './source-files.ts';
+import {filesIn, root} from './source-files.ts';
 import {nightlyPatterns, slowFiles} from './suites.ts';
 
 const testFiles = filesIn('test')
@@ -20,9 +20,4 @@ test('Jest runs every test file in exactly one suite', () => {
 test('every entry of a suite matches a test file', () => {
 	const isUnused = (pattern: string) => !testFiles.some(file => matchesGlob(file, pattern));
 	expect([...slowFiles, ...nightlyPatterns].filter(isUnused)).toEqual([]);
-});
-
-test('docs/testing.md lists the files of the slow suite, and no other', () => {
-	const rows = textOf('docs/testing.md').matchAll(/^\| `test\/([^`]+)` \| \S/gm);
-	expect(Array.from(rows, ([, file]) => file).sort()).toEqual([...slowFiles].sort());
 });

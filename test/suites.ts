@@ -9,7 +9,7 @@ export type Suite = 'fast' | 'slow' | 'nightly';
 
 /**
  * The searches for safety violations, and one run with real processes of each case of the assignment and of
- * each kind of component. docs/testing.md says what each file stands for.
+ * each kind of component.
  */
 export const slowFiles: readonly string[] = [
 	'demo/scenarios.test.ts',

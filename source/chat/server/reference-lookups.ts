@@ -16,7 +16,7 @@ type ReferenceLookupsOptions = {
 /**
  * Stamps replies and amendments with the facts about the message that they refer to, which it reads from the
  * chat log. It decides nothing: every request goes on to the log, whatever the lookup finds. See "References
- * between messages" in docs/protocol.md.
+ * between messages" in docs/chat-protocol.md.
  */
 export class ReferenceLookups {
 	readonly #options: ReferenceLookupsOptions;

@@ -35,7 +35,7 @@ type Grant = {readonly person: string} & (
 	| {readonly effect: 'redeem'; readonly invitation: NamedInvitation}
 );
 
-/** Decides whether a session may be opened, and with what effect. See "Nicks" in docs/protocol.md. */
+/** Decides whether a session may be opened, and with what effect. See "Nicks" in docs/chat-protocol.md. */
 export function authorize(opener: Opener, {asker, name, invitation, time}: Facts): Grant | Denial {
 	if (asker.kind === 'removed') return 'deviceRemoved';
 	const {person, hasNick} = asker;

@@ -35,7 +35,7 @@ export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: [
 /**
  * The part of the replicated state that maps devices to people. A person's id is the id of their first
  * device, so a device that is not in the table is a person of its own. See "People and their devices" in
- * docs/protocol.md.
+ * docs/chat-protocol.md.
  */
 export class DeviceTable {
 	readonly #entries = new Map<string, Entry>();

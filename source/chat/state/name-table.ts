@@ -14,7 +14,7 @@ export type NameTableState = {
 	readonly retired: readonly Name[];
 };
 
-/** The part of the replicated state that records who owns each name. See "Nicks" in docs/protocol.md. */
+/** The part of the replicated state that records who owns each name. See "Nicks" in docs/chat-protocol.md. */
 export class NameTable {
 	readonly #owned: Map<string, readonly Name[]>;
 	/** The owners and the retired names, by name key. */

@@ -29,7 +29,7 @@ export function toOriginal(message: ChatMessage): Original | null {
 
 /**
  * Part of the replicated state: decides which replies and amendments are allowed, and records their effects.
- * It stores positions, never texts. See "References between messages" in docs/protocol.md.
+ * It stores positions, never texts. See "References between messages" in docs/chat-protocol.md.
  */
 export class References {
 	/** The positions of each message's edits, oldest first. */
