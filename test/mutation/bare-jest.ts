@@ -34,7 +34,10 @@ export const jest = {
 			mockImplementation: (run: (...args: unknown[]) => unknown) => mock.mockImplementation(run),
 			mockRestore: () => mock.restore(),
 			get mock() {
-				return {results: mock.calls.map(({result}) => ({value: result}))};
+				return {
+					calls: mock.calls.map(call => call.arguments),
+					results: mock.calls.map(({result}) => ({value: result})),
+				};
 			},
 		};
 	},

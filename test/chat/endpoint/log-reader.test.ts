@@ -126,8 +126,9 @@ describe('LogReader', () => {
 		"does the same work for %j whatever other people's private messages say",
 		async filter => {
 			const observe = async (text: string) => {
-				const lastEditOf = jest.fn((position: number) => (position === 5 ? 250 : undefined));
-				await start({handlers: {lastEditOf}});
+				const handlers = {lastEditOf: (position: number) => (position === 5 ? 250 : undefined)};
+				const lastEditOf = jest.spyOn(handlers, 'lastEditOf');
+				await start({handlers});
 				const {log} = fixture;
 				log.write(300);
 				log.write(1, 'a public pin4');
