@@ -77,6 +77,13 @@ test('packages are installed from the registry that the user has configured', ()
 	expect(textOf('.npmrc')).not.toMatch(/registry\s*=|https?:/);
 });
 
+test('the program refers to no document or example, because the executable comes without them', () => {
+	const sources = filesIn('source', 'cli', 'web').filter(path => /\.(?:tsx?|js|html)$/.test(path));
+	const lines = sources.flatMap(path => textOf(path).split('\n'));
+	const code = lines.filter(line => !/^\s*(?:\/\/|\/?\*)/.test(line));
+	expect(code.filter(line => /\b(?:docs|examples)\/|\.md\b|\bREADME\b/.test(line))).toEqual([]);
+});
+
 test('docs/README.md links to every document', () => {
 	const index = textOf('docs/README.md');
 	const names = filesIn('docs').filter(path => path.endsWith('.md') && path !== 'docs/README.md');

@@ -51,7 +51,12 @@ export const commands = {
 			['paxos-chat irc', 'then connect an IRC client to 127.0.0.1 and join #main'],
 			['paxos-chat irc --listen 0.0.0.0:6697', 'for a team, with TLS and a password per person'],
 		],
-		notes: ['Runs until Ctrl+C. Without a password, any user of this machine can chat in your name.'],
+		notes: [
+			'Runs until Ctrl+C. Without a password, any user of this machine can chat in your name.',
+			'On an address other than loopback, clients need TLS, and send a password with SASL PLAIN or as the',
+			'server password. It is the line in ~/.local/share/paxos-chat/chats/NAME/identity, or else in',
+			'~/.local/share/paxos-chat/identity. Newcomers use the short password that `invite` prints.',
+		],
 		run: async (_, flags) => (await import('../commands/irc.ts')).irc(flags),
 	},
 	web: {

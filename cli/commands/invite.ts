@@ -57,7 +57,7 @@ export function explainJoining({replicas}: ClusterConfig): void {
 		'to use it, run `paxos-chat join` in a terminal and paste the line; after that, `paxos-chat` opens the chat',
 	);
 	log(
-		'for a machine without paxos-chat, also send the single executable for its system (see docs/installing.md); it needs nothing else, and runs from its folder as `./paxos-chat`',
+		'for a machine without paxos-chat, also send the single executable for its system, which `npm run executable` builds in a checkout; it needs nothing else, and runs from its folder as `./paxos-chat`',
 	);
 	if (replicas.every(({host}) => isLoopback(host)))
 		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');

@@ -10,6 +10,7 @@ import {
 import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
+import {programName} from '../../source/common/program-name.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {DevicesFile} from '../../source/irc/devices.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
@@ -45,7 +46,7 @@ export async function irc(flags: Flags): Promise<number> {
 	try {
 		const chosenPort = await gateway.listen(host, port);
 		const security = certificate
-			? 'with TLS and a password (see docs/irc.md)'
+			? `with TLS and a password (see ${programName} irc --help)`
 			: 'without TLS and without a password';
 		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; press Ctrl+C to stop`);
 		if (certificate) {

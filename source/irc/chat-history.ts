@@ -59,7 +59,8 @@ export async function answerChatHistory(
 	const command = name.toUpperCase();
 	const fail = (code: string, details: string) =>
 		connection.send(`FAIL CHATHISTORY ${code} ${command || '*'} ${details}`);
-	const invalid = () => fail('INVALID_PARAMS', ':invalid subcommand or parameters; see docs/irc.md');
+	const invalid = () =>
+		fail('INVALID_PARAMS', ':invalid subcommand or parameters; try CHATHISTORY LATEST #main * 50');
 	const target = command === 'TARGETS' ? '*' : (parameters.shift() ?? '');
 	const limit = parseLimit(parameters.pop() ?? '');
 	if (limit === undefined) return invalid();

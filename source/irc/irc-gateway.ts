@@ -84,7 +84,7 @@ const explainAfterMs = 2000;
 
 const accessLost = 'you no longer have access to this chat';
 const ambiguous =
-	'another of your clients is indistinguishable from this one: give each a device name, or one may miss messages after reconnecting (docs/irc.md, Multiple devices)';
+	'another of your clients is indistinguishable from this one: give each a device name in its username, as in alice@laptop, or one may miss messages after reconnecting';
 
 /**
  * An IRC server that bridges IRC clients to the cluster, multiplexing them over one connection to a replica.
