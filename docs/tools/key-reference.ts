@@ -5,21 +5,22 @@ import {commandOf, exampleOf, slashNames, usageOf} from '../../source/screen/sla
 import {plainBindings} from '../../source/screen/update/keys.ts';
 import {overlayBindings} from '../../source/screen/update/overlay-keys.ts';
 
-const titles: Readonly<Record<KeyScope, string>> = {
+/** The heading of each scope's table, or null for the lists and dialogs, which one sentence covers. */
+const titles: Readonly<Record<KeyScope, string | null>> = {
 	line: 'Input line',
 	message: 'While a message is selected',
-	popup: 'Completion popup',
+	popup: null,
 	panes: 'Outside the chat',
 	monitor: 'Monitor',
 	log: 'Log',
 	events: 'Events',
 	batch: 'Load test',
 	anywhere: 'Everywhere',
-	dialog: 'Confirmation dialogs',
-	held: 'When several lines arrive at once',
-	menu: 'Command list',
+	dialog: null,
+	held: null,
+	menu: null,
 	search: 'Search results',
-	history: 'Searching the input history',
+	history: null,
 };
 /** Qualifiers for command shortcuts that do not work everywhere. */
 const scopes: Readonly<Partial<Record<string, string>>> = {
@@ -36,7 +37,9 @@ export function keyReference(): string {
 		const lines = rows.map(
 			row => `| ${formatKeys(row.keys).map(inlineCode).join(' ')} | ${row.description} |`,
 		);
-		return lines.length === 0 ? '' : `### ${title}\n\n| keys | action |\n|---|---|\n${lines.join('\n')}\n`;
+		return title === null || lines.length === 0
+			? ''
+			: `### ${title}\n\n| keys | action |\n|---|---|\n${lines.join('\n')}\n`;
 	});
 	const commands = slashNames.map(name => {
 		const {description, needsConfirmation, asksUnless, keys = {}, aliases = []} = commandOf(name);
@@ -47,7 +50,8 @@ export function keyReference(): string {
 		const unless = asksUnless === undefined ? '' : `, unless ${asksUnless}`;
 		const also =
 			aliases.length === 0 ? '' : `; also ${aliases.map(alias => inlineCode(`/${alias}`)).join(' ')}`;
-		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ` (asks first${unless})` : ''}${also} | ${inlineCode(exampleOf(name))} |`;
+		const example = exampleOf(name) === usageOf(name) ? '' : inlineCode(exampleOf(name));
+		return `| ${inlineCode(usageOf(name))} | ${shownKeys.join(', ')} | ${description}${needsConfirmation ? ` (asks first${unless})` : ''}${also} | ${example} |`;
 	});
 	const settings = settingNames.map(name => {
 		const setting = settingOf(name);
@@ -59,8 +63,7 @@ export function keyReference(): string {
 			'outside the chat. `Ctrl+G` opens a searchable list of all commands and keys.\n',
 		'## Commands\n',
 		'Any unambiguous prefix works, as in `/j dev`. A trailing `!`, as in `/kill r1!`, skips the confirmation unless the chat\n' +
-			'would lose its majority. The keys for faults and repairs, including `R` and `H`, always ask. To send a message that\n' +
-			'starts with a slash, type `//text`.\n',
+			'would lose its majority. The keys for faults and repairs, including `R` and `H`, always ask.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
 		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',
@@ -69,6 +72,7 @@ export function keyReference(): string {
 			'needs `set -g allow-passthrough on` and `set -g focus-events on`, and does not work with foot. In any terminal,\n' +
 			'a [notifier](chatting.md#mentions-and-notifications) can show them instead.\n',
 		'## Keys\n',
+		'In lists and dialogs, the arrow keys select, `Enter` accepts and `Esc` cancels.\n',
 		...keys.filter(text => text !== ''),
 	].join('\n');
 }
