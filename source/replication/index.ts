@@ -3,7 +3,7 @@
  * checkpoints. Applications import only this file. See README.md beside it.
  */
 
-export {decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
+export {checksummedChunks, decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
 export {isLocked, lockDirectory, lockName, waitForLock, withLock} from './disk/directory-lock.ts';
 export {
 	type Disk,

@@ -1027,8 +1027,8 @@ const storageMutants: readonly Mutant[] = [
 	...mutantsOf('source/replication/disk/checksummed-json.ts', [
 		'the checksum of a JSON file is not verified',
 		'test replication/journal/journal-lengths',
-		"hash('sha256', text) === checksum ?",
-		'checksum ?',
+		'!line.endsWith(endOfLine(checksum))',
+		'!line.includes(\'"checksum":\')',
 	]),
 	...mutantsOf(
 		'source/replication/replica/linearizable-reads.ts',

@@ -141,8 +141,9 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 				}
 
 				if (lines !== slot.lines) await file.write(lines, 0, lines.length, end.bytes);
+				const start = end;
 				end = {...slot.end, hash: nextHash(end.hash, lines)};
-				addMark(marks, end);
+				addMark(marks, end, start);
 			}
 		}
 
@@ -315,8 +316,9 @@ async function copyLogs(
 		if (!decoded)
 			end = {damage: `slot ${slot} has a line that this version cannot read`, slot: chat.end.slot};
 		if (!decoded || rest.bytes !== chat.end.bytes + lines.length) return false;
+		const start = chat.end;
 		chat.replay(decoded, {slot, hash, ...rest});
-		addMark(marks, chat.end);
+		addMark(marks, chat.end, start);
 		output.add(lines);
 		return true;
 	};

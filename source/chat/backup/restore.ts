@@ -199,7 +199,7 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 		hash: nextHash(end.hash, text),
 	});
 	const nextMarks = [...marks];
-	addMark(nextMarks, chat.end);
+	addMark(nextMarks, chat.end, end);
 	return {state: chat.state(), marks: nextMarks};
 }
 

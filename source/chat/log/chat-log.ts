@@ -26,8 +26,13 @@ const markBytes = 65_536;
 /** Number of log sections verified per scrub step. Together they are about the size of one disk read. */
 const marksPerCheck = 4;
 
-/** Adds a slot's end to the log's sparse index, if it is at least `markBytes` past the last index entry. */
-export function addMark(marks: LogPoint[], end: LogPoint): void {
+/**
+ * Adds a slot's end to the log's sparse index, if it is at least `markBytes` past the last index entry. Given
+ * its `start`, a long slot without messages, such as a state, gets a section of its own that readers can skip.
+ */
+export function addMark(marks: LogPoint[], end: LogPoint, start = end): void {
+	const isSkippable = end.position === start.position && end.bytes >= start.bytes + markBytes;
+	if (isSkippable && start.bytes > marks.at(-1)!.bytes) marks.push(start);
 	if (end.bytes >= marks.at(-1)!.bytes + markBytes) marks.push(end);
 }
 
@@ -161,6 +166,8 @@ export class ChatLog {
 		let end = after;
 		let size = 0;
 		for (let mark = this.#lastMark(({position}) => position <= after); ; mark++) {
+			const hasNoMessages = this.#marks[mark + 1]?.position === end;
+			if (hasNoMessages) continue;
 			for (const slot of await this.#readFrom(mark)) {
 				// Skip slots without messages: the state that `restore` appends can take a second to decode.
 				if (slot.end.position <= end) continue;

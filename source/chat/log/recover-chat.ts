@@ -91,8 +91,8 @@ async function replayLog(
 	const onProgress = logProgress(`is reading ${path}`, log);
 	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {
 		for (const slot of slots) {
+			addMark(marks, slot.end, chat.end);
 			chat.replay(linesOf(path, slot), slot.end);
-			addMark(marks, slot.end);
 		}
 
 		onProgress(chat.end.bytes / start.bytes);

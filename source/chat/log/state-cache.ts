@@ -1,5 +1,6 @@
 import type {Disk, LogPoint} from '../../replication/index.ts';
-import {decodeChecksummed, encodeChecksummed, writeAtomically} from '../../replication/index.ts';
+import {checksummedChunks, decodeChecksummed, writeAtomically} from '../../replication/index.ts';
+import {noReferences} from '../state/references.ts';
 import type {StateSnapshot} from '../state/replicated-state.ts';
 import {decodeState, encodeState} from '../state/state-codec.ts';
 
@@ -17,8 +18,8 @@ export async function writeStateCache(
 	{state: {end, ...content}, marks}: StateCache,
 	disk: Disk,
 ): Promise<void> {
-	const text = encodeChecksummed({format, end, marks: marks.map(toRow), state: encodeState(content)});
-	await writeAtomically(path, text, disk);
+	const chunks = checksummedChunks({format, end, marks: marks.map(toRow), state: encodeState(content)});
+	await writeAtomically(path, chunks, disk);
 }
 
 /** Reads the state cache. Returns undefined if it is missing, damaged or in a different format. */
@@ -26,10 +27,17 @@ export async function readStateCache(path: string, disk: Disk): Promise<StateCac
 	const {format: written, ...data} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
 	if (written !== format) return undefined;
 	// The checksum matched, so the data was written by a replica and can be trusted.
-	const {end, marks, state: encoded} = data as {end: LogPoint; marks: readonly Row[]; state: unknown};
-	const state = decodeState(encoded);
-	return state && {state: {...state, end}, marks: marks.map(fromRow)};
+	const {end, marks, state: encoded} = data as Content;
+	// The references need no conversion, and the schema's copy of them can take 50 MB.
+	const state = decodeState({...encoded, references: noReferences});
+	return state && {state: {...state, references: encoded.references, end}, marks: marks.map(fromRow)};
 }
+
+type Content = {
+	readonly end: LogPoint;
+	readonly marks: readonly Row[];
+	readonly state: ReturnType<typeof encodeState>;
+};
 
 type Row = readonly [slot: number, position: number, bytes: number, hash: string];
 const toRow = ({slot, position, bytes, hash: chain}: LogPoint): Row => [slot, position, bytes, chain];

@@ -133,13 +133,12 @@ export class References {
 		if (reference.kind === 'react') {
 			const {emoji, undoes} = reference;
 			const others = (this.#reactions.get(original) ?? []).filter(each => each.position !== undoes);
-			this.#setReactions(
-				original,
-				undoes === undefined ? [...others, {position, nick, emoji, person}] : others,
-			);
+			const added = undoes === undefined ? [{position, nick, emoji, person}] : [];
+			// Unlike a spread, `concat` reserves no room for more elements, which would double the memory used.
+			this.#setReactions(original, others.concat(added));
 			while (this.#reactionCount > maxReactions) this.#setReactions(this.#reactions.keys().next().value!, []);
 		} else if (reference.kind === 'edit')
-			this.#edits.set(original, [...(this.#edits.get(original) ?? []), position]);
+			this.#edits.set(original, (this.#edits.get(original) ?? []).concat(position));
 		else if (reference.kind === 'delete') this.erase(original);
 	}
 

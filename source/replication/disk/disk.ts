@@ -129,23 +129,33 @@ export async function writeAll(
 	}
 }
 
+/** The content of a file, either whole or as chunks that are produced while it is being written. */
+type FileContent = string | Buffer | Generator<string>;
+
 /** Replaces a file atomically: after a crash it has either the old or the new content. Its mode is 0600. */
 export async function writeAtomically(
 	path: string,
-	text: string | Buffer,
+	content: FileContent,
 	files: FileOperations,
 ): Promise<void> {
 	const temporary = `${path}.new`;
-	await writeDurably(temporary, text, files);
+	await writeDurably(temporary, content, files);
 	await files.rename(temporary, path);
 	await files.syncDirectory(dirname(path));
 }
 
 /** Writes and syncs a file with mode 0600. Its name is durable only after `syncDirectory`. */
-async function writeDurably(path: string, content: string | Buffer, files: FileOperations): Promise<void> {
+async function writeDurably(path: string, content: FileContent, files: FileOperations): Promise<void> {
 	const fd = await files.create(path);
 	try {
-		await writeAll(files, fd, Buffer.from(content), 0);
+		const chunks = typeof content === 'string' || Buffer.isBuffer(content) ? [content] : content;
+		let position = 0;
+		for (const chunk of chunks) {
+			const bytes = Buffer.from(chunk);
+			await writeAll(files, fd, bytes, position);
+			position += bytes.length;
+		}
+
 		await files.fsync(fd);
 	} finally {
 		await files.close(fd);

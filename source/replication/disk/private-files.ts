@@ -20,7 +20,9 @@ export const readPrivateFile = (path: string): Promise<{text: string; isPrivate:
 	unlessMissing(
 		withRegularFile(path, 'read', async file => {
 			const {mode} = await file.stat();
-			return {text: await file.readFile('utf8'), isPrivate: !hasFileModes || (mode & worldMask) === 0};
+			// With an encoding, `readFile` returns a string in parts, which V8 copies again at its first use.
+			const text = (await file.readFile()).toString();
+			return {text, isPrivate: !hasFileModes || (mode & worldMask) === 0};
 		}),
 	);
 

@@ -37,7 +37,13 @@ import {Journal} from '../../../source/replication/journal/journal.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
-import {createSampleReplica, openJournalLengths, replicas, startStorage} from '../log/sample-replica.ts';
+import {
+	createSampleReplica,
+	openJournalLengths,
+	replicas,
+	sampleValue,
+	startStorage,
+} from '../log/sample-replica.ts';
 
 let parent: string;
 let source: string;
@@ -71,6 +77,22 @@ async function expectSnapshot(data: string) {
 }
 
 const whole = {gaps: [], isDamaged: false, absentReplicas: []};
+
+test('reads the messages of a restored log without reading its long state line', async () => {
+	const requests = Array.from(
+		{length: 2000},
+		(_, index): Request => ({type: 'openSession', client: `client${index}`, nonce: '', nick: 'bob'}),
+	);
+	const decide = (slot: number) =>
+		slot === 7 ? {at: 0, requests: [...sampleValue(slot).requests, ...requests]} : sampleValue(slot);
+	const {chat} = await createSampleReplica(source, 0, 10, [], false, {decide, sessions: cluster.sessions});
+	await restoreFrom(source);
+	await expectSnapshot(target);
+	await startStorage(target, 0, async ({chatLog}) => {
+		writeFileSync(join(target, 'replica-0/chat.log'), copyOf(target));
+		expect((await chatLog.read(0, 100)).messages).toHaveLength(chat.position);
+	});
+});
 
 test('gives every new replica the longest log and the same state', async () => {
 	const {chat} = await createSampleReplica(source, 0, 30, [12]);
