@@ -62,6 +62,10 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 	if (connectedTo === null || serviceState === null)
 		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
 	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} is not responding; trying others`];
+	const online = ['online', `online via r${connectedTo}`] as const;
+	const isServing = serviceState.hasQuorum && !isStallPersistent;
+	// Fast path: this runs on every tick, and a process may have hundreds of clients.
+	if (isServing && !isDelayed && serviceState.fullDisks.length === 0) return online;
 	const others = cluster.replicas.map(({id}) => id).filter(id => id !== connectedTo);
 	// The attempts are current only while the client is looking for a replica with a quorum.
 	const known = others.map(id => factsOf(id, serviceState.hasQuorum ? undefined : attempts.get(id)));
@@ -70,7 +74,7 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 		[own, ...known].sort((one, other) => one.id - other.id),
 		cluster.f,
 	);
-	const mayPass = serviceState.hasQuorum && outage?.code !== 'fullDisk' && !isStallPersistent;
+	const mayPass = isServing && outage?.code !== 'fullDisk';
 	if (outage && !mayPass)
 		return [
 			...stateDuring(
@@ -84,7 +88,7 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 	if (slowDisk && isDelayed) return ['waiting', describeOutage(slowDisk), slowDisk];
 	const lag = warnings.find(({code}) => code === 'catchingUp');
 	if (lag && isStallPersistent) return ['waiting', `waiting: ${describeWarning(lag)}`, lag];
-	return ['online', `online via r${connectedTo}`];
+	return online;
 }
 
 function stateDuring(
