@@ -23,9 +23,9 @@ const pauseReading = (socket: WebSocket) =>
 const random = () => Math.random().toString(36).slice(2, 10);
 
 /** Opens a session for the client with this index, and returns a function that sends messages in it. */
-async function openSession(socket: WebSocket, index: number) {
+async function openSession(socket: WebSocket, index: number, nick: string) {
 	emit(socket, 'attachSessions', {secrets: [newNonce()]});
-	const request = {client: '', nick: random()};
+	const request = {client: '', nick};
 	emit(socket, 'submit', [
 		encodeRequest(index, {...request, type: 'openSession', nonce: newNonce(), claimsName: true}),
 	]);
@@ -79,7 +79,9 @@ const attacks: Readonly<Record<string, Attack>> = {
 		connections: 10,
 		async run(endpoints) {
 			const socket = await join(endpoints);
-			for (let index = 0; isOpen(socket); index++) (await openSession(socket, index))('x', 8);
+			// A person has one nick, so sessions under other nicks would be denied.
+			const nick = random();
+			for (let index = 0; isOpen(socket); index++) (await openSession(socket, index, nick))('x', 8);
 		},
 	},
 	presence: {
@@ -107,7 +109,7 @@ const attacks: Readonly<Record<string, Attack>> = {
 		connections: 10,
 		async run(endpoints) {
 			const socket = await join(endpoints);
-			const write = await openSession(socket, 0);
+			const write = await openSession(socket, 0, random());
 			for (; isOpen(socket); await pause(100)) write('x'.repeat(4096), 10);
 		},
 	},
