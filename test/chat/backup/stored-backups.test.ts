@@ -1,4 +1,4 @@
-/** Restores the backups in this folder, which have the formats of releases. Their READMEs list the contents. */
+/** Restores the backups in this folder, whose formats must stay readable. Their READMEs list the contents. */
 import {
 	chmodSync,
 	cpSync,
@@ -20,6 +20,7 @@ import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
+import {latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
@@ -72,7 +73,14 @@ async function startFrom(source: string) {
 const linesOf = (messages: readonly ChatMessage[]) =>
 	messages.map(each => `${each.nick}: ${annotatedText(each)}`);
 
-describe('a backup of log version 18', () => {
+test('a backup of the latest log version passes `verify`, except for its omitted secret', async () => {
+	expect(await verifyStorage(copyBackup(`backup-${latestLogVersion}`))).toMatchObject({
+		replicas: [{ok: true}],
+		problems: [expect.stringContaining('secret is missing')],
+	});
+});
+
+describe.each([18, 19])('a backup of log version %i', version => {
 	const conversation = [
 		'alice: for your eyes only',
 		'bob: nobody else will see it',
@@ -80,7 +88,7 @@ describe('a backup of log version 18', () => {
 	];
 
 	test('keeps its people, their private conversation and their rights to their messages', async () => {
-		const {restored, connect} = await startFrom(copyBackup('backup-18'));
+		const {restored, connect} = await startFrom(copyBackup(`backup-${version}`));
 		expect(restored).toMatchObject({messages: 14, members: ['alice', 'carol', 'robert (2 devices)']});
 		const [alice, bob, carol] = [
 			await connect('alice'),
