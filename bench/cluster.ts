@@ -1,10 +1,11 @@
-import {readdirSync, readFileSync, rmSync} from 'node:fs';
+import {rmSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import type {ClusterConfig} from '../source/chat/cluster.ts';
 import {readConfig} from '../source/chat/config.ts';
 import {runningReplicas} from '../source/chat/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {TestDirectory} from '../test/cli/test-process.ts';
+import {cpuMsOf, peakMemoryOf} from './process-usage.ts';
 
 /** A cluster of replica processes that runs the built program on this machine's real disk. */
 export class BenchCluster extends TestDirectory {
@@ -40,23 +41,19 @@ export class BenchCluster extends TestDirectory {
 		return readConfig(this.configPath);
 	}
 
+	/** Resolves with the process ids of the running replicas, in the order of their replica ids. */
+	async pids(): Promise<readonly number[]> {
+		return (await this.#running()).map(({pid}) => pid);
+	}
+
 	/** Resolves with the peak resident memory of each replica, in MB. */
 	async peakMemory(): Promise<readonly number[]> {
-		return (await this.#running()).map(({pid}) => {
-			const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-			return Math.round(Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1000);
-		});
+		return (await this.pids()).map(peakMemoryOf);
 	}
 
 	/** Resolves with the CPU time that each replica has used so far, over all its threads, in milliseconds. */
 	async cpuMs(): Promise<readonly number[]> {
-		return (await this.#running()).map(({pid}) =>
-			readdirSync(`/proc/${pid}/task`).reduce(
-				(sum, task) =>
-					sum + Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'), 10) / 1e6,
-				0,
-			),
-		);
+		return (await this.pids()).map(cpuMsOf);
 	}
 
 	/** Kills a replica with SIGKILL. Resolves with false if it is not running. */

@@ -7,6 +7,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
+import {quantile} from './statistics.ts';
 
 /**
  * Benchmark of the TUI in a 120x36 pseudo terminal with three real replicas. Measures the time to the first
@@ -163,9 +164,4 @@ async function measureCpuPercent(screen: TestTerminal, seconds: number): Promise
 
 async function readHeapMegabytes(): Promise<readonly number[]> {
 	return (await readFile(heapFile, 'utf8')).trim().split('\n').map(Number);
-}
-
-function quantile(values: readonly number[], share: number): number {
-	const sorted = values.toSorted((one, other) => one - other);
-	return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? Number.NaN;
 }

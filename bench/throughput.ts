@@ -1,134 +1,121 @@
-import {spawn} from 'node:child_process';
 import {existsSync} from 'node:fs';
 import {cpus} from 'node:os';
 import {resolve} from 'node:path';
-import {text} from 'node:stream/consumers';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {parseArgs} from 'node:util';
 import {runScenario} from '../source/demo/harness/runner.ts';
 import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {failover} from '../source/demo/scenarios/failover.ts';
-import type {LoadReport} from '../source/load/running-load.ts';
 import {farBehind} from '../test/soak/scenarios/far-behind.ts';
 import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
+import {type ClusterShape, type Contender, launchCheckout, launchFloor} from './contenders.ts';
+import {peakMemoryOf} from './process-usage.ts';
+import {mean, quantile} from './statistics.ts';
+import type {Load, RunResult} from './timed-run.ts';
 
 /**
- * Throughput benchmark on this machine, with durable writes, 100-byte messages, one subscriber, and three
- * replicas without TLS unless the row says otherwise. Each row shows the run with the median throughput.
- * `peak MB` is the highest resident memory of any replica since its cluster started. Results are noisy, so
- * compare only ratios within one invocation.
- *
- * `--against FOLDER` also measures another built checkout, alternating with this one. Each uses its own
- * clients.
- * `--load NAME` measures only that row. Both flags may be repeated.
- * `--rounds N` sets the number of runs per row.
+ * Throughput benchmark of this checkout and the floor, in alternating runs. README.md in this folder
+ * explains the flags and the columns.
  */
 const {values: flags} = parseArgs({
 	options: {
 		against: {type: 'string', multiple: true, default: []},
 		load: {type: 'string', multiple: true},
-		rounds: {type: 'string'},
+		rounds: {type: 'string', default: '3'},
+		seconds: {type: 'string', default: '4'},
+		'warm-up': {type: 'string', default: '24'},
 	},
 });
-const rounds = Number(flags.rounds ?? (flags.against.length > 0 ? 7 : 3));
+const rounds = positiveInteger('rounds');
+const runSeconds = positiveInteger('seconds');
+const warmUpSeconds = positiveInteger('warm-up');
 const idleMinutes = 6;
 
-/** The settings in cluster.json of each cluster that is measured. */
-const clusters = {plain: {}, five: {f: 2}, tls: {tls: true}};
-type ClusterName = keyof typeof clusters;
+const plain: ClusterShape = {f: 1};
+const five: ClusterShape = {f: 2};
+const tls: ClusterShape = {f: 1, tls: true};
 
-type Load = {
-	readonly messages: number;
-	readonly clients: number;
-	readonly sessionsPerConnection: number;
-	/** The cluster on which this load runs. Default: `plain`. */
-	readonly cluster?: ClusterName;
-};
+const loadOf = (clients: number, sockets = clients): Load => ({
+	clients,
+	sessionsPerConnection: clients / sockets,
+});
 
 /**
  * The result rows, each named after its number of clients, its number of sockets if they are shared, and its
  * cluster.
  */
-const loads = new Map<string, Load>([
-	['1', {messages: 2000, clients: 1, sessionsPerConnection: 1}],
-	['16', {messages: 20_000, clients: 16, sessionsPerConnection: 1}],
-	['64', {messages: 40_000, clients: 64, sessionsPerConnection: 1}],
-	['256', {messages: 60_000, clients: 256, sessionsPerConnection: 1}],
-	['1024', {messages: 60_000, clients: 1024, sessionsPerConnection: 1}],
-	['256/4', {messages: 200_000, clients: 256, sessionsPerConnection: 64}],
-	['1024/4', {messages: 400_000, clients: 1024, sessionsPerConnection: 256}],
-	['1-five', {messages: 2000, clients: 1, sessionsPerConnection: 1, cluster: 'five'}],
-	['64-five', {messages: 40_000, clients: 64, sessionsPerConnection: 1, cluster: 'five'}],
-	['1-tls', {messages: 2000, clients: 1, sessionsPerConnection: 1, cluster: 'tls'}],
-	['64-tls', {messages: 40_000, clients: 64, sessionsPerConnection: 1, cluster: 'tls'}],
+const loads = new Map([
+	['1', {load: loadOf(1), shape: plain}],
+	['16', {load: loadOf(16), shape: plain}],
+	['64', {load: loadOf(64), shape: plain}],
+	['256', {load: loadOf(256), shape: plain}],
+	['1024', {load: loadOf(1024), shape: plain}],
+	['256/4', {load: loadOf(256, 4), shape: plain}],
+	['1024/4', {load: loadOf(1024, 4), shape: plain}],
+	['1-five', {load: loadOf(1), shape: five}],
+	['64-five', {load: loadOf(64), shape: five}],
+	['1-tls', {load: loadOf(1), shape: tls}],
+	['64-tls', {load: loadOf(64), shape: tls}],
 ]);
 
-/** The client scripts, relative to a checkout. */
-const scripts = {load: 'bench/load-process.ts', subscriber: 'bench/subscriber-process.ts'};
-
-/** Starts the cluster and the subscriber of a checkout. */
-async function launch(checkout: string, clusterName: ClusterName) {
-	const cluster = await BenchCluster.launch(clusters[clusterName], {checkout});
-	const {configPath} = cluster;
-	const start = (name: keyof typeof scripts, argument: string) =>
-		spawn(process.execPath, [resolve(checkout, scripts[name]), argument], {
-			stdio: ['ignore', 'pipe', 'inherit'],
-			env: {...process.env, NODE_ENV: 'production'},
-		});
-	const subscriber = start('subscriber', configPath);
-	return {
-		checkout,
-		measure: async ({cluster: _, ...load}: Load): Promise<LoadReport> =>
-			JSON.parse(await text(start('load', JSON.stringify({configPath, ...load})).stdout)),
-		peakMemory: async () => Math.max(...(await cluster.peakMemory())),
-		async stop() {
-			subscriber.kill();
-			await cluster.cleanUp();
-		},
-	};
+/** Divides the throughput in the second half of the measured time by that in the first. */
+function driftOf(runs: readonly RunResult[]): number {
+	const halves = runs.flatMap(run => run.halves);
+	return mean(halves.slice(runs.length)) / mean(halves.slice(0, runs.length));
 }
-type Version = Awaited<ReturnType<typeof launch>>;
 
-async function measureLoad(name: string, versions: readonly Version[]): Promise<void> {
-	const series = versions.map(version => ({...version, reports: [] as LoadReport[]}));
+/** Formats the median and the range of the throughput ratios, each taken within one round. */
+function formatRatio(own: readonly RunResult[], other: readonly RunResult[]): string {
+	const ratios = own.map(({throughput}, round) => throughput / other[round]!.throughput);
+	return `${format(quantile(ratios, 0.5))} (${format(Math.min(...ratios))} to ${format(Math.max(...ratios))})`;
+}
+
+async function measureLoad(row: string, contenders: readonly Contender[]): Promise<void> {
+	const series = contenders.map(contender => ({...contender, runs: [] as RunResult[]}));
 	for (let round = 0; round < rounds; round++)
-		for (const {measure, reports} of round % 2 === 0 ? series : series.toReversed())
-			reports.push(await measure(loads.get(name)!));
-	const own = series[0]!.reports;
-	for (const {checkout, peakMemory, reports} of series) {
-		const {throughput, latencyMs} = reports.toSorted((a, b) => a.throughput - b.throughput)[rounds >> 1]!;
-		const changes = reports.reduce((sum, {viewChanges}) => sum + viewChanges, 0);
-		const cells = [
-			Math.round(throughput),
-			format(latencyMs.p50),
-			format(latencyMs.p99),
-			changes,
-			await peakMemory(),
-		];
-		const ratios = reports.map((other, at) => own[at]!.throughput / other.throughput).sort((a, b) => a - b);
-		const ratio = `${format(ratios[rounds >> 1])} (${format(ratios[0])} to ${format(ratios.at(-1))})`;
-		if (reports === own) printRow(name, ...cells);
-		else printRow(`  ${checkout}`, ...cells, `   this checkout is ${ratio} times as fast`);
+		for (const {run, runs} of round % 2 === 0 ? series : series.toReversed())
+			runs.push(await run(loads.get(row)!.load, runSeconds));
+	const own = series[0]!.runs;
+	for (const {name, pids, runs} of series) {
+		const median = (figureOf: (run: RunResult) => number) => quantile(runs.map(figureOf), 0.5);
+		printRow(
+			`${row.padEnd(8)}${name}`,
+			Math.round(median(run => run.throughput)),
+			format(median(run => run.latencyMs.p50)),
+			format(median(run => run.latencyMs.p99)),
+			median(run => run.cpuMicroseconds.client).toFixed(1),
+			median(run => run.cpuMicroseconds.leader).toFixed(1),
+			median(run => run.cpuMicroseconds.follower).toFixed(1),
+			format(driftOf(runs)),
+			Math.max(...pids.map(peakMemoryOf)),
+			runs === own ? '' : `  ${formatRatio(own, runs)}`,
+		);
+		if (runs.some(run => run.viewChanges > 0)) printRow('The leader changed during these runs: repeat them.');
 	}
 }
 
-/** Measures these rows on one cluster for each checkout. */
-async function measureCluster(clusterName: ClusterName, rows: readonly string[]): Promise<void> {
-	const versions: Version[] = [];
+/** Measures these rows on one cluster for each contender. */
+async function measureCluster(shape: ClusterShape, rows: readonly string[]): Promise<void> {
+	const contenders: Contender[] = [];
 	try {
-		for (const checkout of ['.', ...flags.against]) versions.push(await launch(checkout, clusterName));
-		for (const {measure} of versions) await measure({...loads.get('64')!, messages: 10_000});
-		for (const name of rows) await measureLoad(name, versions);
+		contenders.push(await launchCheckout('.', shape));
+		contenders.push(await launchFloor(shape));
+		for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
+		// Many clients warm up the code that runs per message, and a single one the code that runs per slot.
+		for (const clients of [64, 1])
+			for (const {run} of contenders) await run(loadOf(clients), warmUpSeconds / 2);
+		for (const row of rows) await measureLoad(row, contenders);
 	} finally {
-		for (const {stop} of versions) await stop();
+		for (const {stop} of contenders) await stop();
 	}
 }
 
 async function measureThroughput(): Promise<void> {
-	printRow('clients/sockets', 'messages/s', 'p50 ms', 'p99 ms', 'view changes', 'peak MB');
-	const rowsByCluster = Map.groupBy(flags.load ?? loads.keys(), name => loads.get(name)!.cluster ?? 'plain');
-	for (const [clusterName, rows] of rowsByCluster) await measureCluster(clusterName, rows);
+	printRow('', 'messages', 'p50', 'p99', 'client', 'leader', 'follower', '2nd half', 'peak', '  paxos-chat');
+	printRow('load', 'per s', 'ms', 'ms', 'CPU µs', 'CPU µs', 'CPU µs', '÷ 1st', 'MB', '  ÷ this line');
+	const rowsByShape = Map.groupBy(flags.load ?? loads.keys(), row => loads.get(row)!.shape);
+	for (const [shape, rows] of rowsByShape) await measureCluster(shape, rows);
 }
 
 /**
@@ -160,9 +147,9 @@ async function measureScenario(scenario: Scenario, repetitions: number) {
 	process.stdout.write(`\n${scenario.name}:${repetitions}: ${seen}\n`);
 }
 
-const format = (value?: number | null) => value?.toFixed(2) ?? '-';
+const format = (value: number) => value.toFixed(2);
 function printRow(name = '', ...cells: Array<string | number>) {
-	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(14)).join('')}\n`);
+	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(10)).join('')}\n`);
 }
 
 function refuse(reason: string): never {
@@ -170,7 +157,11 @@ function refuse(reason: string): never {
 	process.exit(2);
 }
 
-if (!Number.isInteger(rounds) || rounds < 1) refuse('--rounds must be a positive integer');
+function positiveInteger(flag: 'rounds' | 'seconds' | 'warm-up'): number {
+	const value = Number(flags[flag]);
+	return Number.isInteger(value) && value > 0 ? value : refuse(`--${flag} must be a positive integer`);
+}
+
 if (flags.load?.some(name => !loads.has(name)))
 	refuse(`--load must be one of ${[...loads.keys()].join(', ')}`);
 for (const checkout of flags.against)

@@ -66,7 +66,7 @@ describe('a write under load', () => {
 	/** More than `windowSlots`, so that requests have to share slots. */
 	const clientCount = 90;
 
-	// The bounds are not derived: they are the measured values (see docs/performance.md) plus about a tick.
+	// The bounds are not derived: they are the measured values plus about a tick.
 	test.each([
 		{replicas: 3, sites: [leader], bound: 100},
 		{replicas: 3, sites: [0, 1, 2], bound: 130},

@@ -1,0 +1,106 @@
+import {type ChildProcess, fork} from 'node:child_process';
+import {once} from 'node:events';
+import {mkdtempSync, rmSync} from 'node:fs';
+import {tmpdir} from 'node:os';
+import {join, resolve} from 'node:path';
+import {ownCertificate} from '../source/chat/directory/certificate.ts';
+import {BenchCluster} from './cluster.ts';
+import type {FloorReplicaOptions} from './floor/replica-process.ts';
+import type {Load, RunRequest, RunResult} from './timed-run.ts';
+
+/** The keys of cluster.json in which the measured clusters differ. */
+export type ClusterShape = {readonly f: number; readonly tls?: true};
+
+/** A running system to be measured: its replicas, a subscriber on a follower, and a load process. */
+export type Contender = {
+	readonly name: string;
+	/** The processes of the replicas. */
+	readonly pids: readonly number[];
+	/** Rejects if one of the contender's child processes exits. */
+	run(load: Load, seconds: number): Promise<RunResult>;
+	stop(): Promise<void>;
+};
+
+/** Child processes that depend on each other, so that the exit of one ends the wait for any of them. */
+class Children {
+	readonly #children: ChildProcess[] = [];
+	readonly #exit = new AbortController();
+
+	/** Starts a script, whose path is absolute or relative to this folder. */
+	start(script: string, ...args: string[]): ChildProcess {
+		const child = fork(resolve(import.meta.dirname, script), args, {
+			env: {...process.env, NODE_ENV: 'production'},
+			serialization: 'advanced',
+		});
+		child.once('exit', () => this.#exit.abort(`${script} has exited`));
+		this.#children.push(child);
+		return child;
+	}
+
+	async nextMessage<Message>(child: ChildProcess): Promise<Message> {
+		const [message] = await once(child, 'message', {signal: this.#exit.signal});
+		return message;
+	}
+
+	/** Starts a script that calls `serveRuns`. */
+	async startLoad(pids: readonly number[], script: string, ...args: string[]): Promise<Contender['run']> {
+		const child = this.start(script, ...args);
+		await this.nextMessage(child);
+		return (load, seconds) => {
+			child.send({load, seconds, pids} satisfies RunRequest);
+			return this.nextMessage(child);
+		};
+	}
+
+	kill(): void {
+		for (const child of this.#children) child.kill();
+	}
+}
+
+/** Starts the replicas and clients of a built checkout. */
+export async function launchCheckout(checkout: string, shape: ClusterShape): Promise<Contender> {
+	const cluster = await BenchCluster.launch(shape, {checkout});
+	const children = new Children();
+	const stop = async () => {
+		children.kill();
+		await cluster.cleanUp();
+	};
+	try {
+		const pids = await cluster.pids();
+		children.start(resolve(checkout, 'bench/subscriber-process.ts'), cluster.configPath);
+		const run = await children.startLoad(pids, 'load-process.ts', checkout, cluster.configPath);
+		return {name: checkout === '.' ? 'paxos-chat' : checkout, pids, run, stop};
+	} catch (error) {
+		await stop();
+		throw error;
+	}
+}
+
+/** Starts the floor, which docs/performance.md describes, on the same disk as a `BenchCluster`. */
+export async function launchFloor({f, tls}: ClusterShape): Promise<Contender> {
+	const directory = mkdtempSync(join(tmpdir(), 'paxos-chat-floor-'));
+	const certificate = tls && (await ownCertificate(directory));
+	const children = new Children();
+	const pids: number[] = [];
+	const startReplica = (role: FloorReplicaOptions['role']) => {
+		const options: FloorReplicaOptions = {
+			journalPath: join(directory, `journal-${pids.length}`),
+			certificate,
+			role,
+		};
+		const child = children.start('floor/replica-process.ts', JSON.stringify(options));
+		pids.push(child.pid!);
+		return children.nextMessage<string>(child);
+	};
+	try {
+		const leaderUrl = await startReplica({kind: 'leader', f});
+		const followers = Array.from({length: 2 * f}, () => startReplica({kind: 'follower', leaderUrl}));
+		const [, followerUrl] = await Promise.all(followers);
+		await children.nextMessage(children.start('floor/subscriber-process.ts', followerUrl!));
+		const run = await children.startLoad(pids, 'floor/load-process.ts', leaderUrl);
+		return {name: 'floor', pids, run, stop: async () => children.kill()};
+	} finally {
+		// The replicas keep their journals open, so nothing is left behind however they end.
+		rmSync(directory, {recursive: true});
+	}
+}
