@@ -117,14 +117,13 @@ export class Application {
 	/** Sends fault commands; null without the cluster secret. */
 	#adminClient: AdminClient | null = null;
 	#search: AbortController | null = null;
+	#hasReportedHeld = false;
 
 	constructor(options: TuiOptions) {
 		const {cluster, credentials, replicas} = options;
 		const {via} = replicas.flags;
 		const nick = nickOf(replicas.flags, cluster);
 		this.#options = options;
-		const statePath = join(keyDirectory(cluster, credentials.identity), 'state.json');
-		this.#conversationFile = new ConversationFile(takeOver(statePath, 'rooms', cluster, nick));
 		this.#client = new Client({
 			cluster,
 			credentials,
@@ -135,6 +134,7 @@ export class Application {
 				const clusterId = this.#screen && this.#client.clusterId;
 				if (clusterId && this.#conversationFile.changeCluster(clusterId))
 					this.#screen?.dispatch({type: 'restored'});
+				if (state === 'offline') this.#reportHeldMessages();
 				// A replica that has come back may have another owner, even while there is no quorum.
 				if (state !== 'connecting' && state !== 'offline')
 					void replicas.checkOwner().catch(this.#reportError);
@@ -144,6 +144,11 @@ export class Application {
 			onMismatch: this.#notify,
 			onReplicas: known => rememberReplicas(cluster, known),
 		});
+		const statePath = join(keyDirectory(cluster, credentials.identity), 'state.json');
+		this.#conversationFile = new ConversationFile(
+			takeOver(statePath, 'rooms', cluster, nick),
+			this.#client.store.correspondents,
+		);
 		this.#session = this.#client.userSession(nick, {
 			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
 		});
@@ -340,6 +345,13 @@ export class Application {
 		this.#client.close('quit before it was acknowledged: it may or may not be in the chat');
 		this.#monitor.close();
 		this.#adminClient?.close();
+	}
+
+	/** Explains once why messages that an earlier window has left are not shown yet. */
+	#reportHeldMessages(): void {
+		if (!this.#screen || this.#hasReportedHeld || !this.#client.outbox?.heldCount) return;
+		this.#hasReportedHeld = true;
+		this.#notify('undelivered messages from an earlier window were kept, and appear once you are connected');
 	}
 
 	/** Passes the user's names and devices to the screen. */

@@ -1,13 +1,16 @@
 import * as v from 'valibot';
+import type {Correspondents} from '../../source/chat/client/correspondents.ts';
 import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
-import {isCount} from '../../source/common/checks.ts';
+import {isCount, isRandomId} from '../../source/common/checks.ts';
+import {maxHistoryEntries} from '../../source/screen/input-history.ts';
 import {emptyLine, sanitizeInput} from '../../source/screen/line-editor.ts';
 import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
 import {StateFile} from './state-file.ts';
 
 const count = v.custom<number>(isCount);
+const personId = v.custom<string>(isRandomId);
 const inputText = v.pipe(v.string(), v.transform(sanitizeInput));
 
 const conversationSchema = v.pipe(
@@ -37,6 +40,9 @@ const conversationSchema = v.pipe(
 const savedSchema = v.pipe(
 	v.object({
 		cluster: v.optional(v.string()),
+		correspondents: v.optional(
+			v.object({user: personId, people: v.array(v.object({room: v.string(), person: personId}))}),
+		),
 		position: count,
 		devices: v.optional(v.unknown()),
 		notifyLevels: v.optional(v.array(v.tuple([v.string(), v.picklist(notifyLevels)])), []),
@@ -45,6 +51,7 @@ const savedSchema = v.pipe(
 	v.check(({conversations}) => conversations[0]?.name === mainRoom),
 	v.transform(saved => ({
 		cluster: saved.cluster,
+		correspondents: saved.correspondents,
 		conversations: saved.conversations,
 		countedPosition: saved.position,
 		devices: decodeDevices(saved.devices) ?? null,
@@ -55,16 +62,48 @@ const savedSchema = v.pipe(
 type SavedConversations = Pick<UiState, 'conversations' | 'countedPosition' | 'devices' | 'notifyLevels'>;
 
 /**
- * Persists open conversations with their drafts, history and unread counts, and the user's devices, so that
- * changes to them are reported at the next start.
+ * Adds to a window's `own` conversations the drafts and history that other windows have saved. `before` is the
+ * window's own list at its last save, so that nothing comes back that it has since sent, cleared or closed.
+ */
+function withOtherWindows(
+	own: readonly Conversation[],
+	before: readonly Conversation[],
+	saved: readonly Conversation[],
+): readonly Conversation[] {
+	const merged = new Map(own.map(each => [each.name, each]));
+	for (const {name, line, inputHistory} of saved) {
+		const earlier = before.find(each => each.name === name);
+		const hasOtherDraft = line.text !== '' && line.text !== sanitizeInput(earlier?.line.text ?? '');
+		if (!merged.has(name) && !hasOtherDraft) continue;
+		const conversation = merged.get(name) ?? newConversation(name);
+		const known = new Set([...conversation.inputHistory, ...(earlier?.inputHistory ?? [])]);
+		merged.set(name, {
+			...conversation,
+			line: hasOtherDraft && conversation.line.text === '' ? line : conversation.line,
+			inputHistory: [...inputHistory.filter(text => !known.has(text)), ...conversation.inputHistory].slice(
+				-maxHistoryEntries,
+			),
+		});
+	}
+
+	return [...merged.values()];
+}
+
+/**
+ * Persists open conversations with their people, drafts, history and unread counts, and the user's devices, so
+ * that changes to them are reported at the next start.
  */
 export class ConversationFile {
 	readonly problem: StateFile['problem'];
 	readonly #file: StateFile;
+	readonly #correspondents: Correspondents;
+	/** This window's conversations as it last read or saved them. */
+	#own: readonly Conversation[] = [];
 	/** The id of the cluster that the saved positions refer to. */
 	#cluster: string | undefined;
 
-	constructor(path: string) {
+	constructor(path: string, correspondents: Correspondents) {
+		this.#correspondents = correspondents;
 		this.#file = new StateFile(path);
 		this.problem = this.#file.problem;
 	}
@@ -76,11 +115,13 @@ export class ConversationFile {
 		return previous !== id;
 	}
 
-	/** Returns the saved state, or undefined if the file is missing or invalid. */
+	/** Restores the correspondents. Returns the rest of the state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
 		const content = this.#file.read(value => v.parse(savedSchema, value));
 		if (!content) return undefined;
-		const {cluster, ...saved} = content;
+		const {cluster, correspondents, ...saved} = content;
+		if (correspondents) this.#correspondents.restore(correspondents);
+		this.#own = saved.conversations;
 		this.#cluster = cluster;
 		return saved;
 	}
@@ -93,12 +134,27 @@ export class ConversationFile {
 		lastPosition,
 		notifyLevels: levels,
 	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
+		const saved = this.#file.read(value => v.parse(savedSchema, value));
+		// A draft must not refer to a position in another cluster.
+		const others = (saved?.conversations ?? []).map(each =>
+			saved?.cluster === this.#cluster ? each : {...each, line: {...each.line, reference: null}},
+		);
+		const merged = withOtherWindows(conversations, this.#own, others);
+		this.#own = conversations;
+		if (saved?.correspondents) {
+			// This window may know nothing of a conversation that only another one has open.
+			const {user, people} = saved.correspondents;
+			const elsewhere = people.filter(({room}) => !conversations.some(({name}) => name === room));
+			this.#correspondents.restore({user, people: elsewhere});
+		}
+
 		this.#file.write({
 			cluster: this.#cluster,
+			correspondents: this.#correspondents.save(merged.map(({name}) => name)),
 			position: countedPosition ?? lastPosition,
 			devices,
 			notifyLevels: [...levels],
-			conversations: conversations.map(
+			conversations: merged.map(
 				({name, unreadCount, mentions, isJoined, firstUnread, inputHistory, line}) => ({
 					name,
 					isJoined,

@@ -9,7 +9,8 @@ export class StateFile {
 	readonly #problem = Promise.withResolvers<string>();
 	/** Resolves with a notice once the file turns out to be damaged, unreadable or unwritable. */
 	readonly problem = this.#problem.promise;
-	#written = '';
+	/** The text that was last read or written. */
+	#text = '';
 
 	constructor(path: string) {
 		this.#path = path;
@@ -19,6 +20,7 @@ export class StateFile {
 	read<Content>(decode: (value: unknown) => Content | undefined): Content | undefined {
 		try {
 			const text = readFileSync(this.#path, 'utf8');
+			this.#text = text;
 			const content = attempt(() => decode(JSON.parse(text)));
 			if (content === undefined) this.#problem.resolve(`starting without a damaged file: ${this.#path}`);
 			return content;
@@ -30,10 +32,10 @@ export class StateFile {
 
 	write(content: object): void {
 		const text = `${JSON.stringify(content)}\n`;
-		if (text === this.#written) return;
+		if (text === this.#text) return;
 		try {
 			writeUserFile(this.#path, text, {flush: false});
-			this.#written = text;
+			this.#text = text;
 		} catch (error) {
 			this.#report('write', error);
 		}

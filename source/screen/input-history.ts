@@ -2,7 +2,7 @@ import {searchable} from '../common/searchable.ts';
 import {emptyLine} from './line-editor.ts';
 import {current, leaveMode, type UiState, withCurrent} from './state.ts';
 
-const maxEntries = 200;
+export const maxHistoryEntries = 200;
 
 /** Returns the history entries that contain `query`, newest first. */
 export const historyMatches = (state: UiState, query: string): readonly string[] =>
@@ -16,7 +16,7 @@ export function withLineInHistory(state: UiState): UiState {
 	// A pasted slash is doubled, so that the recalled message does not become a command.
 	const text = isPasted && entered.startsWith('/') ? `/${entered}` : entered;
 	const inputHistory = [...current(state).inputHistory.filter(each => each !== text), text].slice(
-		-maxEntries,
+		-maxHistoryEntries,
 	);
 	return withCurrent(leaveMode(state), {inputHistory, historyCursor: null, line: {...emptyLine, killRing}});
 }

@@ -2,6 +2,7 @@ import {readFile, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {emptyLine} from '../../source/screen/line-editor.ts';
@@ -225,11 +226,18 @@ describe('conversations', () => {
 			'#ops',
 			'a message failed here: /resend or /cancel it first',
 		]);
-		expect(press(alice, "'/resend' enter", input).effects).toContainEqual({
+		for (const command of ['/resend', '/cancel'])
+			expect(press(alice, `'${command}' enter`, input).effects).toEqual([]);
+		expect(press(alice, "alt+down '/resend' enter", input).effects).toContainEqual({
 			type: 'say',
 			text: 'to ops',
 			target,
 		});
+	});
+
+	test('ask for the id before resending a message that may have been sent', () => {
+		const input = inputOf([], {pending: [pendingOf({key: 3, state: 'failed', isUnknown: true})]});
+		expect(press(alice, "'/resend' enter", input).state.toast?.text).toContain('/resend 3');
 	});
 
 	test("are searched together, and /goto switches to the message's conversation", () => {
@@ -396,9 +404,29 @@ describe('after a restart', () => {
 		expect(state.conversations[1]!.line).toMatchObject({text: 'draft', reference: null});
 	});
 
+	test('ConversationFile keeps what another window has typed, until that window clears it', () => {
+		const path = `${temporaryDirectory()}/state.json`;
+		const openFile = () => new ConversationFile(path, new ClientStore().correspondents);
+		const [busy, idle] = [openFile(), openFile()];
+		const drafts = () =>
+			openFile()
+				.read()!
+				.conversations.flatMap(({name, line}) => (line.text ? `${name} ${line.text}` : []));
+		const typed = press(alice, "'sent' enter '/join dev' enter 'two' alt+1 'one'", inputOf([])).state;
+		busy.write(typed);
+		idle.write(alice);
+		idle.write(alice);
+		expect(drafts()).toEqual(['#main one', '#dev two']);
+		expect(openFile().read()!.conversations[0]!.inputHistory).toEqual(['sent', '/join dev']);
+		busy.write(press(typed, 'enter', inputOf([])).state);
+		idle.write(alice);
+		expect(drafts()).toEqual(['#dev two']);
+	});
+
 	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
 		const directory = temporaryDirectory();
-		const fileOf = (nick: string) => new ConversationFile(`${directory}/${nick}`);
+		const fileOf = (nick: string) =>
+			new ConversationFile(`${directory}/${nick}`, new ClientStore().correspondents);
 		const file = fileOf('alice');
 		expect(file.read()).toBeUndefined();
 		const line = {...emptyLine, text: 'half a\nsentence', cursor: 15};

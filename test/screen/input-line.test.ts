@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -53,7 +54,7 @@ describe('replying and editing', () => {
 	});
 
 	test('are restored with the draft after a restart', async () => {
-		const file = new ConversationFile(`${temporaryDirectory()}/state.json`);
+		const file = new ConversationFile(`${temporaryDirectory()}/state.json`, new ClientStore().correspondents);
 		const {state} = press(start, "'/edit' enter", input);
 		file.write({...state, conversations: conversationsAfterLeaving(state, input)});
 		const restored = initialUiState({

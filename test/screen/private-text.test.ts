@@ -265,7 +265,7 @@ const recall = oneOf('', 'up', 'up up', 'down', 'ctrl+r enter', 'ctrl+y', 'ctrl+
 const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 	[6, fc.tuple(start, text, interruptions, end, interruptions)],
 	[3, fc.tuple(move, recall, oneOf('enter'))],
-	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter"))],
+	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter", "'/resend ' tab enter"))],
 	[1, fc.array(anyKey, {maxLength: 6})],
 	[1, fc.array(incoming, {maxLength: 4})],
 	[2, fc.tuple(fc.oneof(changeOfName, incoming), oneOf({type: 'tick'}))],

@@ -198,7 +198,9 @@ describe('the outbox', () => {
 			const {files, open, closeWhileSending} = await startChat();
 			await closeWhileSending(false, {room: '#ops', ...(reference && {reference})});
 			files[0] = files[0]!.map(entry => ({...entry, cluster: 'another'}));
-			const [offer] = await open().settled();
+			const window = open();
+			expect(window.client.outbox?.heldCount).toBe(reference ? 1 : 0);
+			const [offer] = await window.settled();
 			expect(offer).toMatchObject({isUnknown: true, reason: expect.stringContaining('may have been sent')});
 			expect(offer!.target).toEqual({room: '#ops'});
 		},

@@ -352,6 +352,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	setProfile(profile: Profile): void {
 		this.#profile = profile;
+		if (profile.person !== '') this.correspondents.user = profile.person;
 		this.notifySoon();
 	}
 

@@ -5,6 +5,11 @@ import type {Renames} from './names.ts';
 /** How many conversations are remembered. Further ones go by name alone, so that a flood evicts nothing. */
 const maxConversations = 100_000;
 
+type SavedCorrespondents = {
+	readonly user: string;
+	readonly people: ReadonlyArray<{readonly room: string; readonly person: string}>;
+};
+
 const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room)}`;
 
 /**
@@ -12,6 +17,8 @@ const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room
  * has since passed to somebody else. `user` is a person id, because a gateway serves many.
  */
 export class Correspondents {
+	/** The id of the client's own user as last known, which may be from an earlier run. */
+	user: string | undefined;
 	readonly #people = new Map<string, string>();
 	readonly #renames: () => Renames;
 
@@ -24,6 +31,23 @@ export class Correspondents {
 		const owner = this.#renames().ownerOf(room.slice(1));
 		const people = this.#keysOf(user, room).flatMap(key => this.#people.get(key) ?? []);
 		return people.find(person => person !== owner) ?? people[0];
+	}
+
+	/** Returns the people behind those of the user's conversations that are private, for `restore`. */
+	save(rooms: readonly string[]): SavedCorrespondents | undefined {
+		const {user} = this;
+		if (!user) return undefined;
+		const people = rooms.flatMap(room => {
+			const person = room.startsWith('@') && this.get(user, room);
+			return person ? [{room, person}] : [];
+		});
+		return {user, people};
+	}
+
+	/** Continues the conversations of an earlier run, whose messages may never be loaded in this one. */
+	restore({user, people}: SavedCorrespondents): void {
+		this.user ??= user;
+		for (const {room, person} of people) this.#set(keyOf(user, room), person, false);
 	}
 
 	/**

@@ -84,6 +84,11 @@ export class Outbox {
 		while (this.#held[0] && !this.#held[0].target?.reference) this.#offer(this.#held.shift()!);
 	}
 
+	/** The number of adopted messages that are offered only once a replica has been reached. */
+	get heldCount(): number {
+		return this.#held.length;
+	}
+
 	/** Must be called before any request is sent on the connection. A client never changes its cluster. */
 	onConnected(cluster: string): void {
 		if (this.#cluster !== null) return;

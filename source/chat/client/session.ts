@@ -236,16 +236,22 @@ export class Session {
 		this.#enqueue({type: 'message', text, onResult, key: undefined, target: this.#withRecipient(target)});
 	}
 
+	/** The id of this session's person. Messages can be submitted before a replica has confirmed it. */
+	get #user(): string | undefined {
+		const lastKnown = this.credentials ? undefined : this.#sessionClient.store.correspondents.user;
+		return this.#sessionClient.personOf?.(this) ?? lastKnown;
+	}
+
 	/** Adds to a private message the id of the person whom its conversation is with, if that is known. */
 	#withRecipient(target: Destination | undefined): Destination | undefined {
 		if (!target?.room?.startsWith('@') || target.reference) return target;
-		const user = this.#sessionClient.personOf?.(this);
+		const user = this.#user;
 		const recipient = user && this.#sessionClient.store.correspondents.get(user, target.room);
 		return recipient ? {recipient, ...target} : target;
 	}
 
 	#forgetRecipient(): void {
-		const user = this.#sessionClient.personOf?.(this);
+		const user = this.#user;
 		const room = this.#current?.type === 'message' && this.#current.target?.room;
 		if (user && room) this.#sessionClient.store.correspondents.forget(user, room);
 	}

@@ -1,4 +1,5 @@
 import {safeLine} from '../../common/safe-text.ts';
+import {conversationOf} from '../conversations.ts';
 import {type Effect, startedLoad, type UpdateResult} from '../state.ts';
 import {isRunning} from '../update/confirmations.ts';
 import {showView} from '../update/display.ts';
@@ -41,56 +42,65 @@ const messageId = (...states: readonly string[]): SlashArgument => ({
 /** Commands for the user's queued and failed messages. */
 export const requestCommands = {
 	resend: {
-		description: 'send a failed message again, or all of them',
+		description: 'send a failed message again, or all of them here',
 		arguments: [messageId('failed')],
 		example: '/resend',
 		isWrite: true,
-		refusal: context =>
-			failedMessages(context).length > 0
-				? null
-				: context.numbers.id === undefined
-					? 'no message failed'
-					: `no failed message has the id ${context.numbers.id}`,
+		refusal: refusalToResend,
 		run: context =>
 			withEffects(
 				context.state,
-				...failedMessages(context).flatMap(({key, text, target}): Effect[] => [
+				...messagesToResend(context).flatMap(({key, text, target}): Effect[] => [
 					{type: 'forget', key},
 					{type: 'say', text, target},
 				]),
 			),
 	},
 	cancel: {
-		description: 'drop an unsent or failed message; without an id, all failed ones',
+		description: 'drop an unsent or failed message; without an id, all failed ones here',
 		arguments: [messageId('failed', 'queued')],
 		example: '/cancel',
 		refusal: refusalToCancel,
-		run: ({state, input, numbers: {id}}) => {
+		run: context => {
+			const {state, input, numbers} = context;
+			const {id} = numbers;
 			const isQueued = input.client.pending.some(each => each.key === id && each.state === 'queued');
 			if (isQueued) return withEffects(withToast(state, 'cancelled', input), {type: 'withdraw', key: id!});
-			const failed = input.client.pending.filter(
-				each => each.state === 'failed' && (id === undefined || each.key === id),
-			);
-			return withEffects(state, ...failed.map(({key}): Effect => ({type: 'forget', key})));
+			return withEffects(state, ...failedMessages(context).map(({key}): Effect => ({type: 'forget', key})));
 		},
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/**
- * Returns the failed messages to resend as new requests. A message with an unknown outcome is included only
- * if the user gave its id.
- */
-const failedMessages = ({input, numbers: {id}}: CommandContext) =>
+/** Returns the failed message with the given id, or else those that the current conversation shows. */
+const failedMessages = ({state, input, numbers: {id}}: CommandContext) =>
 	input.client.pending.filter(
-		each => each.state === 'failed' && (id === undefined ? each.isUnknown !== true : each.key === id),
+		each =>
+			each.state === 'failed' &&
+			(id === undefined ? conversationOf(each, state) === state.conversation : each.key === id),
 	);
 
-function refusalToCancel({input, numbers: {id}}: CommandContext): string | null {
+/** A message with an unknown outcome is resent only if the user gave its id. */
+const messagesToResend = (context: CommandContext) =>
+	failedMessages(context).filter(({isUnknown}) => !isUnknown || context.numbers.id !== undefined);
+
+function refusalToResend(context: CommandContext): string | null {
+	if (messagesToResend(context).length > 0) return null;
+	const {id} = context.numbers;
+	if (id !== undefined) return `no failed message has the id ${id}`;
+	const [unknown] = failedMessages(context);
+	return unknown
+		? `check the chat first, then give the id: /resend ${unknown.key}`
+		: 'no message failed here';
+}
+
+function refusalToCancel(context: CommandContext): string | null {
+	const {input, numbers} = context;
+	const {id} = numbers;
 	const {pending} = input.client;
 	if (id === undefined)
-		return pending.some(({state}) => state === 'failed')
+		return failedMessages(context).length > 0
 			? null
-			: 'no message failed; /cancel with an id withdraws a queued one';
+			: 'no message failed here; /cancel with an id withdraws a queued one';
 	const message = pending.find(each => each.key === id && each.state !== 'decided');
 	if (message === undefined) return `no pending or failed message has the id ${id}`;
 	if (message.state === 'failed' || message.state === 'queued') return null;

@@ -1,7 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
+import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
+import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
+import {emptyLine, withText} from '../../../source/screen/line-editor.ts';
+import {initialUiState, newConversation} from '../../../source/screen/state.ts';
 import {startCluster, until} from './test-cluster.ts';
 
 const idOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
@@ -138,6 +142,37 @@ describe('a nick', () => {
 		expect(await send()).toMatchObject({status: 'failed', denial: 'recipientChanged'});
 		expect(await send()).toMatchObject({status: 'ok'});
 	});
+
+	test.each(['dan', 'daniel'])(
+		'that changes hands between two runs does not take @%s with it',
+		async nick => {
+			const {cluster, connect, invite, operator} = await startChat(false);
+			const [ann, dan] = [await invite('ann'), await invite('dan')];
+			const room = `@${nick}`;
+			const path = `${cluster.path}/state.json`;
+			await ann.session.submit('hello', targetOf('@dan'));
+			await dan.session.rename(nick);
+			const {store} = ann.client;
+			await until(() => ann.texts.includes('hello') && store.renames.nickOf('dan') === nick, 'the nick');
+			const conversations = ['#main', room].map(name => ({
+				...newConversation(name),
+				line: withText(emptyLine, 'draft'),
+			}));
+			const state = initialUiState({nick: 'ann', view: 'chat', theme: 'dark', conversations});
+			new ConversationFile(path, store.correspondents).write(state);
+			const otherWindow = new ConversationFile(path, new ClientStore().correspondents);
+			otherWindow.write({...state, conversations: [newConversation('#main')]});
+			ann.client.close();
+			await operator.administer({type: 'revoke'}, nick);
+			await invite(nick);
+
+			// The draft is sent before the client has heard from any replica.
+			const {client, session} = connect(ann.credentials, 'ann');
+			new ConversationFile(path, client.store.correspondents).read();
+			expect(await session.submit('draft', targetOf(room))).toMatchObject({denial: 'recipientChanged'});
+			expect(await session.submit('welcome', targetOf(room))).toMatchObject({status: 'ok'});
+		},
+	);
 
 	test('in a reply or an edit must be that of the other person in the conversation', async () => {
 		const {invite, operator} = await startChat(false);
