@@ -29,7 +29,7 @@ test('a replica whose reports overtake its hello is not taken for an older copy'
 	};
 	const warnings: string[] = [];
 	simulation.onLogLine = (id, line, level) => {
-		if (level !== 'info') warnings.push(`r${id}: ${line}`);
+		if (level === 'warn' || level === 'error') warnings.push(`r${id}: ${line}`);
 	};
 	machines[2]!.start();
 	await simulation.advance(4 * second);
