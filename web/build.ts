@@ -41,6 +41,7 @@ const {metafile, outputFiles} = await build({
 	entryPoints: [pathOf('main.ts')],
 	bundle: true,
 	minify: true,
+	charset: 'utf8',
 	write: false,
 	format: 'esm',
 	platform: 'browser',
