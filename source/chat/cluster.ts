@@ -126,7 +126,8 @@ export function withReplicas(
 	const replicas = places.map(({id, host, port, isLeaving}) => {
 		const bind = isWildcard && first ? first.bind : defaultBind(host);
 		const learned = {id, host, port, bind, ...(certificate !== undefined && {certificate})};
-		const given = addressOf({replicas: listed}, id) ?? learned;
+		// Only the log says whether a replica is leaving, since its removal may have been cancelled.
+		const {isLeaving: _, ...given}: ReplicaAddress = addressOf({replicas: listed}, id) ?? learned;
 		const hasMoved = isRestored && (given.host !== host || given.port !== port);
 		const address = hasMoved ? {...learned, fallback: {host: given.host, port: given.port}} : given;
 		return {...address, ...(isLeaving && {isLeaving})};

@@ -64,7 +64,7 @@ export class ChatHost extends ReplicaHost {
 		const result = await session.submit(text, {room: loadRoom});
 		if (client !== this.#client) return new Promise(() => {});
 		client.remove(session);
-		return result.status === 'ok' ? result.position - 1 : result.status;
+		return result.status === 'ok' ? result.position - 1 : `${result.status} (${result.reason})`;
 	}
 
 	read(signal?: AbortSignal): Promise<number> {

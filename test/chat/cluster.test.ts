@@ -1,0 +1,12 @@
+import {expect, test} from '@jest/globals';
+import {defaults, withReplicas} from '../../source/chat/cluster.ts';
+
+test('a replica counts again once its removal is cancelled', () => {
+	const place = {id: 0, host: 'ant', port: 7100};
+	const replica = {...place, bind: '::'};
+	const {f, replicas} = withReplicas(
+		{...defaults, f: 0, open: true, replicas: [{...replica, isLeaving: true}]},
+		{places: [place]},
+	);
+	expect({f, replicas}).toEqual({f: 0, replicas: [replica]});
+});
