@@ -257,7 +257,7 @@ describe('an IRC client', () => {
 			alice.text = '';
 			alice.send(`CHATHISTORY ${request}`);
 			await alice.waitFor(/BATCH -\S+\r\n|FAIL .*\r\n/);
-			return [...alice.text.matchAll(/PRIVMSG \S+ :m(\d+)|(?:FAIL CHATHISTORY|TARGETS) (\S+)/g)].map(
+			return [...alice.text.matchAll(/PRIVMSG \S+ :m(\d+)|(?<!try )CHATHISTORY (?:TARGETS )?(\S+)/g)].map(
 				([, number, word]) => word ?? Number(number),
 			);
 		};
