@@ -49,6 +49,23 @@ describe('line mode', () => {
 	});
 });
 
+test.each(['together', 'one by one'])(
+	'cluster prints at most 15 lines when five founders get their votes %s',
+	async way => {
+		const directory = await TestDirectory.create(2, way === 'together' ? {} : {tls: true});
+		if (way === 'one by one') await directory.run(['secret']);
+		const cluster = directory.start(['cluster']);
+		await cluster.waitForLog(/running: Ctrl\+C/);
+		await waitUntil(
+			async () => (await directory.run(['monitor', '--once', '--json'])).stdout.includes('"state":"ok"'),
+			'five voters',
+		);
+		// A busy machine adds warnings about the replicas that are still starting.
+		expect(cluster.stderr.match(/ INFO .*/g)!.slice(15)).toEqual([]);
+		await cluster.stop('SIGINT');
+	},
+);
+
 describe('paxos-chat cluster', () => {
 	const directory = new TestDirectory();
 	let cluster: TestProcess;

@@ -43,6 +43,7 @@ const foundingSteps: ReadonlySet<ReportedEvent['type']> = new Set([
 	'electionStarted',
 	'promiseReceived',
 	'following',
+	'recovered',
 ]);
 
 /** Whether a replica starting at this slot has never run before. Slot 1 only names the initial voters. */
@@ -128,9 +129,10 @@ export class StatusReporter {
 		sendEvents(reported.map(event => ({...event, replica: id, at})));
 	}
 
-	/** Whether the log holds at most its first slot, which names the founders. */
+	/** Whether the log holds only slots that name voters, each of which begins an epoch. */
 	get #isFounding(): boolean {
-		return this.#sources.chat.state.appliedSlot <= 1;
+		const {replica, state} = this.#sources.chat;
+		return state.appliedSlot <= replica.core.voters.epoch + 1;
 	}
 
 	/** Returns false for an event of the core that would suggest a problem that does not exist. */

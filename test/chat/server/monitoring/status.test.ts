@@ -31,7 +31,7 @@ function createReporter(hasMonitors = true) {
 		proposer: {phase: 'following'},
 		acceptor: {accepted: new Map(), compactedThrough: 0, highestAcceptedSlot: 0},
 		learner: {decided: new Map(), highestDecidedSlot: 0, deliveredSlot: 0},
-		voters: {ids: []},
+		voters: {ids: [], epoch: 0},
 		status: () => ({}),
 	};
 	const observer = {} as Required<ReplicaObserver<Request>>;
