@@ -22,14 +22,14 @@ const {values: flags} = parseArgs({
 	options: {
 		against: {type: 'string', multiple: true, default: []},
 		load: {type: 'string', multiple: true},
-		rounds: {type: 'string', default: '3'},
-		seconds: {type: 'string', default: '4'},
-		'warm-up': {type: 'string', default: '24'},
+		rounds: {type: 'string', default: '10'},
+		seconds: {type: 'string', default: '2'},
+		'warm-up': {type: 'string', default: '14'},
 	},
 });
 const rounds = positiveInteger('rounds');
 const runSeconds = positiveInteger('seconds');
-const warmUpSeconds = positiveInteger('warm-up');
+const warmUpRounds = positiveInteger('warm-up');
 const idleMinutes = 6;
 
 const plain: ClusterShape = {f: 1};
@@ -71,11 +71,22 @@ function formatRatio(own: readonly RunResult[], other: readonly RunResult[]): st
 	return `${format(quantile(ratios, 0.5))} (${format(Math.min(...ratios))} to ${format(Math.max(...ratios))})`;
 }
 
+/**
+ * Warms up and measures one row. The contenders take short turns in a fixed order, even during the warm-up,
+ * because V8 discards optimized code in an idle process: whichever had waited longest would seem slowest.
+ */
 async function measureLoad(row: string, contenders: readonly Contender[]): Promise<void> {
 	const series = contenders.map(contender => ({...contender, runs: [] as RunResult[]}));
-	for (let round = 0; round < rounds; round++)
-		for (const {run, runs} of round % 2 === 0 ? series : series.toReversed())
-			runs.push(await run(loads.get(row)!.load, runSeconds));
+	const {load} = loads.get(row)!;
+	for (let round = 1; round <= warmUpRounds + rounds; round++) {
+		showProgress(`${row}: round ${round} of ${warmUpRounds + rounds}`);
+		for (const {run, runs} of series) {
+			const result = await run(load, runSeconds);
+			if (round > warmUpRounds) runs.push(result);
+		}
+	}
+
+	showProgress('');
 	const own = series[0]!.runs;
 	for (const {name, pids, runs} of series) {
 		const median = (figureOf: (run: RunResult) => number) => quantile(runs.map(figureOf), 0.5);
@@ -102,9 +113,6 @@ async function measureCluster(shape: ClusterShape, rows: readonly string[]): Pro
 		contenders.push(await launchCheckout('.', shape));
 		contenders.push(await launchFloor(shape));
 		for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
-		// Many clients warm up the code that runs per message, and a single one the code that runs per slot.
-		for (const clients of [64, 1])
-			for (const {run} of contenders) await run(loadOf(clients), warmUpSeconds / 2);
 		for (const row of rows) await measureLoad(row, contenders);
 	} finally {
 		for (const {stop} of contenders) await stop();
@@ -150,6 +158,12 @@ async function measureScenario(scenario: Scenario, repetitions: number) {
 const format = (value: number) => value.toFixed(2);
 function printRow(name = '', ...cells: Array<string | number>) {
 	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(10)).join('')}\n`);
+}
+
+function showProgress(text: string): void {
+	if (!process.stderr.isTTY) return;
+	process.stderr.clearLine(0);
+	process.stderr.write(`${text}\r`);
 }
 
 function refuse(reason: string): never {

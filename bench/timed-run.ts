@@ -5,7 +5,7 @@ import {mean, quantile} from './statistics.ts';
 /** The length of every message. */
 export const messageBytes = 100;
 /** The time between the last client's first acknowledgement and the start of the measurement. */
-const leadInMs = 2000;
+const leadInMs = 1000;
 
 /** A closed-loop load, in which each client has one message in flight. */
 export type Load = {readonly clients: number; readonly sessionsPerConnection: number};
