@@ -4,11 +4,13 @@ import type {ClusterConfig} from '../source/chat/cluster.ts';
 import {readConfig} from '../source/chat/config.ts';
 import {runningReplicas} from '../source/chat/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
-import {TestDirectory} from '../test/cli/test-process.ts';
+import {TestDirectory, type TestProcess} from '../test/cli/test-process.ts';
 import {cpuMsOf, peakMemoryOf} from './process-usage.ts';
 
 /** A cluster of replica processes that runs the built program on this machine's real disk. */
 export class BenchCluster extends TestDirectory {
+	#supervisor: TestProcess | undefined;
+
 	/**
 	 * Starts a cluster. `settings` are keys of cluster.json, where `f` defaults to 1. `writeLog` writes the
 	 * initial chat.log, and `checkout` is the directory of the version to run.
@@ -29,8 +31,14 @@ export class BenchCluster extends TestDirectory {
 
 		// With TLS, the certificate must be created first.
 		if ('tls' in settings) await bench.start(['secret'], program).exited;
-		await bench.start(['cluster'], program).waitForLog(/Ctrl\+C stops them$/m);
+		bench.#supervisor = bench.start(['cluster'], program);
+		await bench.#supervisor.waitForLog(/Ctrl\+C stops them$/m);
 		return bench;
+	}
+
+	/** What the replicas have logged so far. */
+	get log(): string {
+		return this.#supervisor?.stderr ?? '';
 	}
 
 	get configPath(): string {

@@ -48,5 +48,7 @@ for (const name of ['none', ...attacks]) {
 }
 
 client.close();
+const haveAllSurvived = (await bench.pids()).length === bench.cluster.replicas.length;
+if (!haveAllSurvived) process.stderr.write(`a replica has stopped:\n${bench.log}`);
 await bench.cleanUp();
-process.exit(0);
+process.exit(haveAllSurvived ? 0 : 1);
