@@ -1,12 +1,11 @@
 import {randomBytes} from 'node:crypto';
 import type {Duplex} from 'node:stream';
-import {TLSSocket} from 'node:tls';
 import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
 import {type ConnectStep, withProxyProblem} from '../../common/sockets/connect-steps.ts';
 import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
 import {connectWithProxy} from '../../common/sockets/proxy.ts';
-import {tlsRecordBytes} from '../../common/sockets/tls-records.ts';
+import {limitTlsRecords} from '../../common/sockets/tls-records.ts';
 import {explainDialProblem} from '../advice.ts';
 import {paths} from '../protocol/events.ts';
 import {keepAliveMs} from '../protocol/slow-links.ts';
@@ -57,7 +56,7 @@ export const systemClientEnvironment: ClientEnvironment = {
 
 /** Reports the bytes that arrive, and closes the connection if not even the replica's pings do. */
 function watch(stream: Duplex, onBytes: (count: number) => void): void {
-	if (stream instanceof TLSSocket) stream.setMaxSendFragment(tlsRecordBytes);
+	limitTlsRecords(stream);
 	const keepAlive = setTimeout(() => stream.destroy(), keepAliveMs).unref();
 	stream.once('close', () => clearTimeout(keepAlive));
 	stream.on('data', ({length}: Buffer) => {

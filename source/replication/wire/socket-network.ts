@@ -1,12 +1,11 @@
 import {once} from 'node:events';
 import type {Server as HttpServer} from 'node:http';
 import type {Socket as TcpSocket} from 'node:net';
-import {TLSSocket} from 'node:tls';
 import type {Server, Socket} from 'socket.io';
 import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames, maxPingTimeoutMs} from '../../common/sockets/frame-filter.ts';
 import {createSocketServer} from '../../common/sockets/socket-server.ts';
-import {tlsRecordBytes} from '../../common/sockets/tls-records.ts';
+import {limitTlsRecords} from '../../common/sockets/tls-records.ts';
 import type {
 	ConnectionListener,
 	DialError,
@@ -126,7 +125,7 @@ export class SocketNetwork implements Network {
 			admit: rooms => {
 				this.#admitted.set(socket, queue);
 				const {socket: tcp} = socket.request;
-				if (tcp instanceof TLSSocket) tcp.setMaxSendFragment(tlsRecordBytes);
+				limitTlsRecords(tcp);
 				this.#options.onAdmitted?.(tcp);
 				void socket.join([...rooms]);
 			},

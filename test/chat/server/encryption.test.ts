@@ -7,11 +7,13 @@ import {join} from 'node:path';
 import {text} from 'node:stream/consumers';
 import {beforeAll, expect, test} from '@jest/globals';
 import {generate} from 'selfsigned';
+import {WebSocket} from 'ws';
 import {Client} from '../../../source/chat/client/client.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {readConfig} from '../../../source/chat/config.ts';
 import {ensureCertificate} from '../../../source/chat/directory/certificate.ts';
 import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
+import {paths} from '../../../source/chat/protocol/events.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
 import {systemHost} from '../../../source/replication/index.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
@@ -69,6 +71,19 @@ test('no plaintext is visible on the wire', async () => {
 	const wire = Buffer.concat(captured).toString('latin1');
 	expect(wire).not.toMatch(/swordfish|alice|socket\.io|nonce/);
 	expect(cluster.chatLog(0).toString()).toContain('swordfish');
+});
+
+test('a replica survives a stranger whose connection is destroyed while it joins the namespace', async () => {
+	const url = `wss://127.0.0.1:${encrypted.replicas[0]!.port}${paths.clients}?EIO=4&transport=websocket`;
+	const stranger = new WebSocket(url, {rejectUnauthorized: false});
+	const [[{socket}]] = await Promise.all([once(stranger, 'upgrade'), once(stranger, 'message')]);
+	// Both packets arrive in one read, and the forbidden one takes effect first.
+	socket.cork();
+	stranger.send('40');
+	stranger.send('40/other,');
+	socket.uncork();
+	await once(stranger, 'close');
+	expect(await clientOf(encrypted).session('bob').submit('still here')).toMatchObject({status: 'ok'});
 });
 
 test('a client refuses replicas with a different certificate, and says why', async () => {

@@ -1,7 +1,6 @@
-import {TLSSocket} from 'node:tls';
 import type {Socket} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
-import {tlsRecordBytes} from '../../../common/sockets/tls-records.ts';
+import {limitTlsRecords} from '../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
 import {keepAliveMs, minBytesPerMs} from '../../protocol/slow-links.ts';
 import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
@@ -58,7 +57,7 @@ export class MeteredSocket implements ClientSocket {
 		this.#quota = quota;
 		this.#limits = limits;
 		const {conn} = socket;
-		if (conn.request.socket instanceof TLSSocket) conn.request.socket.setMaxSendFragment(tlsRecordBytes);
+		limitTlsRecords(conn.request.socket);
 		let lastBytes = 0;
 		conn.request.socket.on('data', ({length}: Buffer) => {
 			lastBytes = length + partBytes;
