@@ -115,7 +115,7 @@ export function withReplicas(
 	cluster: ClusterConfig,
 	{places, cluster: clusterId}: Pick<KnownReplicas, 'places' | 'cluster'>,
 ): ClusterConfig {
-	if (places.length === 0) return cluster;
+	if (places.every(({isLeaving}) => isLeaving)) return cluster;
 	const {listed = cluster.replicas} = cluster;
 	const [first] = listed;
 	const certificate = first?.certificate;

@@ -10,3 +10,9 @@ test('a replica counts again once its removal is cancelled', () => {
 	);
 	expect({f, replicas}).toEqual({f: 0, replicas: [replica]});
 });
+
+test('a list in which no replica stays is ignored, because f would be negative', () => {
+	const place = {id: 0, host: 'ant', port: 7100};
+	const cluster = {...defaults, f: 0, open: true, replicas: [{...place, bind: '::'}]};
+	expect(withReplicas(cluster, {places: [{...place, isLeaving: true}]})).toBe(cluster);
+});
