@@ -67,7 +67,7 @@ export class LogReads {
 	readonly read: ReadPart = request => {
 		const {after, before = Number.POSITIVE_INFINITY} = request;
 		if (before <= after + 1) return Promise.resolve(emptyRange(after));
-		// Replicas drop invalid requests without an answer, so validate the request as they will receive it.
+		// Replicas close the connection after an invalid request, so validate it as they will receive it.
 		const numbered = {...request, id: this.#nextId++};
 		if (!clientDecoders.read(JSON.parse(JSON.stringify(numbered))))
 			return Promise.reject(new ClientError('invalid', `invalid read request: ${JSON.stringify(request)}`));

@@ -305,7 +305,7 @@ export const serverEvents = {
 	rooms: list(object({name: checkedName, topic: text(maxTopicBytes), topicBy: reason, topicAt: count})),
 	/** Redactions, sent to clients: the most recent ones after the welcome, then each new one. */
 	redacted: list<readonly [position: number, by: string]>(v.tuple([positiveInteger, checkedName])),
-	/** Sent to monitors five times per second, or half as often while nothing changes. */
+	/** Sent to monitors five times per second, or less often while nothing changes. */
 	status,
 	/** Takes the place of a `status` that differs from the previous one in these fields; see `withChanges`. */
 	statusChanges: v.record(v.string(), v.unknown()),
