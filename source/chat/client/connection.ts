@@ -185,7 +185,6 @@ export class ReplicaConnection {
 	): boolean {
 		if (this.#state !== 'open') return false;
 		this.#channel.send(name, value);
-		if (name === 'submit') this.#receipts.postpone();
 		return true;
 	}
 
