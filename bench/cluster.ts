@@ -36,7 +36,7 @@ export class BenchCluster extends TestDirectory {
 		return bench;
 	}
 
-	/** What the replicas have logged so far. */
+	/** The log output of all replicas so far. */
 	get log(): string {
 		return this.#supervisor?.stderr ?? '';
 	}
