@@ -45,11 +45,11 @@ async function measureCosts(clients: number, rounds: number) {
 	}));
 }
 
-// The budgets are the measured values plus about 5%. Disk steps include writes and syncs, and are more
+// The budgets are the measured values plus a few percent. Disk steps include writes and syncs, and are more
 // frequent than in production, because the simulated journal has tiny segments.
 test.each([
-	{clients: 1, rounds: 100, budgets: {clientEvents: 2.25, peerPackets: 5.6, diskSteps: 24, syncs: 3.4}},
-	{clients: 64, rounds: 20, budgets: {clientEvents: 2.3, peerPackets: 0.51, diskSteps: 3.3, syncs: 0.38}},
+	{clients: 1, rounds: 100, budgets: {clientEvents: 2.12, peerPackets: 5.6, diskSteps: 24, syncs: 3.4}},
+	{clients: 64, rounds: 20, budgets: {clientEvents: 2.15, peerPackets: 0.51, diskSteps: 3.3, syncs: 0.38}},
 ])(
 	'the work per message stays within its budget with $clients sending',
 	async ({clients, rounds, budgets}) => {

@@ -185,6 +185,7 @@ export class ReplicaConnection {
 	): boolean {
 		if (this.#state !== 'open') return false;
 		this.#channel.send(name, value);
+		if (name === 'submit') this.#receipts.postpone();
 		return true;
 	}
 

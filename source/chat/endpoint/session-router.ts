@@ -101,6 +101,7 @@ export class SessionRouter {
 		for (const connection of connections) {
 			connection.socket.emit('results', connection.queuedResults);
 			connection.queuedResults = [];
+			connection.receipts.postpone();
 		}
 	}
 

@@ -8,6 +8,8 @@ export const keepAliveMs = 10_000;
 export const maxBacklogMs = 60_000;
 
 const receiptIntervalMs = 400;
+/** A client probes once per second, so after this long a probe is probably waiting behind other data. */
+const lateProbeMs = 1300;
 
 /**
  * Decides when to send `received`. A sender cannot see whether its data is still moving, and its probes wait
@@ -16,10 +18,15 @@ const receiptIntervalMs = 400;
 export class Receipts {
 	#bytes = 0;
 	#since: number | null = null;
+	/** When the first bytes after the last probe arrived. */
+	#probedAt: number | null = null;
+	#isProbeLate = false;
 
 	/** Counts bytes that arrived at `now`, in milliseconds. Returns the number to report, if a receipt is due. */
 	add(bytes: number, now: number): number | undefined {
 		this.#since ??= now;
+		this.#probedAt ??= now;
+		this.#isProbeLate = now - this.#probedAt >= lateProbeMs;
 		this.#bytes += bytes;
 		if (now - this.#since < receiptIntervalMs || this.#bytes < receiptIntervalMs * minBytesPerMs)
 			return undefined;
@@ -29,10 +36,19 @@ export class Receipts {
 		return total;
 	}
 
+	/**
+	 * Postpones the next receipt, because another sign of life has just been sent. Has no effect while a probe is
+	 * late, since the sender then needs the byte count to extend its timeouts.
+	 */
+	postpone(): void {
+		if (!this.#isProbeLate) this.#since = null;
+	}
+
 	/** Forgets the bytes so far. Call it when a probe has come through, which makes a receipt redundant. */
 	reset(): void {
 		this.#bytes = 0;
 		this.#since = null;
+		this.#probedAt = null;
 	}
 }
 
