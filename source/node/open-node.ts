@@ -50,10 +50,17 @@ export async function openNode(
 			client,
 		);
 		isNewMember = isNew;
-		node = await RunningNode.start(application, {environment, directory, identity, seeds, key, log});
+		node = await RunningNode.start(application, {
+			environment,
+			directory,
+			identity,
+			seeds,
+			key,
+			log,
+			findMembers: known => findMembers(application, known, client),
+		});
 		checkAddress(application, identity, node.description);
-		if (seeds.length === 0)
-			node.introduce(await unlessAborted(findMembers(application, node.description, client), signal));
+		if (seeds.length === 0) await unlessAborted(node.searchMembers(), signal);
 		signal?.throwIfAborted();
 		await node.activate();
 		member = node;

@@ -62,8 +62,8 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly found?: boolean;
 	/**
-	 * The addresses of existing members. Every node except the first needs them for its first start. On later
-	 * starts, they help the node find members that joined while it was down.
+	 * The addresses of existing members. Every node except the first needs them for its first start. Later,
+	 * they help the node find members that joined while it was down or cut off.
 	 */
 	readonly join?: readonly string[];
 	/**

@@ -42,6 +42,8 @@ import {versionsOf} from './versions.ts';
 const readFallbackMs = 500;
 /** The timeout of a read without a signal. An election takes much less time. */
 const readTimeoutMs = 5000;
+/** How often a node that cannot reach its cluster asks for the current members. */
+const memberSearchMs = 5000;
 const maxCommandLength = 1_048_576;
 const maxIdLength = 200;
 const defaultQueueBytes = 268_435_456;
@@ -63,6 +65,8 @@ type NodeParts = {
 	/** The key with which nodes authenticate each other. */
 	readonly key: Buffer;
 	readonly log: Logger;
+	/** Asks other nodes for the current members. Rejects if they belong to another cluster. */
+	findMembers(known: ClusterDescription): Promise<readonly Member[]>;
 };
 
 type Application = NodeOptions<unknown, unknown, unknown>;
@@ -84,6 +88,8 @@ export class RunningNode implements Node<unknown, unknown> {
 	/** Why the node has stopped; undefined while it runs. */
 	#stopReason: Error | undefined;
 	#isFlushScheduled = false;
+	/** When to ask for the members, in monotonic milliseconds; undefined while the cluster is reachable. */
+	#searchAtMs: number | undefined;
 
 	/** Starts the replica. Takes ownership of the directory, and unlocks it if the start fails. */
 	static async start(application: Application, parts: NodeParts): Promise<RunningNode> {
@@ -165,6 +171,7 @@ export class RunningNode implements Node<unknown, unknown> {
 				// A quorum is lost through silence, which no event reports.
 				notifier.checkStatus();
 				this.#flushSoon();
+				this.#searchIfCutOff();
 			},
 		});
 		void replica.failure.then(error => this.#rejectCalls(toNodeError(error)));
@@ -182,8 +189,12 @@ export class RunningNode implements Node<unknown, unknown> {
 		};
 	}
 
-	/** Connects to members reported by another node, in case the local log does not list them yet. */
-	introduce(members: readonly Member[]): void {
+	/**
+	 * Connects to the members that other nodes report, in case the local log does not list them yet. Rejects if
+	 * those nodes belong to another cluster.
+	 */
+	async searchMembers(): Promise<void> {
+		const members = await this.#parts.findMembers(this.description);
 		if (this.#replica.isStopped) return;
 		this.#replica.peers.introduce(members.map(member => peerAddressOf(member, this.#application)));
 	}
@@ -334,6 +345,24 @@ export class RunningNode implements Node<unknown, unknown> {
 		return core.hole === null
 			? `this node has applied only ${this.#state.appliedSlot} slots`
 			: `slot ${core.hole} is a hole`;
+	}
+
+	/**
+	 * Repeats the search for members while the cluster is unreachable. Nobody dials a node that has been
+	 * released, and the members in its log may all be gone, so it would otherwise wait forever.
+	 */
+	#searchIfCutOff(): void {
+		if (this.#reachesCluster) {
+			this.#searchAtMs = undefined;
+			return;
+		}
+
+		const now = this.#parts.environment.clock.now();
+		this.#searchAtMs ??= now + memberSearchMs;
+		if (now < this.#searchAtMs) return;
+		this.#searchAtMs = now + memberSearchMs;
+		// Another cluster at these addresses prevents a start, but is no reason to stop a running node.
+		this.searchMembers().catch(() => {});
 	}
 
 	#request(change: Change, signal?: AbortSignal): Promise<unknown> {

@@ -46,7 +46,7 @@ describe('the table of mutants', () => {
 			...directedRuns.map(({name, n}) => `directed ${name}, n=${n}`),
 			...Object.keys(scopes).map(name => `scope ${name}`),
 		]);
-		const isKnown = (check: string) => known.has(check) || /^hand-over \d+$/.test(check);
+		const isKnown = (check: string) => known.has(check) || /^(missed-)?hand-over \d+$/.test(check);
 		expect(checks.filter(check => !isTest(check) && !isKnown(check))).toEqual([]);
 	});
 });

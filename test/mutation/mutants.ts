@@ -1383,6 +1383,12 @@ const regressionMutants: readonly Mutant[] = [
 			'return false;',
 		],
 	),
+	...mutantsOf('source/node/running-node.ts', [
+		'a node asks for the current members only when it starts',
+		'missed-hand-over 3',
+		'this.#searchIfCutOff();',
+		'',
+	]),
 	...mutantsOf('source/consensus/failure-detector.ts', [
 		'suspicions expire before a bare majority has formed',
 		'test consensus/replica counts a suspicion for two heartbeats',

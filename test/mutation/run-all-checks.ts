@@ -3,7 +3,10 @@ import {join} from 'node:path';
 import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {directedRuns, runDirected} from '../simulation/directed-runs.ts';
-import {runInterruptedHandOver} from '../simulation/reconfiguration/interrupted-hand-over.ts';
+import {
+	runInterruptedHandOver,
+	runMissedHandOver,
+} from '../simulation/reconfiguration/directed-hand-overs.ts';
 import {type ProfileName, profileNames, simulate, type Variant} from '../simulation/run.ts';
 import {runScript} from '../simulation/script-runner.ts';
 
@@ -14,7 +17,7 @@ import {runScript} from '../simulation/script-runner.ts';
  *   node run-all-checks.ts [CHECK]
  *
  * CHECK is `script NAME`, `simulation [PROFILE [VARIANT]]`, `directed NAME, n=REPLICAS`, `hand-over
- * REPLICAS`, or `scope NAME` for a scope of the model checker.
+ * REPLICAS`, `missed-hand-over REPLICAS`, or `scope NAME` for a scope of the model checker.
  */
 const scriptDirectory = join(import.meta.dirname, '..', 'consensus', 'scripts');
 const seedCount = 60;
@@ -68,6 +71,7 @@ const checks: Record<string, (name: string) => Promise<string | undefined>> = {
 	simulation: checkSimulation,
 	directed: checkDirectedRun,
 	'hand-over': replicas => runInterruptedHandOver(Number(replicas), 1),
+	'missed-hand-over': replicas => runMissedHandOver(Number(replicas), 1),
 	scope: checkScope,
 };
 
@@ -76,6 +80,7 @@ const allChecks = (): readonly string[] => [
 	'simulation',
 	...directedRuns.map(({name, n}) => `directed ${name}, n=${n}`),
 	'hand-over 3',
+	'missed-hand-over 3',
 ];
 
 const [chosen] = process.argv.slice(2);

@@ -1,6 +1,6 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {directedRuns, runDirected} from './directed-runs.ts';
-import {runInterruptedHandOver} from './reconfiguration/interrupted-hand-over.ts';
+import {runInterruptedHandOver, runMissedHandOver} from './reconfiguration/directed-hand-overs.ts';
 
 /** Set `RUN_SEEDS=10` to try more seeds, for example after a change to the core. */
 const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);
@@ -26,4 +26,8 @@ describe('directed runs', () => {
 			for (const seed of seeds) expect(await runInterruptedHandOver(replicas, seed)).toBeUndefined();
 		});
 	}
+
+	test('a node that was cut off while all members were replaced learns that it is removed', async () => {
+		for (const seed of seeds) expect(await runMissedHandOver(3, seed)).toBeUndefined();
+	});
 });

@@ -31,7 +31,7 @@ const healingUnits = 12_000;
 const backlogCommands = 24;
 /** The bandwidth over which the lagging replica must catch up, in bytes per time unit (20 KB/s). */
 const backlogBandwidth = 100;
-/** Duration of the isolation in an interrupted hand-over: enough for several elections and reconnections. */
+/** Duration of the isolation in a directed run: enough for several elections and reconnections. */
 const isolationUnits = 2000;
 /** The probability that a read or a command has a signal that aborts. */
 const abortChance = 0.2;
@@ -158,12 +158,7 @@ export class ReconfigurationSimulation extends World {
 		const {founders, hosts, links} = this;
 		const leavers = hosts.slice(0, founders);
 		const newcomers = hosts.slice(founders, 2 * founders);
-		this.faults = noFaults;
-		links.onArrival = () => {};
-		for (const host of leavers) host.install();
-		this.#callForever();
-		this.#operateForever();
-		await this.#waitUntilNone('gets no vote', () => leavers.find(({status}) => status?.voters !== founders));
+		await this.#startWithoutFaults(leavers);
 
 		let isInterrupted = false;
 		links.onArrival = (_from, _to, packet) => {
@@ -181,6 +176,28 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
+	 * Directed run that replaces all replicas while one of them is cut off. Afterwards nobody dials that replica,
+	 * and all the peers in its log are gone, but it must still learn that it has been released.
+	 */
+	async runMissedHandOver(): Promise<void> {
+		const {founders, hosts, links} = this;
+		const leavers = hosts.slice(0, founders);
+		const newcomers = hosts.slice(founders, 2 * founders);
+		const absent = leavers.at(-1)!;
+		await this.#startWithoutFaults(leavers);
+
+		links.isolate(absent.id);
+		for (const host of leavers) host.role = 'leaver';
+		this.#pendingMoves.push({firstId: founders, count: founders, move: {newcomers, leavers}});
+		await this.#waitUntilNone('is not replaced', () =>
+			leavers.find(host => host !== absent && host.role !== 'off'),
+		);
+		await this.advance(isolationUnits);
+		this.#heal();
+		await this.#requireProgress();
+	}
+
+	/**
 	 * Runs a check where the simulated process would swallow its exception, and fails the simulation if it
 	 * throws.
 	 */
@@ -190,6 +207,18 @@ export class ReconfigurationSimulation extends World {
 		} catch (error) {
 			this.fail(error as Error);
 		}
+	}
+
+	/** Starts the founders, one client and the operator, and waits until every founder votes. */
+	async #startWithoutFaults(founders: readonly ReplicaHost[]): Promise<void> {
+		this.faults = noFaults;
+		this.links.onArrival = () => {};
+		for (const host of founders) host.install();
+		this.#callForever();
+		this.#operateForever();
+		await this.#waitUntilNone('gets no vote', () =>
+			founders.find(({status}) => status?.voters !== founders.length),
+		);
 	}
 
 	async #injectFaults(events: number): Promise<void> {
