@@ -773,7 +773,7 @@ const replicaMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/replication/peers/peer-transport.ts', [
 		'a replica replaying an old replica set refuses current replicas',
-		'simulation nodeMoves',
+		'test replication/peers/peer-transport keeps the current replicas while it replays',
 		'if (this.isReleased(peer.id)) this.#removePeer(peer);',
 		'if (replicas.nextId > 0 && !replicas.peers.some(({id}) => id === peer.id)) this.#removePeer(peer);',
 		'if (hello.id === options.id) return',
