@@ -77,6 +77,8 @@ async function captureMember(): Promise<void> {
 		await carol.waitUntil(new RegExp(`╮╭─ ${room} `));
 	}
 
+	// A replica that has just started does not know yet who is online.
+	await carol.waitUntil(text => !text.includes('not known'));
 	await submit(carol, 'hello! what did I miss?');
 	await submit(alice, 'only a dead leader');
 	await carol.waitUntil(/only a dead leader[\s\S]*Enter send/);
