@@ -1383,6 +1383,12 @@ const regressionMutants: readonly Mutant[] = [
 			'return false;',
 		],
 	),
+	...mutantsOf('source/chat/endpoint/profile-publisher.ts', [
+		'a client is not told that its rename was undone',
+		'test chat/endpoint/profile-publisher after a rename that was undone',
+		' && renameToken === sent.renameToken',
+		'',
+	]),
 	...mutantsOf('source/node/running-node.ts', [
 		'a node asks for the current members only when it starts',
 		'missed-hand-over 3',

@@ -101,6 +101,8 @@ const requestedNick = (operation: Operation): string | undefined =>
 export class Session {
 	readonly credentials: Credentials | undefined;
 	#nick: string;
+	/** The slot as of which `#nick` is known. Profiles and results may arrive in either order. */
+	#nickSlot: Slot = 0;
 	/** The nick originally requested, while `#nick` is a fallback being tried in its place. */
 	#takenNick: string | null = null;
 	#secret: string;
@@ -182,11 +184,13 @@ export class Session {
 	}
 
 	/**
-	 * Sends future messages under `nick`, which the person has after `slot`. Does nothing if the session was
-	 * opened later than that, since it may have renamed the person again.
+	 * Sends future messages under `nick`, which the person has after `slot`. Does nothing if the session has
+	 * its nick from a later slot.
 	 */
 	adopt(nick: string, slot: Slot): void {
-		if (nick === this.#nick || slot < this.#session) return;
+		if (slot < this.#nickSlot) return;
+		this.#nickSlot = slot;
+		if (nick === this.#nick) return;
 		this.#nick = nick;
 		this.#takenNick = null;
 		if (this.#request?.type === 'openSession' && this.#requestAttempts === 0) this.#startRequest();
@@ -525,8 +529,10 @@ export class Session {
 		this.#sessionNick = nick;
 		this.#sequence = sequence;
 		const operation = this.#current!;
-		// Without a requested name, keep `#nick`: it may have been adopted while the session was opening.
-		const wanted = requestedNick(operation) ?? this.#nick;
+		// `#nick` may have been adopted while the session was opening. Only a name requested later replaces it.
+		const requested = session > this.#nickSlot ? requestedNick(operation) : undefined;
+		if (requested !== undefined) this.#nickSlot = session;
+		const wanted = requested ?? this.#nick;
 		const [isChanged, takenNick] = [wanted !== this.#nick, this.#takenNick];
 		this.#takenNick = null;
 		this.#nick = wanted;

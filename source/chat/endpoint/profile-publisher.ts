@@ -17,8 +17,8 @@ type ProfilePublisherOptions = {
 /** Tells each client which person its devices act as, and all clients who is a member or has a new nick. */
 export class ProfilePublisher {
 	readonly #options: ProfilePublisherOptions;
-	/** The JSON of the profile that was last sent for each visitor, without its slot. */
-	readonly #sent = new WeakMap<Visitor, string>();
+	/** The profile that was last sent for each visitor. `text` is its JSON, without the slot. */
+	readonly #sent = new WeakMap<Visitor, {readonly text: string; readonly renameToken: object | undefined}>();
 	/** The JSON of the roster that was last sent to all clients, without its slot. */
 	#sentRoster = JSON.stringify({people: [], members: []});
 	#rosterVersion: MembersVersion | undefined;
@@ -43,8 +43,11 @@ export class ProfilePublisher {
 			isChatOpen: isOpen,
 		};
 		const text = JSON.stringify(profile);
-		if (text === this.#sent.get(visitor)) return undefined;
-		this.#sent.set(visitor, text);
+		// A rename that was undone leaves the same text, but the client that requested it has taken the new nick.
+		const renameToken = members.renameTokenOf(person);
+		const sent = this.#sent.get(visitor);
+		if (text === sent?.text && renameToken === sent.renameToken) return undefined;
+		this.#sent.set(visitor, {text, renameToken});
 		return {...profile, slot: appliedSlot()};
 	}
 

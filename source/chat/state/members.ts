@@ -139,6 +139,14 @@ export class Members {
 		return {person, nick: names.at(-1) ?? null, formerNicks: names.slice(0, -1)};
 	}
 
+	/**
+	 * Returns an object that is replaced by each of the person's renames, even by one that restores an earlier
+	 * nick; undefined if they have never been renamed. Only its identity matters, which is not replicated.
+	 */
+	renameTokenOf(person: string): object | undefined {
+		return this.#renamed.has(person) ? this.#names.namesOf(person) : undefined;
+	}
+
 	/** Returns the names of the people who have changed their nick, at most `maxRenamed` of them. */
 	renamedPeople(): readonly PersonNames[] {
 		const people = [...this.#renamed].sort(

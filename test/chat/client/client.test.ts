@@ -65,6 +65,24 @@ describe('Session', () => {
 		]);
 	});
 
+	test('keeps a nick from a later slot when the result of its own rename arrives', async () => {
+		const {chat, session} = await startClient(1);
+		const renamed = session.rename('ally');
+		session.adopt('alice', chat.slot + 10);
+		expect(await renamed).toBeUndefined();
+		expect(session.nick).toBe('alice');
+	});
+
+	test('adopts a nick that predates its opening, but not one that predates its rename', async () => {
+		const {session} = await startClient(1);
+		await session.open();
+		session.adopt('ally', session.progress.slot - 1);
+		expect(session.nick).toBe('ally');
+		await session.rename('al');
+		session.adopt('ally', session.progress.slot - 1);
+		expect(session.nick).toBe('al');
+	});
+
 	test('can be opened in advance, so that the first message needs no extra request', async () => {
 		const {r0, client, session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await Promise.all([session.open(), session.open()]);

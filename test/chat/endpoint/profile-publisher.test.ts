@@ -1,8 +1,11 @@
 import {expect, jest, test} from '@jest/globals';
+import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
 import {ProfilePublisher} from '../../../source/chat/endpoint/profile-publisher.ts';
 import type {RenamedPeople} from '../../../source/chat/protocol/events.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {personOf} from '../../support/person-of.ts';
+
+const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 
 test('a list of renamed people that is held back is not rebuilt for every message', () => {
 	const members = new Members();
@@ -15,7 +18,6 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});
-	const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 	const rename = (nick: string) => members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
 	rename('bob');
 	const clients = 10_000;
@@ -28,4 +30,28 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 	rename('bert');
 	expect(publisher.publishRoster(clients, 60_000)).toBe(true);
 	expect(lists).toEqual([['robert'], ['bert']]);
+});
+
+test('a profile is sent again after a rename that was undone', () => {
+	let members = new Members();
+	const publisher = new ProfilePublisher({
+		network: {publish() {}},
+		isOpen: true,
+		chat: () => ({members}),
+		appliedSlot: () => 1,
+	});
+	const visitor = {device: opener.device, person: opener.device} as Visitor;
+	const renameTwice = () => {
+		for (const nick of ['bob', 'robert']) members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
+	};
+	renameTwice();
+	const profile = publisher.changedProfileOf(visitor);
+	expect(profile?.nick).toBe('robert');
+	members.open({...opener, device: personOf('ann'), nameKey: 'ann'}, 'ann', 0);
+	expect(publisher.changedProfileOf(visitor)).toBeUndefined();
+	renameTwice();
+	expect(publisher.changedProfileOf(visitor)).toEqual(profile);
+	// A state transfer may skip over the renames.
+	members = new Members(structuredClone(members.state()));
+	expect(publisher.changedProfileOf(visitor)).toEqual(profile);
 });
