@@ -166,7 +166,6 @@ export class ClientStore extends Store<ClientSnapshot> {
 	#renames = new Renames();
 	/** The room list sent by the replica, updated by the messages received since. */
 	#rooms = new Rooms();
-	#redacted: ReadonlyMap<number, string> = new Map();
 	#readMarks: ReadMarks = [];
 	readonly correspondents = new Correspondents(() => this.#renames);
 	readonly #history = new MessageHistory();
@@ -298,7 +297,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 	/** Same as `getSnapshot().redacted`, but without building a snapshot, which copies the whole history. */
 	get redacted(): ClientSnapshot['redacted'] {
-		return this.#redacted;
+		return this.#history.redacted;
 	}
 
 	setConnection(connection: ConnectionStatus): void {
@@ -329,8 +328,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 	}
 
 	#redact(redactions: Redactions): void {
-		this.#redacted = new Map([...this.#redacted, ...redactions]);
-		this.#history.redact(new Map(redactions));
+		this.#history.redact(redactions);
 		this.#entries = null;
 		this.notifySoon();
 	}
@@ -391,8 +389,6 @@ export class ClientStore extends Store<ClientSnapshot> {
 	append(range: MessageRange): void {
 		const isFirst = this.receivedPosition === 0;
 		this.#history.append(range);
-		// The first range may have been collected from several pages, with redactions in between.
-		if (isFirst) this.#history.redact(this.#redacted);
 		for (const message of range.messages) {
 			if (message.target) this.#rooms.apply(message);
 			this.correspondents.add(message, true);
@@ -494,7 +490,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 			hasAllPeople: this.#hasAllPeople,
 			members: this.#members,
 			rooms: this.#rooms.state(),
-			redacted: this.#redacted,
+			redacted: this.#history.redacted,
 			profile: this.#profile,
 			renames: this.#renames,
 			readMarks: this.#readMarks,

@@ -1,4 +1,4 @@
-import type {MessageRange} from '../protocol/events.ts';
+import type {MessageRange, Redactions} from '../protocol/events.ts';
 import {amend, isAmendment, withoutContent} from '../state/amendments.ts';
 import {loadRoom} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
@@ -93,6 +93,12 @@ export class MessageHistory {
 	#entries: HistoryEntry[] = [];
 	readonly #amendments: ChatMessage[] = [];
 	#originals: Originals = new Map();
+	#redacted: ReadonlyMap<number, string> = new Map();
+
+	/** Who has redacted the message at each position. The map is replaced whenever it changes. */
+	get redacted(): ReadonlyMap<number, string> {
+		return this.#redacted;
+	}
 
 	/** The map is replaced whenever it changes. */
 	get originals(): Originals {
@@ -112,7 +118,9 @@ export class MessageHistory {
 		if (range.end <= this.lastPosition) return;
 		if (this.#entries.length === 0 && range.after > 0)
 			this.#entries.push({omitted: 'unloaded', first: 1, position: range.after});
-		const messages = range.messages.filter(message => !isAmendment(message));
+		const messages = range.messages
+			.filter(message => !isAmendment(message))
+			.map(message => this.#applyRedaction(message));
 		addRange(this.#entries, range.after + 1, range.end, messages);
 		if (messages.length === range.messages.length) return;
 		for (const amendment of range.messages.filter(isAmendment)) {
@@ -138,7 +146,8 @@ export class MessageHistory {
 
 	/** Keeps the result of reading one position, without adding it to the entries. */
 	addOriginal(position: number, message: ChatMessage | null): void {
-		this.#originals = new Map([...this.#originals, [position, message] as const].slice(-keptOriginals));
+		const original = message && this.#applyRedaction(message);
+		this.#originals = new Map([...this.#originals, [position, original] as const].slice(-keptOriginals));
 		this.#repeatAmendments(position - 1, position);
 	}
 
@@ -174,7 +183,9 @@ export class MessageHistory {
 				continue;
 			}
 
-			const found = range.messages.filter(({position}) => position >= first && position <= last);
+			const found = range.messages
+				.filter(({position}) => position >= first && position <= last)
+				.map(message => this.#applyRedaction(message));
 			if (entry.first < first) add(entries, {...entry, position: first - 1});
 			addRange(entries, first, last, found, part && {omitted: entry.omitted, without: part.name});
 			if (last < entry.position) add(entries, {...entry, first: last + 1});
@@ -192,12 +203,16 @@ export class MessageHistory {
 		}
 	}
 
-	/** Clears the texts of the messages at the given positions. */
-	redact(positions: ReadonlyMap<number, unknown>): void {
-		this.#entries = this.#entries.map(entry =>
-			isMessage(entry) && positions.has(entry.position) ? withoutContent(entry) : entry,
-		);
-		for (const position of positions.keys()) this.#changeOriginal(position, withoutContent);
+	/** Clears the texts of these messages, whether they are loaded now or arrive later. */
+	redact(redactions: Redactions): void {
+		this.#redacted = new Map([...this.#redacted, ...redactions]);
+		this.#entries = this.#entries.map(entry => (isMessage(entry) ? this.#applyRedaction(entry) : entry));
+		for (const [position] of redactions) this.#changeOriginal(position, withoutContent);
+	}
+
+	/** A message may have been read before its redaction, or from a lagging replica. */
+	#applyRedaction(message: ChatMessage): ChatMessage {
+		return this.#redacted.has(message.position) ? withoutContent(message) : message;
 	}
 
 	/**

@@ -143,6 +143,19 @@ describe('ClientStore', () => {
 		expect([originals.get(8), originals.get(9)?.text, messages.length]).toEqual([null, '', 5]);
 	});
 
+	test('applies a redaction to messages that arrive after it', async () => {
+		const stale = messagesFrom(1, 12);
+		const store = new ClientStore(async request => readFrom(stale, request));
+		store.append(rangeOf(stale.slice(9, 10)));
+		store.onServerEvent({name: 'redacted', data: [3, 12].map(position => [position, 'root'])});
+		await store.loadOriginal(3);
+		store.append(rangeOf(stale.slice(10)));
+		await store.reveal(3);
+		const {messages, originals} = store.getSnapshot();
+		expect(messages.filter(({text}) => text === '').map(({position}) => position)).toEqual([3, 12]);
+		expect(originals.get(3)?.text).toBe('');
+	});
+
 	test('stops loading when a read fails', async () => {
 		const store = new ClientStore(() => Promise.reject(new Error('no answer')));
 		store.append(rangeOf(messagesFrom(1001, 5)));
