@@ -1389,6 +1389,18 @@ const regressionMutants: readonly Mutant[] = [
 		' && renameToken === sent.renameToken',
 		'',
 	]),
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
+		"a lagging replica refuses the session of a gateway's user",
+		'test chat/endpoint/admission to open the session later',
+		'this.#admission.awaitsConfirmation(visitor) ||',
+		'',
+	]),
+	...mutantsOf('source/chat/client/message-history.ts', [
+		'a page that was read before a redaction brings the text back',
+		'test chat/client/store messages that arrive after it',
+		'position <= last)\n\t\t\t\t.map(message => this.#applyRedaction(message));',
+		'position <= last);',
+	]),
 	...mutantsOf('source/node/running-node.ts', [
 		'a node asks for the current members only when it starts',
 		'missed-hand-over 3',

@@ -156,10 +156,15 @@ export class Admission {
 		return visitor.person !== '' && !this.refusalOf(visitor);
 	}
 
+	/** Whether this replica has to catch up before it can admit or deny an additional person. */
+	awaitsConfirmation(visitor: Visitor): boolean {
+		return visitor.isUnconfirmed === true && this.#cannotJudge(visitor);
+	}
+
 	/** Removes the devices that were removed or have lost read access from `others`, and returns their ids. */
 	removeDenied(others: Map<string, Visitor>): string[] {
 		const denied = Array.from(others).flatMap(([device, visitor]) =>
-			this.hasAccess(visitor) || (visitor.isUnconfirmed && this.#cannotJudge(visitor)) ? [] : device,
+			this.hasAccess(visitor) || this.awaitsConfirmation(visitor) ? [] : device,
 		);
 		for (const device of denied) others.delete(device);
 		return denied;

@@ -399,7 +399,7 @@ export class ClientEndpoint {
 			const visitor = connection.visitorOf(request.client);
 			const completed =
 				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
-			if (typeof completed === 'string') rejected.push(this.#rejectionOf(request, completed));
+			if (typeof completed === 'string') rejected.push(this.#rejectionOf(request, visitor, completed));
 			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
 			else rejected.push(createRejection(request, 'busy', 'too many pending requests on this connection'));
 		}
@@ -413,13 +413,12 @@ export class ClientEndpoint {
 		);
 	}
 
-	/** A replica that has not reached a message's session may not know its sender either, and cannot deny it. */
-	#rejectionOf(request: ClientRequest, reason: string): Rejection {
+	/** A replica cannot deny a request before it has reached its session, or its sender's invitation. */
+	#rejectionOf(request: ClientRequest, visitor: Visitor, reason: string): Rejection {
 		const isEarly =
-			isDenial(reason) &&
-			request.type === 'message' &&
-			request.session > this.#handlers.serviceState().appliedSlot;
-		return isEarly
+			this.#admission.awaitsConfirmation(visitor) ||
+			(request.type === 'message' && request.session > this.#handlers.serviceState().appliedSlot);
+		return isEarly && isDenial(reason)
 			? createRejection(request, 'busy', 'this replica does not know your session yet')
 			: createRejection(request, 'refused', reason);
 	}

@@ -166,6 +166,12 @@ describe('a gateway that reconnects with a user who is not a member', () => {
 		expect(await gateway.next('peopleDenied')).toEqual([device]);
 	});
 
+	test('is asked by a lagging replica to open the session later', async () => {
+		const {gateway} = await reconnect({isUpToDate: false, isMember: false});
+		gateway.socket.emit('submit', [{...createOpenRequest('a'), client: 0}]);
+		expect(await gateway.next('results')).toMatchObject([{status: 'busy'}]);
+	});
+
 	test("gets the user's private messages once a lagging replica has learned that the user is a member", async () => {
 		const replica = {isUpToDate: false, isMember: false};
 		const {readMessages} = await reconnect(replica);
