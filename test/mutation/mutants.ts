@@ -1385,7 +1385,7 @@ const regressionMutants: readonly Mutant[] = [
 	),
 	...mutantsOf('source/chat/endpoint/profile-publisher.ts', [
 		'a client is not told that its rename was undone',
-		'test chat/endpoint/profile-publisher after a rename that was undone',
+		'test chat/endpoint/profile-publisher a profile is sent again',
 		' && renameToken === sent.renameToken',
 		'',
 	]),
@@ -1400,6 +1400,14 @@ const regressionMutants: readonly Mutant[] = [
 		'test chat/client/store messages that arrive after it',
 		'position <= last)\n\t\t\t\t.map(message => this.#applyRedaction(message));',
 		'position <= last);',
+	]),
+	...mutantsOf('source/chat/state/members.ts', [
+		'a return to a former nick does not change the roster',
+		'test chat/endpoint/profile-publisher the roster is sent again',
+		'this.version++;\n\t\tif (this.#isInRoster(person)) this.rosterVersion++;',
+		'this.version++;',
+		'known.renames++;',
+		'{ known.renames++; this.rosterVersion++; }',
 	]),
 	...mutantsOf('source/node/running-node.ts', [
 		'a node asks for the current members only when it starts',

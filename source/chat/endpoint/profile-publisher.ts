@@ -19,13 +19,10 @@ export class ProfilePublisher {
 	readonly #options: ProfilePublisherOptions;
 	/** The profile that was last sent for each visitor. `text` is its JSON, without the slot. */
 	readonly #sent = new WeakMap<Visitor, {readonly text: string; readonly renameToken: object | undefined}>();
-	/** The JSON of the roster that was last sent to all clients, without its slot. */
-	#sentRoster = JSON.stringify({people: [], members: []});
+	/** The oldest roster that a client may have; undefined until the first client is greeted. */
 	#rosterVersion: MembersVersion | undefined;
 	#profilesVersion: MembersVersion | undefined;
 	#pausedUntil = 0;
-	/** Whether a changed roster is waiting for the end of the pause. */
-	#isHeldBack = false;
 
 	constructor(options: ProfilePublisherOptions) {
 		this.#options = options;
@@ -60,7 +57,9 @@ export class ProfilePublisher {
 	/** Sends the roster to a client that has just completed the handshake, unless it is empty. */
 	greet({socket}: ClientConnection): void {
 		const {appliedSlot, chat} = this.#options;
-		const roster = rosterOf(chat().members);
+		const {members} = chat();
+		this.#rosterVersion ??= {members, version: members.rosterVersion};
+		const roster = rosterOf(members);
 		if (roster.people.length + roster.members.length > 0)
 			socket.emit('roster', {...roster, slot: appliedSlot()});
 	}
@@ -72,28 +71,23 @@ export class ProfilePublisher {
 	publishRoster(clients: number, now: number): boolean {
 		const {appliedSlot, chat, network} = this.#options;
 		const {members} = chat();
-		if (isCurrent(this.#rosterVersion, members)) return true;
-		const isPaused = now < this.#pausedUntil;
-		if (isPaused && this.#isHeldBack) return false;
+		// Compare versions rather than contents: a client may have been greeted between a change and its reversal.
+		const current = {members, version: members.rosterVersion};
+		if (!this.#rosterVersion || isSame(this.#rosterVersion, current)) return true;
+		if (now < this.#pausedUntil) return false;
 		const roster = rosterOf(members);
-		const text = JSON.stringify(roster);
-		this.#isHeldBack = isPaused && text !== this.#sentRoster;
-		if (this.#isHeldBack) return false;
-		if (text !== this.#sentRoster) {
-			network.publish(['clients'], 'roster', {...roster, slot: appliedSlot()});
-			this.#sentRoster = text;
-			this.#pausedUntil = now + (text.length * clients) / maxListCharactersPerMs;
-		}
-
-		this.#rosterVersion = {members, version: members.version};
+		network.publish(['clients'], 'roster', {...roster, slot: appliedSlot()});
+		this.#pausedUntil = now + (JSON.stringify(roster).length * clients) / maxListCharactersPerMs;
+		this.#rosterVersion = current;
 		return true;
 	}
 
 	/** Sends the profiles that have changed. Call periodically. */
 	publishProfiles(connections: Iterable<ClientConnection>): void {
 		const {members} = this.#options.chat();
-		if (isCurrent(this.#profilesVersion, members)) return;
-		this.#profilesVersion = {members, version: members.version};
+		const current = {members, version: members.version};
+		if (isSame(this.#profilesVersion, current)) return;
+		this.#profilesVersion = current;
 		for (const connection of connections) {
 			if (connection.role !== 'client') continue;
 			for (const visitor of [connection.visitor!, ...connection.others.values()])
@@ -109,5 +103,5 @@ const rosterOf = (members: Members): Omit<Roster, 'slot'> => ({
 
 type MembersVersion = {readonly members: Members; readonly version: number};
 
-const isCurrent = (known: MembersVersion | undefined, members: Members): boolean =>
-	known?.members === members && known.version === members.version;
+const isSame = (known: MembersVersion | undefined, {members, version}: MembersVersion): boolean =>
+	known?.members === members && known.version === version;

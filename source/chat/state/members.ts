@@ -97,6 +97,8 @@ export class Members {
 	readonly #devices: DeviceTable;
 	/** Incremented whenever a person's names, devices or membership change. Not replicated. */
 	version = 0;
+	/** Incremented whenever `renamedPeople` or `memberNicks` may have changed. Not replicated. */
+	rosterVersion = 0;
 	/** Incremented whenever a member is revoked or a device is removed. Not replicated. */
 	removalCount = 0;
 
@@ -331,6 +333,7 @@ export class Members {
 		this.#admit(person);
 		this.#members.get(person)!.renames = 0;
 		this.#names.setNick(person, this.#names.namesOf(person).find(({key}) => key === nameKey)!);
+		this.rosterVersion++;
 		this.#devices.removeAll(person);
 		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#invitations.add({
@@ -415,6 +418,7 @@ export class Members {
 	#admit(person: string): void {
 		if (this.#members.has(person)) return;
 		this.version++;
+		this.rosterVersion++;
 		this.#members.set(person, this.#strangers.get(person) ?? {messages: 0, renames: 0});
 		this.#strangers.delete(person);
 	}
@@ -459,6 +463,7 @@ export class Members {
 
 		this.#names.setNick(person, name);
 		this.version++;
+		if (this.#isInRoster(person)) this.rosterVersion++;
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
@@ -479,7 +484,12 @@ export class Members {
 		return quietest;
 	}
 
+	#isInRoster(person: string): boolean {
+		return this.#members.has(person) || this.#renamed.has(person);
+	}
+
 	#forget(person: string): void {
+		if (this.#isInRoster(person)) this.rosterVersion++;
 		this.#names.release(person);
 		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#members.delete(person);

@@ -1,5 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
 import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
+import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
 import {ProfilePublisher} from '../../../source/chat/endpoint/profile-publisher.ts';
 import type {RenamedPeople} from '../../../source/chat/protocol/events.ts';
 import {Members} from '../../../source/chat/state/members.ts';
@@ -7,7 +8,8 @@ import {personOf} from '../../support/person-of.ts';
 
 const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 
-test('a list of renamed people that is held back is not rebuilt for every message', () => {
+/** Creates a publisher that has greeted one client. `lists` collects the renamed people of each broadcast. */
+function startPublisher() {
 	const members = new Members();
 	const lists: Array<ReadonlyArray<string | null>> = [];
 	const publisher = new ProfilePublisher({
@@ -20,13 +22,32 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 	});
 	const rename = (nick: string) => members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
 	rename('bob');
+	publisher.greet({socket: {emit() {}}} as unknown as ClientConnection);
+	return {lists, members, publisher, rename};
+}
+
+test('the roster is sent again after a rename that was undone, but not for a new stranger', () => {
+	const {lists, members, publisher, rename} = startPublisher();
+	rename('robert');
+	publisher.publishRoster(1, 0);
+	members.open({...opener, device: personOf('ann'), nameKey: 'ann'}, 'ann', 0);
+	publisher.publishRoster(1, 1000);
+	expect(lists).toEqual([['robert']]);
+	rename('bob');
+	rename('robert');
+	publisher.publishRoster(1, 2000);
+	expect(lists).toEqual([['robert'], ['robert']]);
+});
+
+test('a list of renamed people that is held back is not rebuilt for every message', () => {
+	const {lists, members, publisher, rename} = startPublisher();
 	const clients = 10_000;
 	rename('robert');
 	expect(publisher.publishRoster(clients, 0)).toBe(true);
 	const build = jest.spyOn(members, 'renamedPeople');
 	rename('rob');
 	for (let count = 0; count < 10; count++) expect(publisher.publishRoster(clients, 1)).toBe(false);
-	expect(build).toHaveBeenCalledTimes(1);
+	expect(build).not.toHaveBeenCalled();
 	rename('bert');
 	expect(publisher.publishRoster(clients, 60_000)).toBe(true);
 	expect(lists).toEqual([['robert'], ['bert']]);
