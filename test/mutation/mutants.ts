@@ -658,7 +658,7 @@ const peopleMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/chat/client/replica-selector.ts', [
 		'a removed device stays with an isolated replica',
-		'simulation people',
+		'test chat/client/client leaves an isolated replica',
 		'if (this.denial !== null && this.connection)',
 		'if (false)',
 	]),
@@ -1389,12 +1389,21 @@ const regressionMutants: readonly Mutant[] = [
 		' && renameToken === sent.renameToken',
 		'',
 	]),
-	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
-		"a lagging replica refuses the session of a gateway's user",
-		'test chat/endpoint/admission to open the session later',
-		'this.#admission.awaitsConfirmation(visitor) ||',
-		'',
-	]),
+	...mutantsOf(
+		'source/chat/endpoint/client-endpoint.ts',
+		[
+			"a lagging replica refuses the session of a gateway's user",
+			'test chat/endpoint/admission to open the session later',
+			'this.#admission.awaitsConfirmation(visitor) ||',
+			'',
+		],
+		[
+			'a client keeps a brief service state from its welcome',
+			'test chat/endpoint/client-endpoint that only a welcome has reported',
+			'this.publisher.setServiceState(serviceState);',
+			'',
+		],
+	),
 	...mutantsOf('source/chat/client/message-history.ts', [
 		'a page that was read before a redaction brings the text back',
 		'test chat/client/store messages that arrive after it',

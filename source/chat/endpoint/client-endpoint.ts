@@ -369,6 +369,8 @@ export class ClientEndpoint {
 		this.#assignShare(connection);
 		if (role === 'client') this.#clients++;
 		const serviceState = this.#handlers.serviceState();
+		// The publisher sends only changes, so it must know even a brief state that a client is welcomed with.
+		this.publisher.setServiceState(serviceState);
 		const profile = role === 'client' && this.#profiles.changedProfileOf(visitor);
 		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, ...(profile && {profile})});
 		this.publisher.greet(connection);

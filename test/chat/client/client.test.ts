@@ -580,6 +580,19 @@ describe('Client', () => {
 		expect(connectionOf(client)).toMatchObject({state: 'online', replica: 1});
 	});
 
+	test('leaves an isolated replica when a majority denies it access', async () => {
+		const denying: FakeBehavior = {
+			challenge(socket) {
+				socket.emit('refused', 'deviceRemoved');
+				return new Promise(() => {});
+			},
+		};
+		const {r0, client} = await startClient(3, {}, [{}, denying, denying]);
+		await until('it is online', () => connectionOf(client).state === 'online');
+		r0.setServiceState({hasQuorum: false, activeVoters: [0]});
+		await until('it is denied', () => connectionOf(client).isDenied === true);
+	});
+
 	test('reports full disks until there is space again', async () => {
 		const {r0, client, descriptions} = await startClient(3);
 		await until('it is online', () => connectionOf(client).state === 'online');

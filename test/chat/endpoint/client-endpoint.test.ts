@@ -657,8 +657,6 @@ describe('ClientEndpoint: broadcasts', () => {
 		const {client, endpoint, port} = await startWithClient({limits: {sweepIntervalMs: 1_000_000}});
 		const monitor = await connectMonitor(port);
 		const nextStates = () => Promise.all([client, monitor].map(each => each.next('serviceState')));
-		endpoint.publisher.setServiceState(healthyState);
-		expect(await nextStates()).toEqual([healthyState, healthyState]);
 		for (let position = 1; position < 100; position++)
 			endpoint.publisher.setServiceState({...healthyState, position});
 		const noQuorum = {...healthyState, position: 100, hasQuorum: false};
@@ -670,12 +668,21 @@ describe('ClientEndpoint: broadcasts', () => {
 		const swept = await startEndpoint();
 		const other = await connectClient(swept.port);
 		const otherMonitor = await connectMonitor(swept.port);
-		swept.endpoint.publisher.setServiceState(healthyState);
 		swept.endpoint.publisher.setServiceState({...healthyState, position: 5});
-		expect(await otherMonitor.next('serviceState')).toEqual(healthyState);
 		expect(await otherMonitor.next('serviceState')).toEqual({...healthyState, position: 5});
 		await other.waitForServer();
-		expect(other.unreadCount('serviceState')).toBe(1);
+		expect(other.unreadCount('serviceState')).toBe(0);
+	});
+
+	test('announces the end of a state that only a welcome has reported', async () => {
+		const serviceState = () => ({...healthyState, slotsBehind: 28});
+		const {endpoint, port} = await startEndpoint({handlers: {serviceState}});
+		endpoint.publisher.setServiceState(healthyState);
+		const client = await connectClient(port);
+		endpoint.publisher.setServiceState(healthyState);
+		await client.waitForServer();
+		expect(client.unreadCount('serviceState')).toBe(1);
+		expect(await client.next('serviceState')).toEqual(healthyState);
 	});
 
 	test('sends status and events to monitors only', async () => {
