@@ -572,7 +572,7 @@ const chatMutants: readonly Mutant[] = mutantsOf(
 	[
 		'a message of a revoked person is applied when the person is invited again',
 		'test chat/state/members ends the sessions of the revoked user',
-		"if (known!.writer.kind !== 'nobody') add({position: this.#position, slot, endSession: client});",
+		'add({position: this.#position, slot, endSession: client});',
 	],
 	[
 		'a declined request does not use up its sequence number',
@@ -1375,6 +1375,12 @@ const regressionMutants: readonly Mutant[] = [
 			'test chat/state/replicated-state opened in an applied slot and is not in the table',
 			"kind === 'superseded' || this.#isExpired(request, kind);",
 			"kind === 'superseded';",
+		],
+		[
+			'the last message of a revoked person is retried forever',
+			'test chat/state/members makes a message obsolete',
+			" && known.writer.kind !== 'nobody'",
+			'',
 		],
 		[
 			'a request that has opened a session is retried forever',

@@ -161,7 +161,7 @@ export class ReplicatedState {
 
 					// End the session permanently, because a retry of this request could arrive after the user is
 					// invited again.
-					if (known!.writer.kind !== 'nobody') add({position: this.#position, slot, endSession: client});
+					add({position: this.#position, slot, endSession: client});
 					results.push(this.#expiredResult(request));
 					break;
 				}
@@ -423,12 +423,14 @@ type RequestKind = 'next' | 'retry' | 'superseded' | 'gap' | 'expired';
 /**
  * Classifies a message request by rule R11: a session applies each sequence number once, and k + 1 only after
  * k. A message whose nick differs from its session's is never applied; clients must reopen the session to
- * change it. Its session counts as expired, since a later opening in the same slot may have replaced it.
+ * change it. Its session counts as expired, since a later opening in the same slot may have replaced it. So
+ * does a session that has lost its rights, or else the replicas could pass its last message around forever.
  */
 function classify({session, sequence, nick}: MessageRequest, known: SessionEntry | undefined): RequestKind {
 	if (known?.session !== session) return 'expired';
 	if (sequence > known.sequence + 1) return 'gap';
-	if (sequence > known.sequence) return nick === known.nick ? 'next' : 'expired';
+	if (sequence > known.sequence)
+		return nick === known.nick && known.writer.kind !== 'nobody' ? 'next' : 'expired';
 	// A session that has applied nothing has no stored result, even if it inherited a sequence number.
 	if (sequence === known.sequence && known.slot > 0) return 'retry';
 	// The result is no longer stored, but the client has sent a later request and so is not waiting for it.

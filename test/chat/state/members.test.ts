@@ -214,6 +214,15 @@ describe('revocation', () => {
 		expect(chat.position).toBe(1);
 	});
 
+	test('makes a message obsolete once it has ended its session', () => {
+		const {chat, apply} = createChat();
+		const message = request('c1', 1, 1);
+		apply(revoke);
+		expect(chat.isObsolete(message)).toBe(false);
+		const [result] = apply(message);
+		expect([chat.isObsolete(message), chat.resultOf(message)]).toEqual([true, result]);
+	});
+
 	test('is applied once, even if the request is decided repeatedly', () => {
 		const {chat, apply} = createChat();
 		const [first] = apply(revoke);
