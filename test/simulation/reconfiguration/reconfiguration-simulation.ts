@@ -249,16 +249,16 @@ export class ReconfigurationSimulation extends World {
 			() => candidates.splice(random.below(candidates.length), 1)[0]!,
 		);
 		const newcomers = this.hosts.slice(firstId, firstId + count);
-		// Cancel only in a settled cluster, because `cancel` would also revert an unfinished earlier move.
+		const isFirst = firstId === founders;
+		// Cancel a later move only in a settled cluster, because `cancel` would also revert an unfinished one.
 		const isSettled = this.replicas.every(
 			({status}) => status?.replicas === founders && status.voters === founders,
 		);
-		if (this.#options.application === 'chat' && isSettled && random.chance(0.5)) {
+		if (this.#options.application === 'chat' && (isFirst || isSettled) && random.chance(0.2)) {
 			this.cover('a reconfiguration was cancelled');
 			return {newcomers, leavers, isCancelled: true};
 		}
 
-		const isFirst = firstId === founders;
 		for (const host of leavers) host.role = 'leaver';
 		this.trace.add('replica', () => `the operator replaces ${leavers.map(({id}) => `n${id}`).join(' ')}`);
 		if (count === founders) this.cover('all replicas were replaced at once');
