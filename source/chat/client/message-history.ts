@@ -95,7 +95,7 @@ export class MessageHistory {
 	#originals: Originals = new Map();
 	#redacted: ReadonlyMap<number, string> = new Map();
 
-	/** Who has redacted the message at each position. The map is replaced whenever it changes. */
+	/** Maps each redacted position to the nick that redacted it. The map is replaced whenever it changes. */
 	get redacted(): ReadonlyMap<number, string> {
 		return this.#redacted;
 	}
@@ -210,7 +210,7 @@ export class MessageHistory {
 		for (const [position] of redactions) this.#changeOriginal(position, withoutContent);
 	}
 
-	/** A message may have been read before its redaction, or from a lagging replica. */
+	/** Clears the text of a redacted message, which may come from an earlier read or a lagging replica. */
 	#applyRedaction(message: ChatMessage): ChatMessage {
 		return this.#redacted.has(message.position) ? withoutContent(message) : message;
 	}

@@ -415,12 +415,13 @@ export class ClientEndpoint {
 		);
 	}
 
-	/** A replica cannot deny a request before it has reached its session, or its sender's invitation. */
+	/** A replica cannot deny a request until it has applied the sender's invitation and session opening. */
 	#rejectionOf(request: ClientRequest, visitor: Visitor, reason: string): Rejection {
+		if (!isDenial(reason)) return createRejection(request, 'refused', reason);
 		const isEarly =
 			this.#admission.awaitsConfirmation(visitor) ||
 			(request.type === 'message' && request.session > this.#handlers.serviceState().appliedSlot);
-		return isEarly && isDenial(reason)
+		return isEarly
 			? createRejection(request, 'busy', 'this replica does not know your session yet')
 			: createRejection(request, 'refused', reason);
 	}
