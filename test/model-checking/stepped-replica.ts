@@ -289,6 +289,7 @@ export class SteppedReplica implements Observations {
 			{
 				apply: decisions => machine.apply(decisions.filter(({slot}) => slot > machine.appliedSlot)),
 				isObsolete: request => machine.isObsolete(request),
+				keyOf: requestFunctions.keyOf,
 				reject: () => {},
 				filterMessages: messages => messages,
 				fetchState: peer => machine.fetchState(peer),

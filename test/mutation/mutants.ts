@@ -1368,6 +1368,12 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/replication/replica/driver.ts', [
+		'a request that was decided without effect circulates forever',
+		'test simulation/ineffective-requests does not circulate',
+		'this.#dropObsolete(original, isRepeat)',
+		'this.#dropObsolete(original)',
+	]),
 	...mutantsOf(
 		'source/chat/state/replicated-state.ts',
 		[

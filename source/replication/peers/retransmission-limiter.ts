@@ -79,7 +79,7 @@ export class RetransmissionLimiter<Command> {
 				const addressed = group.filter(({to}) => to === 'all' || to === peer).map(({message}) => message);
 				if (addressed.length === 0) continue;
 				if (peer !== self && !this.#admit(peer, addressed)) isAnyHeld = true;
-				else for (const message of addressed) allowed.push({to: peer, message});
+				else for (const message of addressed) allowed.push({to: peer, message, isRepeat: true});
 			}
 		}
 

@@ -27,6 +27,8 @@ export type DriverCallbacks<Command, Other> = {
 	apply(decisions: readonly Decision<Command>[]): void;
 	/** Returns true if the request has been applied, or never can be, so that it need not enter the core. */
 	isObsolete(request: Command): boolean;
+	/** Returns the key by which the core identifies the request. */
+	keyOf(request: Command): string;
 	/** Called with the requests that were dropped because the queue is full. */
 	reject(requests: readonly Command[]): void;
 	/** Called, on every heartbeat, while the replica is so far behind that it needs this peer's state. */
@@ -62,6 +64,12 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	#isWriting = false;
 	/** The highest view in the durable part of the journal. */
 	#durableView: View;
+	/**
+	 * The keys of the requests that were decided without becoming obsolete, such as one that arrived out of
+	 * order. A peer's copy may be a retry, so it is forwarded and proposed, but it is not retransmitted. On a slow
+	 * network, the replicas would otherwise hand it back to each other after every decision, forever.
+	 */
+	readonly #ineffective = new Set<string>();
 
 	/**
 	 * Creates the driver and synchronously applies the decisions in the journal. `now` returns Unix
@@ -94,6 +102,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		const pending: Command[] = [];
 		const obsolete: Command[] = [];
 		for (const request of requests) (this.#callbacks.isObsolete(request) ? obsolete : pending).push(request);
+		if (this.#ineffective.size > 0)
+			for (const request of pending) this.#ineffective.delete(this.#callbacks.keyOf(request));
 		if (pending.length > 0) this.#handle({type: 'request', now: this.#now(), requests: pending});
 		return obsolete;
 	}
@@ -156,9 +166,13 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		return requests.filter(request => !this.#callbacks.isObsolete(request));
 	}
 
-	/** Removes requests that became obsolete while they were queued. Returns undefined if none remain. */
-	#dropObsolete(message: Requests<Command>): Requests<Command> | undefined {
-		const pending = this.#withoutObsolete(message.requests);
+	/**
+	 * Removes the requests that became obsolete while they were queued and, from a retransmission, the
+	 * ineffective ones. Returns undefined if none remain.
+	 */
+	#dropObsolete(message: Requests<Command>, isRepeat = false): Requests<Command> | undefined {
+		let pending = this.#withoutObsolete(message.requests);
+		if (isRepeat) pending = pending.filter(request => !this.#ineffective.has(this.#callbacks.keyOf(request)));
 		if (pending.length === message.requests.length) return message;
 		const pendingSet = new Set(pending);
 		const obsolete = message.requests.filter(request => !pendingSet.has(request));
@@ -176,11 +190,20 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		let lastSlot = Math.max(this.replica.learner.deliveredSlot, input.type === 'compact' ? input.slot : 0);
 		const output = step ? step(input, () => this.replica.step(input)) : this.replica.step(input);
 		for (const {slot} of output.decisions) assert(slot === ++lastSlot, 'slots are delivered in order');
-		if (output.decisions.length > 0) this.#callbacks.apply(output.decisions);
+		if (output.decisions.length > 0) this.#apply(output.decisions);
 		if (output.rejected.length > 0) this.#callbacks.reject(output.rejected);
 		if (output.fetchSnapshotFrom !== null) this.#callbacks.fetchState(output.fetchSnapshotFrom);
 		if (output.events.length > 0) this.#callbacks.onEvents(output.events);
 		if (output.writes.length > 0 || output.messages.length > 0) this.#pendingOutputs.push(output);
+	}
+
+	#apply(decisions: readonly Decision<Command>[]) {
+		this.#callbacks.apply(decisions);
+		// A forgotten request is at worst decided again, and is then recorded again.
+		if (this.#ineffective.size >= this.replica.options.queueRequests) this.#ineffective.clear();
+		for (const {value} of decisions)
+			for (const request of this.#withoutObsolete(value.requests))
+				this.#ineffective.add(this.#callbacks.keyOf(request));
 	}
 
 	#flush() {
@@ -221,8 +244,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		const toSelf: Message<Command>[] = [];
 		const directed = new Map<ReplicaId, Message<Command>[]>();
 		for (const {messages} of outputs) {
-			for (const {to, message: original} of this.#callbacks.filterMessages(messages)) {
-				const message = original.type === 'request' ? this.#dropObsolete(original) : original;
+			for (const {to, message: original, isRepeat} of this.#callbacks.filterMessages(messages)) {
+				const message = original.type === 'request' ? this.#dropObsolete(original, isRepeat) : original;
 				if (!message) continue;
 				if (message.type === 'promise' || message.type === 'accept' || message.type === 'accepted')
 					assert(message.view <= this.#durableView, 'a view is durable before the replica acts in it');

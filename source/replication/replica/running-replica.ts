@@ -286,7 +286,7 @@ export class RunningReplica<
 				},
 			},
 			this.#flowControl,
-			this.#createDriverCallbacks(),
+			this.#createDriverCallbacks(protocol.commands.keyOf),
 			() => this.clusterClock.now(),
 			setup.traceCore?.(coreOptions, entries, checkpoint),
 		);
@@ -484,7 +484,9 @@ export class RunningReplica<
 		};
 	}
 
-	#createDriverCallbacks(): DriverCallbacks<Command, LibraryMessage | Transfer> {
+	#createDriverCallbacks(
+		keyOf: (command: Command) => string,
+	): DriverCallbacks<Command, LibraryMessage | Transfer> {
 		const {core, machine} = this;
 		return {
 			apply: decisions => {
@@ -496,6 +498,7 @@ export class RunningReplica<
 				this.#onStateChanged();
 			},
 			isObsolete: command => machine.isObsolete(command),
+			keyOf,
 			reject: commands => {
 				for (const observer of this.#observers) observer.onRejected?.(commands);
 			},

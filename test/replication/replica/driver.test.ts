@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import type {Request} from '../../../source/chat/state/types.ts';
 import {
 	type Input,
@@ -53,6 +54,7 @@ function startDriver(overrides: Partial<DriverCallbacks<Request, Ping>> = {}, co
 			onPeerMessage() {},
 			onEvents() {},
 			isObsolete: each => obsolete.has(each),
+			keyOf: requestFunctions.keyOf,
 			filterMessages: messages => messages,
 			...overrides,
 		},
@@ -187,6 +189,36 @@ describe('ReplicaDriver', () => {
 		finishWrite();
 		expect(packets.filter(({to}) => to === 0)).toEqual([{to: 0, messages: [forwarded(third)]}]);
 		expect(driver.replica.requests.commands).toEqual([third]);
+	});
+
+	describe('after a request was decided without effect', () => {
+		function decide() {
+			const {driver, packets, finishAllWrites} = startDriver();
+			driver.receive(0, [accept(0, 1, one), accepted(0, 1)]);
+			finishAllWrites();
+			expect(driver.replica.learner.deliveredSlot).toBe(1);
+			/** Returns where requests have been sent by the time that the first retransmission is due. */
+			const destinations = () => {
+				for (let tick = 0; tick < 2 * options.heartbeatTicks; tick++) driver.tick();
+				return packets
+					.filter(({messages}) => messages.some(({type}) => type === 'request'))
+					.map(({to}) => to);
+			};
+			return {driver, destinations};
+		}
+
+		test("forwards a peer's copy once, and then drops it", () => {
+			const {driver, destinations} = decide();
+			driver.receive(2, [forwarded(request(1))]);
+			expect(destinations()).toEqual([0]);
+			expect(driver.replica.requests.size).toBe(0);
+		});
+
+		test("retransmits a client's retry", () => {
+			const {driver, destinations} = decide();
+			driver.propose([request(1)]);
+			expect(destinations()).toEqual([0, 'all']);
+		});
 	});
 
 	test('passes the messages that are not for the core to the callback', () => {
