@@ -254,7 +254,11 @@ export class ReconfigurationSimulation extends World {
 		const isSettled = this.replicas.every(
 			({status}) => status?.replicas === founders && status.voters === founders,
 		);
-		if (this.#options.application === 'chat' && (isFirst || isSettled) && random.chance(0.2)) {
+		const wantsToCancel =
+			this.#options.application === 'chat' && (isFirst || isSettled) && random.chance(0.2);
+		// A leaver that has no vote yet is released at once (rule R13), and `cancel` cannot bring it back.
+		const isFounded = !this.startsEmpty || this.replicas.some(({status}) => status?.voters === founders);
+		if (wantsToCancel && isFounded) {
 			this.cover('a reconfiguration was cancelled');
 			return {newcomers, leavers, isCancelled: true};
 		}
