@@ -1374,6 +1374,12 @@ const regressionMutants: readonly Mutant[] = [
 		'this.#dropObsolete(original, isRepeat)',
 		'this.#dropObsolete(original)',
 	]),
+	...mutantsOf('source/chat/state/requests.ts', [
+		'a reply without its original suppresses the retry that carries it',
+		'test simulation/ineffective-requests is relayed along a chain',
+		'if (request.original !== undefined)',
+		'if (false)',
+	]),
 	...mutantsOf(
 		'source/chat/state/replicated-state.ts',
 		[

@@ -30,6 +30,8 @@ function keyOf(request: Request): string {
 	// Key by nonce, so that a retry of an earlier request cannot suppress the client's next one.
 	if (request.type !== 'message') return `${request.client}/${request.nonce}`;
 	const {client, session, sequence} = request;
+	// A copy that lacks the original has no effect, and must not suppress the retry that carries it.
+	if (request.original !== undefined) return `${client}/${session}/${sequence}/original`;
 	const latest = latestKeys.get(client);
 	if (latest?.session === session && latest.sequence === sequence) return latest.key;
 	if (latestKeys.size >= maxLatestKeys) latestKeys.clear();

@@ -67,7 +67,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	/**
 	 * The keys of the requests that were decided without becoming obsolete, such as one that arrived out of
 	 * order. A peer's copy may be a retry, so it is forwarded and proposed, but it is not retransmitted. On a slow
-	 * network, the replicas would otherwise hand it back to each other after every decision, forever.
+	 * network, the replicas would otherwise hand it back to each other after every decision, forever. A retry
+	 * that corrects the request needs a key of its own, or it cannot reach a leader that is three hops away.
 	 */
 	readonly #ineffective = new Set<string>();
 
