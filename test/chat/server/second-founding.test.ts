@@ -65,7 +65,6 @@ test.each([
 	await foundAgain(cluster);
 	await cluster.runLoad(1, {nick: 'second'});
 	const nicksIn = (id: ReplicaId) => [...new Set(cluster.messages(id).map(({nick}) => nick))];
-	const [firstNicks, secondNicks] = [nicksIn(3), nicksIn(0)];
 
 	// Both clusters have a replica 0 at the same address.
 	for (const id of [3, 4]) await cluster.start(id, {cluster: moved});
@@ -82,6 +81,6 @@ test.each([
 	await cluster.runLoad(1, {cluster: {...moved, replicas: moved.replicas.slice(1)}});
 	const counts = () => [0, 1, 2, 3, 4].map(id => cluster.messages(id).length).join();
 	await until(() => counts() === '2,2,2,201,201', counts);
-	expect([nicksIn(3), nicksIn(0)]).toEqual([firstNicks, secondNicks]);
+	expect([nicksIn(3), nicksIn(0)]).toEqual([['[bench]'], ['[second]']]);
 	expect([...cluster.fatalErrors]).toEqual([]);
 });
