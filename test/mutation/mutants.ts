@@ -1368,6 +1368,11 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/replication/peers/transfer-source.ts', [
+		'a replica that trails by one large slot fetches each slot from every peer (seed 798502892)',
+		'test replication/peers/flow-control asks only one peer for each further slot',
+		' && this.#tryStart(peer, position)',
+	]),
 	...mutantsOf('source/replication/replica/driver.ts', [
 		'a request that was decided without effect circulates forever',
 		'test simulation/ineffective-requests does not circulate',

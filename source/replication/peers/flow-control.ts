@@ -15,6 +15,8 @@ import type {Transport} from './transport.ts';
 
 /** The minimum time that a source may be silent before the log is requested from another peer. */
 const sourceTimeoutMs = 500;
+/** A page of up to this size costs so little that several peers may send it. */
+const maxSmallPageBytes = 2048;
 
 /**
  * Limits the traffic to peers that are catching up, whether by log entries or by a state transfer.
@@ -63,7 +65,9 @@ export class FlowControl<Command, Other extends Tagged> implements Transport<Mes
 	/** Observes a received message. Call it before passing the message to the core. */
 	onMessage(from: ReplicaId, message: Tagged): void {
 		if (!isLogEntries<Command>(message)) return;
-		this.#logSource.onPage(from, message.fromSlot + message.values.length <= message.deliveredSlot);
+		const {fromSlot, values, deliveredSlot} = message;
+		const bytes = values.reduce((sum, value) => sum + sizeOfValue(value, this.#commands), 0);
+		this.#logSource.onPage(from, fromSlot + values.length <= deliveredSlot, bytes > maxSmallPageBytes);
 	}
 
 	/** See `TransferChannel.pageBytes`. */

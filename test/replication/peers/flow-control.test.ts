@@ -79,6 +79,39 @@ describe('FlowControl', () => {
 		]);
 	});
 
+	describe('after the last page of a transfer', () => {
+		function trailBy(values: number) {
+			const {flowControl, sent, clock} = createFlowControl();
+			flowControl.onMessage(1, page(1, values, values));
+			/** Requests the log from each peer in turn, and returns the peers that were really asked. */
+			const ask = (fromSlot: number, peers: readonly ReplicaId[]) => {
+				for (const peer of peers) flowControl.send(peer, [{type: 'logRequest', fromSlot}]);
+				return sent.splice(0).map(([to]) => to);
+			};
+			return {ask, clock};
+		}
+
+		test('asks only one peer for each further slot if the page was large', () => {
+			const {ask, clock} = trailBy(10);
+			expect(ask(11, [2, 1, 3])).toEqual([2]);
+			clock.now = 5000;
+			expect(ask(12, [3, 2, 1])).toEqual([3]);
+		});
+
+		test('asks that peer again, and then all peers, if no answer arrives', () => {
+			const {ask, clock} = trailBy(10);
+			ask(11, [2]);
+			clock.now = 100;
+			expect(ask(11, [1, 2, 3])).toEqual([2]);
+			clock.now = 300;
+			expect(ask(11, [1, 2, 3])).toEqual([1, 2, 3]);
+		});
+
+		test('asks all peers at once if the page was small', () => {
+			expect(trailBy(1).ask(2, [1, 2, 3])).toEqual([1, 2, 3]);
+		});
+	});
+
 	test('sends at least one value, however large', () => {
 		const {flowControl, sent} = createFlowControl();
 		flowControl.send(1, [
