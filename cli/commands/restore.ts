@@ -26,7 +26,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		asConfigured,
 		log,
 	});
-	const {messages, gaps, isDamaged, absentReplicas, members, retiredAliases} = restored;
+	const {messages, gaps, isDamaged, absentReplicas, members} = restored;
 	const what = last === undefined ? 'chat' : `last ${countOf(Math.min(last, messages), 'message')}`;
 	printLine(`${data} is a new cluster with the ${what} of ${source}, up to message ${messages}`);
 	for (const gap of gaps) log(`not everything was restored: ${gap}`);
@@ -41,10 +41,6 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
 	);
 	if (members.length > 0) printLine(`members: ${members.join(', ')}`);
-	if (retiredAliases.length > 0)
-		printLine(
-			`these aliases are retired, and belong to nobody until you \`invite\` them: ${retiredAliases.join(', ')}`,
-		);
 	for (const step of await nextSteps(restored, cluster, flags)) printLine(step);
 	return isDamaged ? storageLostCode : 0;
 }

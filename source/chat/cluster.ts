@@ -84,8 +84,6 @@ export type Invitation = {
 	readonly word: string;
 	/** The nick suggested to the invitee. */
 	readonly nick?: string;
-	/** Set by earlier versions if IRC had redeemed the invitation, so the identity is derived from its word. */
-	readonly isUsedInIrc?: true;
 	/** Set if the invitation adds a device to an existing person; see `paxos-chat link`. */
 	readonly isLink?: true;
 };

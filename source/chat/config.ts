@@ -163,7 +163,10 @@ const invitationSchema = strictObjectSchema({
 	// The error does not quote the word, because it is secret.
 	word: v.custom<string>(value => typeof value === 'string' && isWord(value), 'is damaged: join again'),
 	nick: v.exactOptional(textSchema(nickPattern, nickRule)),
-	isUsedInIrc: markSchema,
+	// Dropping this key would silently change the user's identity, whereas `join` recovers it.
+	isUsedInIrc: v.exactOptional(
+		v.never('is from an earlier version: move this file aside, and join again with the same invitation'),
+	),
 	isLink: markSchema,
 });
 

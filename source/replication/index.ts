@@ -66,5 +66,5 @@ export type {
 } from './wire/network.ts';
 export {createPacketCodec, decodeList, isHash, type TransferCodec} from './wire/packet-codec.ts';
 export {type ClusterIdentity, type PeerHello, peersPath} from './wire/peer-events.ts';
-export {type CommandCodec, createValueCodec, type ValueParser} from './wire/value-codec.ts';
+export {type CommandCodec, createValueCodec} from './wire/value-codec.ts';
 export {type LogVersion, negotiateVersions} from './wire/versions.ts';

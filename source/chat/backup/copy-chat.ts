@@ -2,17 +2,11 @@ import {existsSync} from 'node:fs';
 import {type FileHandle, realpath, stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {countOf} from '../../common/count-of.ts';
-import {storageLostCode, UserError} from '../../common/errors.ts';
+import {StorageError, storageLostCode, UserError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
 import {openRegular, SpecialFileError} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
-import {
-	type Configuration,
-	majorityOf,
-	type ReplicaId,
-	type Slot,
-	type Value,
-} from '../../consensus/index.ts';
+import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
 import type {LogPoint, ReplicaIdentity} from '../../replication/index.ts';
 import {
 	JournalLengths,
@@ -26,24 +20,27 @@ import {
 	withReusedBuffer,
 } from '../../replication/index.ts';
 import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
+import {refuseOtherFormat} from '../directory/replica-directory.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
 import {readStateCache, type StateCache} from '../log/state-cache.ts';
+import {chatValues} from '../protocol/value-codec.ts';
+import {decodeLogLines, findLogVersion} from '../state/log-lines.ts';
+import {oldestLogVersion} from '../state/log-version.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import {findText, withoutTexts} from '../state/redaction.ts';
-import type {StateSnapshot} from '../state/replicated-state.ts';
+import {ReplicatedState, type StateSnapshot} from '../state/replicated-state.ts';
+import type {ChatValue} from '../state/types.ts';
 import {JournalValues} from './journal-values.ts';
-import type {SourceFormat, SourceState} from './source-format.ts';
 
-export type CopyOptions = {
+type CopyOptions = {
 	/**
 	 * A chat.log, a replica directory, or a data directory with several replicas. The replicas may be running.
 	 */
 	readonly source: string;
 	/** Path of the chat.log to write. */
 	readonly to: string;
-	readonly format: SourceFormat;
 	readonly sessions: number;
 	readonly log: (line: string) => void;
 };
@@ -70,7 +67,7 @@ type StoredReplica = {
 	readonly isOlderCopy?: boolean;
 };
 
-type CopyEnd = {readonly chat: SourceState<unknown, unknown>; readonly marks: LogPoint[]};
+type CopyEnd = {readonly chat: ReplicatedState; readonly marks: LogPoint[]};
 type Copy = CopyEnd & {readonly damage: string | undefined};
 
 /**
@@ -79,9 +76,10 @@ type Copy = CopyEnd & {readonly damage: string | undefined};
  * unusable.
  */
 export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
-	const {source, to, format, log} = options;
+	const {source, to, log} = options;
 	const {chatLogs, gaps} = withoutDiverged(await findChatLogs(source), log);
-	const values = new JournalValues(format.values);
+	await refuseEarlierVersion(source, chatLogs);
+	const values = new JournalValues();
 	const replicas = await readReplicas(chatLogs, values, options);
 	const identities = replicas.flatMap(({identity}) => identity ?? []);
 	if (new Set(identities.map(({cluster}) => cluster)).size > 1)
@@ -154,7 +152,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 }
 
 /** Returns the path of each replica's chat.log in the source. The file itself may be missing. */
-export async function findChatLogs(source: string): Promise<readonly string[]> {
+async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
 	if (!status) throw new UserError(`${source}: no such file or directory`, 2);
 	// Follow a symlink that the user passed explicitly. Symlinks found inside a directory are not followed.
@@ -169,6 +167,26 @@ export async function findChatLogs(source: string): Promise<readonly string[]> {
 			2,
 		);
 	return paths;
+}
+
+/** Rejects with a StorageError if the chat predates `oldestLogVersion`, since replaying it would change its meaning. */
+async function refuseEarlierVersion(source: string, chatLogs: readonly string[]): Promise<void> {
+	const version = Math.max(...(await Promise.all(chatLogs.map(readFirstVersion))));
+	// After a crash, the logs may be empty.
+	if (version === 0) for (const chatLog of chatLogs) await refuseOtherFormat(dirname(chatLog));
+	else if (version < oldestLogVersion)
+		throw new StorageError('otherVersion', `${source} was written by an earlier version of this program`);
+}
+
+/** Returns the first log version that a chat.log names, or 0 if it names none. */
+async function readFirstVersion(chatLog: string): Promise<number> {
+	for await (const slots of walkPath(new LogWalk(logStart), chatLog))
+		for (const {lines} of slots) {
+			const version = findLogVersion(lines.toString());
+			if (version > 0) return version;
+		}
+
+	return 0;
 }
 
 /**
@@ -187,7 +205,7 @@ function withoutDiverged(all: readonly string[], log: CopyOptions['log']) {
 async function readReplicas(
 	chatLogs: readonly string[],
 	values: JournalValues,
-	{format, log}: CopyOptions,
+	{log}: CopyOptions,
 ): Promise<readonly StoredReplica[]> {
 	const onProblem = {onError: () => {}, log: () => {}};
 	const pathsOf = (chatLog: string) => replicaPaths(dirname(chatLog));
@@ -206,9 +224,9 @@ async function readReplicas(
 		try {
 			if (!existsSync(path)) replicas.push({chatLog});
 			else {
-				identity = await readReplicaIdentity(directory, systemDisk, format.storageFormat);
+				identity = await readReplicaIdentity(directory, systemDisk);
 				const known = lengths[index]!.own;
-				const {start, lastRecord} = await readRunningJournal(reader, format.values, path, values.add, known);
+				const {start, lastRecord} = await readRunningJournal(reader, chatValues, path, values.add, known);
 				const claim = {...identity, durableRecords: lastRecord.number};
 				const isOlderCopy = !lengths.every(each => each.isCurrent(claim));
 				replicas.push({chatLog, identity, start, isOlderCopy});
@@ -277,13 +295,13 @@ async function copyLogs(
 	output: Output,
 	options: CopyOptions,
 ): Promise<Copy> {
-	const {format, sessions, log} = options;
+	const {sessions, log} = options;
 	const hashes = new Map(replicas.flatMap(({start}) => (start ? [[start.slot, start.hash]] : [])));
 	await output.clear();
 	let begun = await copyToSnapshot(replicas[0]!.chatLog, hashes, output, options);
 	if (!begun) {
 		await output.clear();
-		begun = {chat: format.createState(sessions), marks: [logStart]};
+		begun = {chat: new ReplicatedState({sessions}), marks: [logStart]};
 	}
 
 	const {chat, marks} = begun;
@@ -293,10 +311,7 @@ async function copyLogs(
 	 */
 	let wrongHash: string | undefined;
 	let end: {readonly damage: string; readonly slot: Slot} | undefined;
-	const applyValues = (
-		find: (slot: Slot) => Value<unknown> | undefined,
-		before = Number.POSITIVE_INFINITY,
-	) => {
+	const applyValues = (find: (slot: Slot) => ChatValue | undefined, before = Number.POSITIVE_INFINITY) => {
 		for (let slot = chat.end.slot + 1; slot < before; slot++) {
 			const value = find(slot);
 			if (!value) return;
@@ -312,7 +327,7 @@ async function copyLogs(
 	const add = ({end: {slot, hash, ...rest}, lines}: LogSlot): boolean => {
 		applyValues(each => values.decided(each), slot + 1);
 		if (chat.end.slot >= slot) return chat.end.hash === hash;
-		const decoded = format.decodeLines(lines.toString());
+		const decoded = decodeLogLines(lines.toString());
 		if (!decoded)
 			end = {damage: `slot ${slot} has a line that this version cannot read`, slot: chat.end.slot};
 		if (!decoded || rest.bytes !== chat.end.bytes + lines.length) return false;
@@ -368,7 +383,7 @@ async function copyToSnapshot(
 	chatLog: string,
 	hashes: ReadonlyMap<Slot, string>,
 	output: Output,
-	{format, sessions, log}: CopyOptions,
+	{sessions, log}: CopyOptions,
 ): Promise<CopyEnd | undefined> {
 	const {snapshot} = replicaPaths(dirname(chatLog));
 	const cache = await readStateCache(snapshot, systemDisk);
@@ -382,7 +397,7 @@ async function copyToSnapshot(
 	}
 
 	return walk.end.hash === state.end.hash
-		? {chat: format.createState(sessions, state), marks: [...marks]}
+		? {chat: new ReplicatedState({sessions}, state), marks: [...marks]}
 		: undefined;
 }
 
@@ -416,7 +431,7 @@ class Output {
 }
 
 /** Yields the slots of a chat.log and logs progress. A missing file yields nothing. */
-export async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
+async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
 	const size = (await unlessMissing(stat(path)))?.size ?? 0;
 	const onProgress = logProgress(`copying ${path}`, log);
 	for await (const slots of walkPath(walk, path, toByte ?? size)) {

@@ -1,12 +1,13 @@
-import {type JournalEntry, noView, type Slot, type Value} from '../../consensus/index.ts';
-import {decodeEntry, type ValueParser} from '../../replication/index.ts';
+import {noView, type Slot} from '../../consensus/index.ts';
+import {decodeEntry} from '../../replication/index.ts';
+import {chatValues} from '../protocol/value-codec.ts';
+import type {ChatJournalEntry, ChatValue} from '../state/types.ts';
 
 /**
  * Merges journal entries to determine each slot's value. It stores the encoded lines and decodes them on
  * demand, since a full journal would take 100 MB as objects.
  */
-export class JournalValues<Command = unknown> {
-	readonly #codec: ValueParser<Command>;
+export class JournalValues {
 	readonly #lines = new LineStore();
 	/**
 	 * Maps each slot to the journal line with its decided value, or else its highest-view accepted value. The
@@ -14,10 +15,6 @@ export class JournalValues<Command = unknown> {
 	 * because V8 keeps a map's outgrown tables until the next full garbage collection.
 	 */
 	readonly #latest = new Map<Slot, number>();
-
-	constructor(codec: ValueParser<Command>) {
-		this.#codec = codec;
-	}
 
 	/** Removes all entries but keeps the buffers for reuse. */
 	clear(): void {
@@ -29,7 +26,7 @@ export class JournalValues<Command = unknown> {
 	 * Adds a journal entry and its encoded line. A decision without a value refers to the value accepted in the
 	 * highest view, since all views after a decision propose the same value (rule R4).
 	 */
-	readonly add = (entry: JournalEntry<Command>, line: string): void => {
+	readonly add = (entry: ChatJournalEntry, line: string): void => {
 		if (entry.type === 'view') return;
 		const {slot, value} = entry;
 		const latest = this.#latest.get(slot);
@@ -46,7 +43,7 @@ export class JournalValues<Command = unknown> {
 	};
 
 	/** Returns the slot's decided value, or undefined if no journal records a decision. */
-	decided(slot: Slot): Value<Command> | undefined {
+	decided(slot: Slot): ChatValue | undefined {
 		return isDecided(this.#latest.get(slot)) ? this.latest(slot) : undefined;
 	}
 
@@ -54,15 +51,15 @@ export class JournalValues<Command = unknown> {
 	 * Returns the slot's decided value, or else the one accepted in the highest view. A new leader would
 	 * propose the same (rule R4), and any acknowledged value was accepted by a majority.
 	 */
-	latest(slot: Slot): Value<Command> | undefined {
+	latest(slot: Slot): ChatValue | undefined {
 		const entry = this.#entry(this.#latest.get(slot));
 		return entry?.type === 'view' ? undefined : entry?.value;
 	}
 
-	#entry(latest: number | undefined): JournalEntry<Command> | undefined {
+	#entry(latest: number | undefined): ChatJournalEntry | undefined {
 		return latest === undefined
 			? undefined
-			: decodeEntry(this.#codec, this.#lines.get(Math.floor(latest / 2)));
+			: decodeEntry(chatValues, this.#lines.get(Math.floor(latest / 2)));
 	}
 }
 

@@ -25,8 +25,6 @@ import type {ReplicaPlace} from '../state/types.ts';
 import {type CopiedChat, copyChat} from './copy-chat.ts';
 import {keepLast} from './keep-last.ts';
 import {fillNewDirectory} from './new-directory.ts';
-import {currentFormat} from './source-format.ts';
-import {importChat, isVersion18} from './version-18/import-chat.ts';
 
 /** Log size above which progress is reported. Copying this much takes about a second. */
 const longCopyBytes = 100_000_000;
@@ -68,8 +66,6 @@ export type RestoredChat = FoundChat & {
 	readonly founders: readonly ReplicaId[];
 	/** The members' nicks, with the number of their devices if they have several; empty for a backup. */
 	readonly members: readonly string[];
-	/** The aliases of a chat of log version 18, which now belong to nobody. */
-	readonly retiredAliases: readonly string[];
 };
 
 /**
@@ -93,11 +89,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {sessions} = cluster;
 	const to = join(data, 'chat.log');
 	if (options.isBackup) await refuseOtherVersion(source);
-	const isOlder = await isVersion18(source);
-	const copying = {source, to, sessions, log};
-	const {state, marks, ...rest} = await (isOlder
-		? importChat(copying)
-		: copyChat({...copying, format: currentFormat}));
+	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
 	const {end} = state;
 	const found = {...rest, messages: end.position};
 	options.check?.(found);
@@ -111,8 +103,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const copy = {state: {...state, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
 	if (stored) writeKnownReplicas(knownReplicasPath(data), stored);
-	const retiredAliases = isOlder ? state.members.names.retired.map(({nick}) => nick).sort() : [];
-	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members, retiredAliases};
+	return {...found, replicas, areReplicasLogged: list.slot > 0, founders, members};
 }
 
 /**

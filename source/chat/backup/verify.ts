@@ -98,7 +98,7 @@ export async function verifyStorage(
 
 	const inspections: ReplicaInspection[] = [];
 	// Reuse the same buffers for all journals.
-	const [values, reader] = [new JournalValues(chatValues), withReusedBuffer(systemDisk)];
+	const [values, reader] = [new JournalValues(), withReusedBuffer(systemDisk)];
 	for (const id of found)
 		inspections.push(await inspectReplica(data, id, clusterId, sessions, values, reader));
 	const replicas = inspections.map(({verification}) => verification);
@@ -147,7 +147,7 @@ type InspectedReplica = [
 	id: ReplicaId,
 	clusterId: string | undefined,
 	sessions: number,
-	values: JournalValues<Request>,
+	values: JournalValues,
 	reader: FileReader,
 ];
 
@@ -226,7 +226,7 @@ const journalSummary = ({
  */
 async function readChatLog(
 	path: string,
-	journal: (RecoveredJournal & {readonly values: JournalValues<Request>}) | undefined,
+	journal: (RecoveredJournal & {readonly values: JournalValues}) | undefined,
 	sessions: number,
 	problems: string[],
 ): Promise<ReplicaVerification['log']> {

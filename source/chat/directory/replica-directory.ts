@@ -137,9 +137,14 @@ export async function replaceStorage(
  */
 export async function refuseOtherVersion(data: string): Promise<void> {
 	for (const id of await replicaIds(systemDisk, data).catch(() => []))
-		await readReplicaIdentity(replicaPath(data, id), systemDisk).catch((error: unknown) => {
-			if (error instanceof StorageError && error.kind === 'otherVersion') throw error;
-		});
+		await refuseOtherFormat(replicaPath(data, id));
+}
+
+/** Like `refuseOtherVersion`, for the directory of one replica. */
+export async function refuseOtherFormat(directory: string): Promise<void> {
+	await readReplicaIdentity(directory, systemDisk).catch((error: unknown) => {
+		if (error instanceof StorageError && error.kind === 'otherVersion') throw error;
+	});
 }
 
 type ExpectedIdentity = Omit<ReplicaIdentity, 'storageId'>;

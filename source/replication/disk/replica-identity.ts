@@ -25,16 +25,15 @@ export async function writeReplicaIdentity(
 	await writeAtomically(join(directory, 'meta'), text, files);
 }
 
-/** Reads `meta`. Rejects with a StorageError if it is missing, damaged or not in the expected format. */
+/** Reads `meta`. Rejects with a StorageError if it is missing, damaged or in another format. */
 export async function readReplicaIdentity(
 	directory: string,
 	disk: Pick<Disk, 'readPrivateFile'>,
-	expectedFormat = format,
 ): Promise<ReplicaIdentity> {
 	const path = join(directory, 'meta');
 	const file = await disk.readPrivateFile(path);
 	if (!file) throw storageLostError(`${path} is missing, so the owner of ${directory} is unknown`);
-	if (hasOtherFormat(file.text, expectedFormat))
+	if (hasOtherFormat(file.text))
 		throw new StorageError(
 			'otherVersion',
 			`${dirname(directory)} was written by another version of this program`,
@@ -68,11 +67,11 @@ function decode(text: string): ReplicaIdentity | undefined {
 }
 
 /** Returns whether the file is intact but has another format. Early formats had no checksum. */
-function hasOtherFormat(text: string, expected: number): boolean {
+function hasOtherFormat(text: string): boolean {
 	try {
 		const found = JSON.parse(text);
 		const isIntact = found.checksum === undefined || decodeChecksummed(text) !== undefined;
-		return isIntact && isCount(found.format) && found.format !== expected;
+		return isIntact && isCount(found.format) && found.format !== format;
 	} catch {
 		return false;
 	}

@@ -1,6 +1,6 @@
 import {isCount} from '../../common/checks.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
-import type {ValueCodec, ValueParser} from '../wire/value-codec.ts';
+import type {ValueCodec} from '../wire/value-codec.ts';
 
 /** Encodes an entry as a line: `v VIEW`, `a VIEW SLOT VALUE`, `d SLOT` or `d SLOT VALUE`. */
 export function encodeEntry<Command>(values: ValueCodec<Command>, entry: JournalEntry<Command>): string {
@@ -18,7 +18,7 @@ export function encodeEntry<Command>(values: ValueCodec<Command>, entry: Journal
 
 /** Decodes a line without its newline. Returns undefined if it is not a valid entry. */
 export function decodeEntry<Command>(
-	values: ValueParser<Command>,
+	values: ValueCodec<Command>,
 	line: string,
 ): JournalEntry<Command> | undefined {
 	const [, kind, numbers, text] = /^([vad])((?: \d+){1,2})(?: (\{.*))?$/s.exec(line) ?? [];

@@ -3,7 +3,7 @@ import {isMissing} from '../../common/system-errors.ts';
 import type {JournalEntry} from '../../consensus/index.ts';
 import type {FileReader} from '../disk/disk.ts';
 import {withReusedBuffer} from '../disk/disk.ts';
-import type {ValueParser} from '../wire/value-codec.ts';
+import type {ValueCodec} from '../wire/value-codec.ts';
 import {decodeEntry} from './entry-codec.ts';
 import type {LogPoint} from './log-point.ts';
 import {logStart} from './log-point.ts';
@@ -62,7 +62,7 @@ function decodeStart(record: JournalRecord): LogPoint | undefined {
 /** Reads a journal with all its entries; see `readJournal`. */
 export async function recoverJournal<Command>(
 	reader: FileReader,
-	values: ValueParser<Command>,
+	values: ValueCodec<Command>,
 	directory: string,
 	known?: RecordId,
 ): Promise<RecoveredJournal & {readonly entries: readonly JournalEntry<Command>[]}> {
@@ -104,7 +104,7 @@ export async function readRunningJournal<Command>(
  */
 export async function readJournal<Command>(
 	files: FileReader,
-	values: ValueParser<Command>,
+	values: ValueCodec<Command>,
 	directory: string,
 	onEntry: (entry: JournalEntry<Command>, line: string) => void,
 	known?: RecordId,
@@ -141,7 +141,7 @@ function linesOf(record: JournalRecord): readonly string[] {
 }
 
 function decodeLine<Command>(
-	values: ValueParser<Command>,
+	values: ValueCodec<Command>,
 	line: string,
 	{number}: JournalRecord,
 	path: string,

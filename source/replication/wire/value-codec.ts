@@ -21,9 +21,6 @@ export type ValueCodec<Command> = {
 	readonly decode: (text: string) => Value<Command> | undefined;
 };
 
-/** The part of a codec that is needed to read a journal. */
-export type ValueParser<Command> = Pick<ValueCodec<Command>, 'parse'>;
-
 /**
  * Creates the codec for values. The leader encodes a value once, and the same text is sent to all peers and
  * written to the journal: `{"at":…,"requests":[…]}`, or for a change of voters

@@ -408,7 +408,7 @@ test('restores from a chat.log alone, ignoring a torn last line', async () => {
 
 	// The log alone is enough if the journal has an unknown format.
 	writeFileSync(join(source, 'replica-0/meta'), '{"format":99}');
-	writeFileSync(join(source, 'replica-0/chat.log'), text);
+	writeFileSync(join(source, 'replica-0/chat.log'), `{"position":0,"slot":1,"logVersion":19}\n${text}`);
 	expect(await restoreFrom(source, join(parent, 'other'))).toMatchObject({messages: 3, gaps: []});
 	expect((await start(0, join(parent, 'other'))).rooms.state()).toEqual(rooms);
 	expect(logged).toEqual([

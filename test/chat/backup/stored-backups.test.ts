@@ -1,18 +1,8 @@
 /** Restores the backups in this folder, whose formats must stay readable. Their READMEs list the contents. */
-import {
-	chmodSync,
-	cpSync,
-	readdirSync,
-	readFileSync,
-	rmSync,
-	statSync,
-	truncateSync,
-	writeFileSync,
-} from 'node:fs';
+import {chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {gunzipSync} from 'node:zlib';
 import {describe, expect, jest, test} from '@jest/globals';
-import {type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
@@ -21,11 +11,11 @@ import {openReplicaDirectory} from '../../../source/chat/directory/replica-direc
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {latestLogVersion} from '../../../source/chat/state/log-version.ts';
-import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
+import {privately} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
-import {replicas, startStorage} from '../log/sample-replica.ts';
+import {replicas} from '../log/sample-replica.ts';
 import {InProcessCluster, until} from '../server/test-cluster.ts';
 
 const filesIn = (directory: string) =>
@@ -34,16 +24,10 @@ const filesIn = (directory: string) =>
 		.filter(path => statSync(path).isFile())
 		.map(path => [path, readFileSync(path)] as const);
 
-/** Copies a backup, unpacks its journals, and restores the permissions, which git does not keep. */
+/** Copies a backup and restores the permissions, which git does not keep. */
 function copyBackup(name: string): string {
 	const path = join(temporaryDirectory(), name);
 	cpSync(join('test/chat/backup', name), path, {recursive: true});
-	for (const [file, bytes] of filesIn(path)) {
-		if (!file.endsWith('.gz')) continue;
-		writeFileSync(file.replace(/\.gz$/, ''), gunzipSync(bytes));
-		rmSync(file);
-	}
-
 	for (const each of ['', ...readdirSync(path, {recursive: true, encoding: 'utf8'})])
 		chmodSync(join(path, each), 0o700);
 	return path;
@@ -67,7 +51,7 @@ async function startFrom(source: string) {
 		const read = async (room: string) => linesOf(await client.read({room, limit: 50}));
 		return {client, session, read};
 	};
-	return {restored, connect, dataDirectory};
+	return {restored, connect};
 }
 
 const linesOf = (messages: readonly ChatMessage[]) =>
@@ -80,7 +64,7 @@ test('a backup of the latest log version passes `verify`, except for its omitted
 	});
 });
 
-describe.each([18, 19])('a backup of log version %i', version => {
+describe.each([19])('a backup of log version %i', version => {
 	const conversation = [
 		'alice: for your eyes only',
 		'bob: nobody else will see it',
@@ -118,86 +102,39 @@ describe.each([18, 19])('a backup of log version %i', version => {
 	});
 });
 
-describe('a data directory of log version 18', () => {
-	const parseLines = (path: string) =>
-		readFileSync(path, 'utf8')
-			.trim()
-			.split('\n')
-			.map(line => JSON.parse(line));
-	const acknowledged: Array<[number, string, string]> = parseLines(
-		'test/chat/backup/data-18/acknowledged.jsonl',
-	);
-	const members = ['alice', 'caroline', 'robert (2 devices)'];
-	const syncedBytes = 6595;
+describe.each([
+	['its log', '{"position":0,"slot":1,"logVersion":18}\n'],
+	['a log that a crash has left empty', ''],
+])('a data directory of log version 18 with %s', (_, chatLog) => {
+	const refusal = {kind: 'otherVersion'};
 
-	async function restoreFrom(source: string, options: Partial<RestoreOptions> = {}) {
-		const dataDirectory = join(temporaryDirectory(), 'new');
-		const cluster = {...defaults, replicas};
-		return {dataDirectory, ...(await restoreBackup({source, dataDirectory, cluster, log() {}, ...options}))};
+	function createOldData(): string {
+		const data = copyBackup('backup-19');
+		writeFileSync(join(data, 'replica-0/meta'), '{"format":6}');
+		writeFileSync(join(data, 'replica-0/chat.log'), chatLog);
+		return data;
 	}
 
-	test.each([
-		{when: 'as it was killed', bytes: undefined, lost: []},
-		{when: 'if the last ones are only in the journals', bytes: syncedBytes, lost: []},
-		{when: 'if the logs are torn and the leader is lost', bytes: syncedBytes + 700, lost: [0]},
-	])('keeps all acknowledged messages and no erased text $when', async ({bytes, lost}) => {
-		const source = copyBackup('data-18');
-		if (bytes) for (const {id} of replicas) truncateSync(join(source, `replica-${id}/chat.log`), bytes);
-		for (const id of lost) rmSync(join(source, `replica-${id}`), {recursive: true});
-		const {restored, connect, dataDirectory} = await startFrom(source);
-		expect(restored).toMatchObject({members});
-		const lines = parseLines(join(dataDirectory, 'replica-0/chat.log'));
-		const messages = lines.map(({position, nick, text}) => [position, nick, text?.trim()]);
-		for (const [position, nick, text] of acknowledged)
-			expect(messages).toContainEqual([position, nick, text.startsWith('secret') ? '' : text]);
-		expect(filesIn(dataDirectory).flatMap(([path, data]) => (data.includes('secret ') ? path : []))).toEqual(
-			[],
-		);
-		const [alice, carol] = [await connect('alice'), await connect('carol', 'caroline')];
-		expect(await alice.read(privately)).toEqual([
-			'alice: for your eyes only',
-			'bob: nobody else will see it',
-			'robert: still between us',
-		]);
-		expect(await carol.read(privately)).toEqual(['robert: will it rain?']);
-	});
+	test.each(['.', 'replica-0', 'replica-0/chat.log'])(
+		'is refused by `restore %s`, and stays unchanged',
+		async path => {
+			const data = createOldData();
+			const files = filesIn(data);
+			const dataDirectory = join(temporaryDirectory(), 'new');
+			const log = jest.fn();
+			const options = {source: join(data, path), dataDirectory, cluster: {...defaults, replicas}, log};
+			await expect(restoreBackup(options)).rejects.toMatchObject(refusal);
+			await expect(restoreBackup({...options, isBackup: true})).rejects.toMatchObject(refusal);
+			expect(log).not.toHaveBeenCalled();
+			expect(filesIn(data)).toEqual(files);
+			expect(existsSync(dataDirectory)).toBe(false);
+		},
+	);
 
-	test('retires the aliases, and keeps an open invitation with its name', async () => {
-		const {restored, connect} = await startFrom(copyBackup('data-18'));
-		expect(restored.retiredAliases).toEqual(['clock', 'weather']);
-		const {session} = await connect('alice');
-		expect(await session.submit('hello', targetOf('@weather'))).toMatchObject({status: 'failed'});
-		for (const name of ['clock', 'carol'])
-			expect(await session.rename(name)).toMatchObject({denial: 'nameTaken'});
-		const {chat} = await startStorage((await restoreFrom(copyBackup('data-18'))).dataDirectory, 0);
-		// The invitation was valid for only a week, so it is not redeemed here.
-		expect(chat.members.state().invitations.filter(({usedBy}) => usedBy === null)).toMatchObject([
-			{access: 'write', name: {nick: 'emma'}},
-		]);
-	});
-
-	test.each([undefined, 3])('gives a log from which the state can be rebuilt, with --last %s', async last => {
-		const {dataDirectory} = await restoreFrom(copyBackup('data-18'), {last});
-		rmSync(join(dataDirectory, 'replica-1/snapshot'));
-		const [cached, replayed] = [await startStorage(dataDirectory, 0), await startStorage(dataDirectory, 1)];
-		expect(replayed.chat.state()).toEqual(cached.chat.state());
-		expect(await restoreFrom(dataDirectory)).toMatchObject({members, gaps: []});
-	});
-
-	test('is repaired from another replica if a letter has changed, or else reported as damaged', async () => {
-		const source = copyBackup('data-18');
-		const path = join(source, 'replica-0/chat.log');
-		writeFileSync(path, readFileSync(path, 'utf8').replace('hello', 'jello'));
-		expect(await restoreFrom(source)).toMatchObject({gaps: []});
-		expect(await restoreFrom(path)).toMatchObject({gaps: [expect.stringContaining('hash mismatch')]});
-	});
-
-	test('is refused by a replica, by `backup` and by `verify`', async () => {
-		const data = copyBackup('data-18');
+	test('is refused by a replica and by `verify`', async () => {
+		const data = createOldData();
 		await writeSecretFile({data}, {secret: newSecret(systemHost)}, systemDisk);
-		const refusal = {kind: 'otherVersion'};
 		await expect(openReplicaDirectory({dataDirectory: data, id: 0})).rejects.toMatchObject(refusal);
-		await expect(restoreFrom(data, {isBackup: true})).rejects.toMatchObject(refusal);
 		await expect(verifyStorage(data)).rejects.toMatchObject(refusal);
 	});
 });

@@ -243,9 +243,7 @@ describe('openReplicaDirectory', () => {
 			encodeChecksummed({format: 2, ...identity, isNewcomer: false}),
 		]) {
 			writeFileSync(join(path, 'meta'), text);
-			expect(await refusal(() => open(), 2)).toContain(
-				'another version of this program: to keep its messages',
-			);
+			expect(await refusal(() => open(), 2)).toContain('another version of this program: use that version');
 		}
 	});
 });
