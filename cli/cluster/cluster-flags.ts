@@ -27,7 +27,6 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
-import {takeOver} from './earlier-state.ts';
 
 /**
  * Loads the cluster configuration and checks that --via names one of its replicas. Logs a notice if the
@@ -87,8 +86,7 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
  */
 function rememberedPath(cluster: ClusterConfig): string | undefined {
 	if (!cluster.invitation) return undefined;
-	const id = cluster.invitation.cluster;
-	const path = takeOver(join(chatFolderOf(cluster).path, `replicas-${id}.json`), 'replicas', cluster, id);
+	const path = join(chatFolderOf(cluster).path, `replicas-${cluster.invitation.cluster}.json`);
 	return attempt(() => followLinks(path));
 }
 

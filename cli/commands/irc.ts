@@ -18,7 +18,6 @@ import type {Flags} from '../arguments/flags.ts';
 import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
-import {takeOver} from '../cluster/earlier-state.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
@@ -82,7 +81,7 @@ const describeCertificate = ({cert}: ServerCertificate): string =>
  * survive a process crash, not a power failure.
  */
 function devicesFileOf(cluster: ClusterConfig, port: number): DevicesFile {
-	const path = takeOver(join(chatFolderOf(cluster).path, `irc-${port}.json`), 'irc', cluster, String(port));
+	const path = join(chatFolderOf(cluster).path, `irc-${port}.json`);
 	return {
 		read: () => readFileSync(path, 'utf8'),
 		write: text => writeUserFile(path, text, {flush: false}),

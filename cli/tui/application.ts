@@ -45,7 +45,6 @@ import {
 	startAdvice,
 } from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
-import {takeOver} from '../cluster/earlier-state.ts';
 import type {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
@@ -145,10 +144,7 @@ export class Application {
 			onReplicas: known => rememberReplicas(cluster, known),
 		});
 		const statePath = join(keyDirectory(cluster, credentials.identity), 'state.json');
-		this.#conversationFile = new ConversationFile(
-			takeOver(statePath, 'rooms', cluster, nick),
-			this.#client.store.correspondents,
-		);
+		this.#conversationFile = new ConversationFile(statePath, this.#client.store.correspondents);
 		this.#session = this.#client.userSession(nick, {
 			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
 		});

@@ -9,26 +9,17 @@ import {writeUserFile} from './user-file.ts';
 /** The paths of the folder that holds everything this device keeps about one chat, and of its configuration. */
 export type ChatFolder = {readonly name: string; readonly path: string; readonly config: string};
 
-/** The name of the only chat that earlier versions could join. Its configuration stays where they wrote it. */
-const originalChat = 'original';
 const chatsPath = () => join(userDirectory('DATA'), 'chats');
 const defaultChatPath = () => join(userDirectory('DATA'), 'default-chat');
 
 export function chatNamed(name: string): ChatFolder {
 	const path = join(chatsPath(), name);
-	const earlier = join(userDirectory('CONFIG'), 'cluster.json');
-	return {
-		name,
-		path,
-		config: name === originalChat && existsSync(earlier) ? earlier : join(path, 'cluster.json'),
-	};
+	return {name, path, config: join(path, 'cluster.json')};
 }
 
 /** Lists the chats that `paxos-chat join` has added. */
 export const joinedChats = (): readonly ChatFolder[] =>
-	[...new Set(attempt(() => readdirSync(chatsPath()))).add(originalChat)]
-		.map(chatNamed)
-		.filter(({config}) => existsSync(config));
+	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed).filter(({config}) => existsSync(config));
 
 /** Returns the configuration path of a joined chat. Throws a UserError that lists the chats if the name is unknown. */
 export function joinedConfigPath(name: string): string {
@@ -42,6 +33,12 @@ export const setDefaultChat = (name: string): void => writeUserFile(defaultChatP
 /** Returns ./cluster.json if it exists, else the configuration of the default or only chat, else the built-in one. */
 export function defaultConfigPath(): string {
 	if (existsSync('cluster.json')) return 'cluster.json';
+	const unsupported = join(userDirectory('CONFIG'), 'cluster.json');
+	if (existsSync(unsupported))
+		throw new UserError(
+			`${unsupported} is no longer read: to keep that chat, move the file into the folder ${chatNamed('original').path}`,
+			2,
+		);
 	const chats = joinedChats();
 	const name = attempt(() => readFileSync(defaultChatPath(), 'utf8').trim());
 	return chats.find(chat => chat.name === name || chats.length === 1)?.config ?? builtInConfigPath();

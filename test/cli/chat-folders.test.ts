@@ -1,5 +1,5 @@
-import {mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {failure, success} from './results.ts';
@@ -42,16 +42,15 @@ describe('the chats of a device', () => {
 		expect(await run('bob', ['--chat', 'play'])).toEqual(failure(2, /you have joined local, work/));
 	});
 
-	test("an earlier version's identity and chat survive another join", async () => {
-		await enter('ann', work, 'ann');
-		const configDirectory = join(root, 'ann/.config/paxos-chat');
-		mkdirSync(configDirectory, {recursive: true});
-		renameSync(pathOf('ann', 'chats/local/cluster.json'), join(configDirectory, 'cluster.json'));
-		renameSync(pathOf('ann', 'chats/local/identity'), pathOf('ann', 'identity'));
-		for (const path of ['chats', 'default-chat']) rmSync(pathOf('ann', path), {recursive: true});
+	test('a configuration in the place that unreleased versions used is refused, with a way out', async () => {
+		await enter('ann', work, 'ann', '--chat', 'original');
+		const unsupported = join(root, 'ann/.config/paxos-chat/cluster.json');
+		mkdirSync(dirname(unsupported), {recursive: true});
+		renameSync(pathOf('ann', 'chats/original/cluster.json'), unsupported);
+		const refusal = await run('ann', []);
+		expect(refusal).toEqual(failure(2, /is no longer read/));
+		renameSync(unsupported, join(/the folder (.*)/.exec(refusal.stderr)![1]!, 'cluster.json'));
 		await expectNick('ann', 'ann');
-		await enter('ann', club, 'lark');
-		await expectNick('ann', 'ann', '--chat', 'original');
 	});
 
 	test('joining again repairs a damaged configuration, and keeps the key', async () => {

@@ -7,8 +7,8 @@ import type {ClusterConfig} from '../cluster.ts';
 import {readConfig} from '../config.ts';
 import type {Identity} from '../protocol/identity.ts';
 
-export const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
-export const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
+const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
+const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
 	listed.map(({host, port}) => `${host}:${port}`).join(' ');
 
 /** Identifies a chat across restores: by its TLS key or, without TLS, by its ports on this machine. */

@@ -15,14 +15,15 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 	const home = temporaryDirectory();
 	const folder = join(home, 'folder');
 	const run = (...args: readonly string[]) =>
-		runCommand(args, {cwd: folder, environment: {XDG_CONFIG_HOME: home}, input: 'hello\n'});
+		runCommand(args, {cwd: folder, environment: {XDG_DATA_HOME: home}, input: 'hello\n'});
 
 	beforeAll(async () => {
 		const [port] = await freePorts(1);
-		for (const path of [folder, join(home, 'paxos-chat')]) mkdirSync(path);
+		const chat = join(home, 'paxos-chat/chats/local');
+		for (const path of [folder, chat]) mkdirSync(path, {recursive: true});
 		const invitation = {cluster: '0'.repeat(32), word: newWord()};
 		const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation};
-		writeFileSync(join(home, 'paxos-chat', 'cluster.json'), JSON.stringify(config));
+		writeFileSync(join(chat, 'cluster.json'), JSON.stringify(config));
 	});
 
 	test('connects to the joined cluster, and starts none of its replicas', async () => {
@@ -37,7 +38,7 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 	});
 
 	test('is told by --plain that the chat is unavailable, and nothing about replicas', async () => {
-		const screen = new TestTerminal(['--plain'], {cwd: folder, environment: {XDG_CONFIG_HOME: home}});
+		const screen = new TestTerminal(['--plain'], {cwd: folder, environment: {XDG_DATA_HOME: home}});
 		await screen.waitUntil(/\S/);
 		screen.kill('SIGTERM');
 		await screen.waitForExit();
