@@ -4,6 +4,7 @@ import {encodeInvitation} from '../../source/chat/client/invitation.ts';
 import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
+import type {LinkedDevice} from '../../source/chat/state/device-table.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -45,15 +46,7 @@ export function devices(_: readonly string[], flags: Flags): Promise<number> {
 /** `paxos-chat unlink DEVICE`: removes one of the user's devices, given its id or its name. */
 export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<number> {
 	return withProfile(flags, async (profile, client, withTimeout) => {
-		const [device, ...others] = profile.devices.filter(
-			each => wanted !== '' && [each.id, shortIdOf(each), each.name].includes(wanted),
-		);
-		if (!device) throw new UserError(`${safeLine(wanted)}: ${describeDenial('deviceUnknown')}`, 2);
-		if (others.length > 0)
-			throw new UserError(
-				`several of your devices are named ${wanted}: specify an id from \`paxos-chat devices\``,
-				2,
-			);
+		const device = findDevice(profile.devices, wanted);
 		const removal = client.administer({type: 'removeDevice', removed: device.id}, profile.nick);
 		const failure = await withTimeout(removal);
 		// A device that removes itself may be disconnected before the result reaches it.
@@ -61,6 +54,21 @@ export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<
 		if (failure && !hasRemovedItself) throw new UserError(failure.reason);
 		printLine(`${describeDevice(device)} is no longer a device of ${profile.nick}`);
 	});
+}
+
+/**
+ * Returns the device with this id or, failing that, this name, since a stolen device can choose any name for its twin.
+ * Throws a UserError unless there is exactly one.
+ */
+export function findDevice(linked: readonly LinkedDevice[], wanted: string): LinkedDevice {
+	const byId = linked.filter(each => each.id === wanted || shortIdOf(each) === wanted);
+	const found = byId.length > 0 ? byId : linked.filter(({name}) => name !== '' && name === wanted);
+	if (found.length === 1) return found[0]!;
+	if (found.length === 0) throw new UserError(`${safeLine(wanted)}: ${describeDenial('deviceUnknown')}`, 2);
+	throw new UserError(
+		`several of your devices match ${wanted}: specify ${found.map(({id}) => id).join(' or ')}`,
+		2,
+	);
 }
 
 /** Connects as the user, and runs `use`. Rejects with a UserError if the chat does not know the user. */
