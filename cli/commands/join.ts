@@ -5,7 +5,7 @@ import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts
 import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
+import {chatFolderOf, isDerivedName} from '../../source/chat/directory/chat-folder.ts';
 import {
 	identityDirectoryOf,
 	readStoredIdentity,
@@ -34,13 +34,11 @@ import {log, printLine} from '../output.ts';
 export async function join(_: readonly string[], flags: Flags): Promise<number> {
 	const {text, cluster, invitation} = await readInvitation();
 	const {folder, chat} = chooseFolder(cluster, flags.chat);
+	// The inviter knows the key that IRC derives from an invitation, so it must never replace another.
+	const enter = isTaken(folder) ? enterChat : addPerson;
+	const redeem = invitation.isLink ? addDevice : enter;
 	const {isReader, isUsedInIrc, nick} = await withStoredKey(folder, identity =>
-		(invitation.isLink ? addDevice : addPerson)(
-			cluster,
-			invitation,
-			{identity, invitation: invitation.word},
-			flags,
-		),
+		redeem(cluster, invitation, {identity, invitation: invitation.word}, flags),
 	);
 	const {cluster: id, word} = invitation;
 	if (isUsedInIrc) replaceIdentity(folder.path, identityOfInvitation(word));
@@ -74,14 +72,21 @@ function chooseFolder(cluster: ClusterConfig, wanted?: string): Record<'folder' 
 		throw new UserError(`--chat: you have already joined this chat as "${folder.name}"; omit the flag`, 2);
 	}
 
-	const {host} = cluster.replicas[0]!;
-	const name = wanted ?? (isLoopback(host) ? 'local' : host.replaceAll(/[^\w.-]/g, '_').slice(0, 60));
-	for (let count = 1; ; count++) {
-		const chat = chatNamed(count === 1 ? name : `${name}-${count}`);
+	if (wanted !== undefined) {
+		if (isDerivedName(wanted))
+			throw new UserError('--chat: names of 16 hex digits are reserved; choose another name', 2);
+		const chat = chatNamed(wanted);
 		if (!isTaken(chat)) return {folder, chat};
 		// Joining again repairs a damaged configuration.
 		if (!attempt(() => readConfig(chat.config))) return {folder: chat, chat};
-		if (wanted !== undefined) throw new UserError(`--chat: "${name}" is another chat; choose a new name`, 2);
+		throw new UserError(`--chat: "${wanted}" is another chat; choose a new name`, 2);
+	}
+
+	const {host} = cluster.replicas[0]!;
+	const name = isLoopback(host) ? 'local' : host.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
+	for (let count = 1; ; count++) {
+		const chat = chatNamed(count === 1 ? name : `${name}-${count}`);
+		if (!isTaken(chat) && !isDerivedName(chat.name)) return {folder, chat};
 	}
 }
 

@@ -1,6 +1,8 @@
 import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {Client} from '../../source/chat/client/client.ts';
+import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory} from './test-process.ts';
@@ -53,12 +55,32 @@ describe('the chats of a device', () => {
 		await expectNick('ann', 'ann');
 	});
 
-	test('joining again repairs a damaged configuration, and keeps the key', async () => {
+	test('joining again repairs a damaged configuration only if --chat names it', async () => {
 		const {stdout: line} = await club.run(['invite', 'joe']);
 		await run('joe', ['join'], line);
 		writeFileSync(pathOf('joe', 'chats/local/cluster.json'), '{');
-		await run('joe', ['join'], line);
-		await expectNick('joe', 'joe');
+		await enter('joe', work, 'joseph');
+		expect(readFileSync(pathOf('joe', 'chats/local/cluster.json'), 'utf8')).toBe('{');
+		await run('joe', ['join', '--chat', 'local'], line);
+		await expectNick('joe', 'joe', '--chat', 'local');
+	});
+
+	test('a chosen name is never that of a derived folder', async () => {
+		expect(await enter('max', club, 'max', '--chat', '0123456789ABCDEF')).toEqual(
+			failure(2, /16 hex digits/),
+		);
+	});
+
+	test('an invitation that was used over IRC does not replace a key', async () => {
+		await enter('sue', club, 'sue');
+		const {stdout: line} = await club.run(['invite', 'mallory']);
+		const {cluster, invitation} = decodeInvitation(line.trim());
+		const credentials = {identity: identityOfInvitation(invitation.word), invitation: invitation.word};
+		const client = new Client({cluster, credentials});
+		await client.session('mallory').open();
+		client.close();
+		await run('sue', ['join'], line);
+		await expectNick('sue', 'sue');
 	});
 
 	test('a removed device returns with a new key', async () => {

@@ -8,6 +8,8 @@ import {readConfig} from '../config.ts';
 import type {Identity} from '../protocol/identity.ts';
 
 const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
+/** Whether a name could be that of a folder named after its chat's id, even on a disk that ignores case. */
+export const isDerivedName = (name: string): boolean => /^[\da-f]{16}$/i.test(name);
 const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
 	listed.map(({host, port}) => `${host}:${port}`).join(' ');
 
