@@ -5,6 +5,7 @@ import {
 	joinedRooms,
 	newConversation,
 	normalMode,
+	outcome,
 	type UpdateResult,
 } from '../../source/screen/state.ts';
 import {personOf} from '../support/person-of.ts';
@@ -209,6 +210,10 @@ describe('a message that is not loaded', () => {
 		});
 	const original = chatMessageOf(7, {nick: 'alice', text: 'hunter2'});
 	const loads = ({effects}: UpdateResult) => effects.filter(effect => effect.type === 'loadOriginal');
+
+	test('is not requested again in response to the failure to load it', () => {
+		expect(loads(applyEvents(start, [outcome(false, 'the client is closed')], screenWith()))).toEqual([]);
+	});
 
 	/** Types a command that refers to #7, and returns the result once `found` has been loaded from there. */
 	function runOn(command: string, found: ChatMessage | null): UpdateResult {

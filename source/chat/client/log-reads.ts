@@ -161,6 +161,8 @@ export async function* readParts(read: ReadPart, wanted: ReadRequest): AsyncGene
 	for (let rest = wanted; ; ) {
 		const part = await read(rest);
 		if (part.end === part.after) return;
+		if (part.after < rest.after || part.end >= (rest.before ?? Number.POSITIVE_INFINITY))
+			throw new ClientError('unanswered', 'cannot read the chat log: the replica sent another part of it');
 		yield part;
 		rest = wanted.by < 0 ? {...rest, before: part.after + 1} : {...rest, after: part.end};
 	}
@@ -202,7 +204,7 @@ export async function findFirst(
 ): Promise<number> {
 	let [first, end] = [1, last + 1];
 	while (first < end) {
-		const middle = (first + end) >>> 1;
+		const middle = Math.floor((first + end) / 2);
 		// Read the next visible message, because other users' private messages leave gaps.
 		const range = {after: middle - 1, before: last + 1, by: 1, limit: 1} as const;
 		const [message] = await readMatching(read, range);

@@ -242,6 +242,7 @@ function decodeMessage(row: readonly unknown[]): ChatMessage | null | undefined 
 	const {position, slot, sequence, at, text, target} = message;
 	if (text.length > maxTextBytes || (target?.room !== undefined && !checkedNamePattern.test(target.room)))
 		return undefined;
+	if (target?.reference && target.reference.position >= position) return undefined;
 	const areNumbersValid = [position, slot, sequence].every(isPositiveInteger) && isBoundedCount(at);
 	return areNumbersValid ? message : undefined;
 }

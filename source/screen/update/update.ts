@@ -43,7 +43,8 @@ export function update(state: UiState, event: UiEvent, input: ScreenInput): Upda
 		return lookUpSlot(isThere ? withMentionsRead(next, input) : next, input);
 	});
 	const searched = andThen(result, next => readMoreResults(next, input));
-	return andThen(searched, next => loadQuotations(next, input));
+	// A failed load is reported as an outcome, which must not start the same load again.
+	return event.type === 'outcome' ? searched : andThen(searched, next => loadQuotations(next, input));
 }
 
 /** Records that the user is there. They have seen the latest messages only if nothing covers them. */

@@ -464,6 +464,9 @@ test('rejects messages that are out of order or outside the range of the page', 
 	expect(decode([first], 1)).toBeUndefined();
 	expect(decode([third], 0, 2)).toBeUndefined();
 	expect(decode([], 3, 2)).toBeUndefined();
+	const replyTo = (position: number) => decode([[...second!, {reference: {kind: 'reply', position}}]]);
+	expect(replyTo(1)).toBeDefined();
+	for (const position of [2, 2 ** 50]) expect(replyTo(position)).toBeUndefined();
 });
 
 test('stops at the first invalid item of a list', () => {
