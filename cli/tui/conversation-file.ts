@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import type {Correspondents} from '../../source/chat/client/correspondents.ts';
 import {decodeDevices} from '../../source/chat/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/protocol/limits.ts';
+import {validItems} from '../../source/chat/protocol/schema-parts.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount, isRandomId} from '../../source/common/checks.ts';
 import {maxHistoryEntries} from '../../source/screen/input-history.ts';
@@ -21,9 +22,9 @@ const conversationSchema = v.pipe(
 		),
 		isJoined: v.boolean(),
 		unreadCount: count,
-		mentions: v.array(v.object({position: count, since: count, author: v.string()})),
+		mentions: validItems(v.object({position: count, since: count, author: v.string()})),
 		firstUnread: v.nullable(count),
-		inputHistory: v.optional(v.array(inputText), []),
+		inputHistory: validItems(inputText),
 		draft: inputText,
 		reference: v.nullable(v.object({kind: v.picklist(['reply', 'edit']), position: count})),
 		isPasted: v.boolean(),
@@ -41,18 +42,20 @@ const savedSchema = v.pipe(
 	v.object({
 		cluster: v.optional(v.string()),
 		correspondents: v.optional(
-			v.object({user: personId, people: v.array(v.object({room: v.string(), person: personId}))}),
+			v.object({user: personId, people: validItems(v.object({room: v.string(), person: personId}))}),
 		),
 		position: count,
 		devices: v.optional(v.unknown()),
-		notifyLevels: v.optional(v.array(v.tuple([v.string(), v.picklist(notifyLevels)])), []),
-		conversations: v.array(conversationSchema),
+		notifyLevels: validItems(v.tuple([v.string(), v.picklist(notifyLevels)])),
+		conversations: validItems(conversationSchema),
 	}),
-	v.check(({conversations}) => conversations[0]?.name === mainRoom),
 	v.transform(saved => ({
 		cluster: saved.cluster,
 		correspondents: saved.correspondents,
-		conversations: saved.conversations,
+		conversations: [
+			saved.conversations.find(({name}) => name === mainRoom) ?? newConversation(mainRoom),
+			...saved.conversations.filter(({name}) => name !== mainRoom),
+		],
 		countedPosition: saved.position,
 		devices: decodeDevices(saved.devices) ?? null,
 		notifyLevels: new Map(saved.notifyLevels),

@@ -2,7 +2,13 @@ import {readdirSync, renameSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
-import {count, createDecoder, hexId, positiveInteger} from '../../source/chat/protocol/schema-parts.ts';
+import {
+	count,
+	createDecoder,
+	hexId,
+	positiveInteger,
+	validItems,
+} from '../../source/chat/protocol/schema-parts.ts';
 import {clientTargetSchema} from '../../source/chat/state/requests.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {withRegularFile} from '../../source/common/regular-file.ts';
@@ -23,9 +29,7 @@ const entrySchema = v.object({
 		v.object({state: v.picklist(['failed', 'unknown']), reason: v.string()}),
 	]),
 });
-const decodeEntries = createDecoder<readonly OutboxEntry[]>(
-	v.pipe(v.string(), v.parseJson(), v.array(entrySchema)),
-);
+const decodeList = createDecoder(v.pipe(v.string(), v.parseJson(), v.array(v.unknown())));
 
 type LockedFile = OutboxFile & {readonly unlock: Unlock};
 
@@ -97,14 +101,15 @@ async function claimFile(
 async function readFile(stem: string, onProblem: (line: string) => void): Promise<OutboxFile> {
 	const path = `${stem}.json`;
 	const text = await unlessMissing(withRegularFile(path, 'read', file => file.readFile('utf8')));
-	const entries = decodeEntries(text ?? '[]');
-	if (!entries) {
+	const items = decodeList(text ?? '[]');
+	const entries = v.parse(validItems(entrySchema), items);
+	if (entries.length !== items?.length) {
 		renameSync(path, `${stem}.damaged`);
 		onProblem(`a file of unsent messages is damaged: look for their texts in ${stem}.damaged`);
 	}
 
 	return {
-		entries: entries ?? [],
+		entries,
 		write(content) {
 			if (content.length === 0) rmSync(path, {force: true});
 			else writeUserFile(path, `${JSON.stringify(content)}\n`);

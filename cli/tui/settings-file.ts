@@ -5,15 +5,15 @@ import type {Screen} from '../../source/screen/screen-controller.ts';
 import {themeChoices} from '../../source/screen/theme.ts';
 import {StateFile} from './state-file.ts';
 
-const schema = v.partial(
-	v.object({
-		chatView: v.picklist(['chat', 'split']),
-		theme: v.picklist(themeChoices),
-		hasNotices: v.boolean(),
-		hasSidebar: v.boolean(),
-		notifier: v.nullable(v.string()),
-	}),
-);
+/** An invalid setting counts as unset. */
+const setting = <Value>(type: v.GenericSchema<Value>) => v.fallback(v.optional(type), undefined);
+const schema = v.object({
+	chatView: setting(v.picklist(['chat', 'split'])),
+	theme: setting(v.picklist(themeChoices)),
+	hasNotices: setting(v.boolean()),
+	hasSidebar: setting(v.boolean()),
+	notifier: setting(v.nullable(v.string())),
+});
 type SavedSettings = v.InferOutput<typeof schema>;
 const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;
 

@@ -1,5 +1,6 @@
+import * as v from 'valibot';
+import {count, createDecoder} from '../chat/protocol/schema-parts.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
-import {isCount} from '../common/checks.ts';
 
 /**
  * A device's delivery progress in one room. Messages between the two positions may or may not have arrived.
@@ -39,14 +40,17 @@ export type DevicesFile = {
  */
 type KnownMessage = Pick<ChatMessage, 'position' | 'client' | 'at'>;
 /** A record in the devices file, stating that all live devices have been sent every message up to `sent`. */
-type SentLine = {readonly sent: number; readonly knownMessage: KnownMessage};
-/** A device's record in the devices file. A null `sent` means Infinity. */
-type DeviceLine = readonly [
-	key: string,
-	rooms: ReadonlyArray<readonly [room: string, received: number, sent: number | null]>,
-	clients: readonly string[],
-	note: string,
-];
+const sentLine = v.object({
+	sent: count,
+	knownMessage: v.object({position: count, client: v.string(), at: count}),
+});
+type SentLine = v.InferOutput<typeof sentLine>;
+/** A room with its `Progress`, in which a null `sent` means Infinity. */
+const roomRow = v.pipe(v.tuple([v.string(), count, v.nullable(count)]), v.readonly());
+/** A device's record in the devices file: its key, rooms, clients and note. */
+const deviceLine = v.tuple([v.string(), v.array(roomRow), v.array(v.string()), v.string()]);
+type DeviceLine = v.InferOutput<typeof deviceLine>;
+const decodeLine = createDecoder(v.pipe(v.string(), v.parseJson(), v.union([sentLine, deviceLine])));
 
 /** Maximum number of devices remembered. The least recently connected are evicted first. */
 const maxRemembered = 10_000;
@@ -114,12 +118,13 @@ export class Devices {
 			const devices = new Map<string, DeviceLine>();
 			let last: SentLine | undefined;
 			for (const line of lines) {
-				const parsed = JSON.parse(line) as SentLine | DeviceLine;
+				const parsed = decodeLine(line);
+				if (!parsed) continue;
 				if ('sent' in parsed) last = parsed;
 				else devices.set(parsed[0], parsed);
 			}
 
-			if (!last || !isCount(last.sent) || !isCount(last.knownMessage.position)) return;
+			if (!last) return;
 			if (last.knownMessage.position > 0 && !(await confirm(last.knownMessage))) return;
 			this.#knownMessage = last.knownMessage;
 			for (const [key, rooms, clients, note] of devices.values()) {

@@ -125,3 +125,9 @@ describe('Devices', () => {
 			expect(await loadFrom({...file, read: () => text})).toEqual([undefined, undefined]);
 	});
 });
+
+test('a damaged line in the devices file costs only that line', async () => {
+	const {text} = await createSavedFile();
+	const damaged = createDevicesFile(`{"se\n["tablet 1",7]\nnull\n${text}`);
+	expect(await loadFrom(damaged)).toEqual(await loadFrom(createDevicesFile(text)));
+});

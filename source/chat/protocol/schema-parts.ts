@@ -60,6 +60,13 @@ export const knownItems = <T>(item: Schema<T>, maxLength?: number): Schema<reado
 		v.transform(items => items.filter(each => each !== null)),
 	);
 
+/** A list without its invalid items, for files in which one bad entry must not cost the others. */
+export const validItems = <T>(item: Schema<T>): Schema<readonly T[]> =>
+	v.pipe(
+		v.fallback(v.array(v.unknown()), []),
+		v.transform(items => items.map(createDecoder(item)).filter(each => each !== undefined)),
+	);
+
 export const isBoundedCount = (value: unknown): value is number => isCount(value) && value <= maxCount;
 /** Slots, positions and sequence numbers count from 1. */
 export const isPositiveInteger = (value: unknown): value is number => isBoundedCount(value) && value > 0;

@@ -55,6 +55,15 @@ describe('openOutbox', () => {
 		expect(readFileSync(join(directory, '1.damaged'), 'utf8')).toBe('[{"text":"hel');
 	});
 
+	test('keeps the other messages of a file with one bad entry', async () => {
+		const {directory, open, problems} = setUp();
+		const entry = entryOf('good');
+		writeFileSync(join(directory, '1.json'), JSON.stringify([{text: 'bad'}, entry]));
+		await (await open()).unlock();
+		expect((await open()).entries).toEqual([entry]);
+		expect(problems).toEqual([expect.stringContaining('1.damaged')]);
+	});
+
 	test('deletes a file that it cannot update, with one notice', async () => {
 		const {directory, open, problems, dataFiles} = setUp();
 		const file = await open();

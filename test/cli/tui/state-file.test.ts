@@ -1,7 +1,14 @@
 import {lstatSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
+import {SettingsFile} from '../../../cli/tui/settings-file.ts';
 import {StateFile} from '../../../cli/tui/state-file.ts';
+import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {userDirectory} from '../../../source/common/user-directory.ts';
+import {writeUserFile} from '../../../source/common/user-file.ts';
+import {emptyLine, withText} from '../../../source/screen/line-editor.ts';
+import {initialUiState, newConversation} from '../../../source/screen/state.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 describe('StateFile', () => {
@@ -31,5 +38,29 @@ describe('StateFile', () => {
 		const blocked = new StateFile(join(path, 'state'));
 		blocked.write({});
 		expect(await blocked.problem).toMatch(/cannot write .*ENOTDIR/);
+	});
+});
+
+describe('one bad entry costs only that entry', () => {
+	test.each(['#main', '#ops'])('in the saved conversations: %s', damaged => {
+		const path = join(temporaryDirectory(), 'state.json');
+		const open = () => new ConversationFile(path, new ClientStore().correspondents);
+		const names = ['#main', '#ops', '@bob'];
+		const conversations = names.map(name => ({...newConversation(name), line: withText(emptyLine, name)}));
+		open().write(initialUiState({nick: 'ann', view: 'chat', theme: 'dark', conversations}));
+		const content = JSON.parse(readFileSync(path, 'utf8'));
+		content.conversations[names.indexOf(damaged)].unreadCount = -1;
+		writeFileSync(path, JSON.stringify({...content, notifyLevels: [1, ['@bob', 'all']]}));
+		const saved = open().read()!;
+		expect(saved.conversations[0]!.name).toBe('#main');
+		expect(saved.conversations.flatMap(({line}) => line.text || [])).toEqual(
+			names.filter(name => name !== damaged),
+		);
+		expect([...saved.notifyLevels]).toEqual([['@bob', 'all']]);
+	});
+
+	test('in the settings', () => {
+		writeUserFile(join(userDirectory('STATE'), 'settings.json'), '{"theme":"plaid","hasSidebar":false}');
+		expect(new SettingsFile().read()).toEqual({hasSidebar: false});
 	});
 });
