@@ -1,7 +1,8 @@
 import * as v from 'valibot';
+import {toConversationName} from '../../source/chat/client/names.ts';
 import {decodeRangeRequest} from '../../source/chat/protocol/client-codec.ts';
 import {maxAwayLength} from '../../source/chat/protocol/limits.ts';
-import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
+import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';
 import type {LineResult} from '../../source/screen/slash-commands/command.ts';
@@ -84,7 +85,9 @@ export function parseJsonInput(line: string): LineResult {
 	if ('away' in input) return {state: input};
 	if ('read' in input) {
 		const wanted = decodeRangeRequest({after: 0, by: -1, limit: defaultReadLimit, ...input.read});
-		return wanted?.room === undefined ? {wanted} : {wanted: {...wanted, room: toRoomName(wanted.room)}};
+		return wanted?.room === undefined
+			? {wanted}
+			: {wanted: {...wanted, room: toConversationName(wanted.room)}};
 	}
 
 	const send = (reference: Reference, text = '') => ({message: {text, kind: {reference}}});

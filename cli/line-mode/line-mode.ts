@@ -5,21 +5,13 @@ import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
-import {nicksOf} from '../../source/chat/client/names.ts';
+import {nicksOf, toConversationName} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Presence, Profile, ReadRequest} from '../../source/chat/protocol/events.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
-import {
-	isPrivate,
-	loadRoom,
-	mainRoom,
-	privately,
-	roomOf,
-	targetOf,
-	toRoomName,
-} from '../../source/chat/state/rooms.ts';
+import {isPrivate, loadRoom, mainRoom, privately, roomOf, targetOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {isMentionOf} from '../../source/chat/text/addressing.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
@@ -199,7 +191,7 @@ class LineMode {
 				session.submitUntracked(
 					kind?.isTopic ? text || ' ' : text,
 					resolve,
-					targetOf(toRoomName(room), kind),
+					targetOf(toConversationName(room), kind),
 				),
 			);
 			if (result.status !== 'ok') {
@@ -209,7 +201,7 @@ class LineMode {
 
 			const {position, status} = result;
 			// Messages sent to the load room are not echoed, so do not wait for them.
-			if (toRoomName(room) !== loadRoom) lastPosition = position;
+			if (toConversationName(room) !== loadRoom) lastPosition = position;
 			if (this.#isJson) printJson({type: 'result', line: number, status, position, reason: null});
 		}
 

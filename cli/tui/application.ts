@@ -4,6 +4,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
+import {toConversationName} from '../../source/chat/client/names.ts';
 import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
@@ -11,7 +12,7 @@ import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import {mainRoom, toRoomName} from '../../source/chat/state/rooms.ts';
+import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {setBackMs, steadyTime} from '../../source/common/steady-time.ts';
@@ -443,7 +444,9 @@ export class Application {
 	#readConversations() {
 		const saved = this.#conversationFile.read();
 		const open = saved?.conversations ?? [newConversation(mainRoom)];
-		const rooms = this.#options.outbox.file?.entries.map(({target}) => toRoomName(target?.room ?? mainRoom));
+		const rooms = this.#options.outbox.file?.entries.map(({target}) =>
+			toConversationName(target?.room ?? mainRoom),
+		);
 		const missing = [...new Set(rooms)].filter(name => !open.some(each => each.name === name));
 		return {...saved, conversations: [...open, ...missing.map(name => newConversation(name))]};
 	}

@@ -6,8 +6,8 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {type Addressed, includesName} from '../chat/client/names.ts';
-import {isLoad, loadRoom, mainRoom, privately, toRoomName} from '../chat/state/rooms.ts';
+import {type Addressed, includesName, toConversationName} from '../chat/client/names.ts';
+import {isLoad, loadRoom, mainRoom, privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -24,8 +24,8 @@ export function conversationOf(message: Addressed, {ownNicks, renames}: Reader):
 	const room = message.target?.room ?? mainRoom;
 	if (!room.startsWith('@')) return room;
 	const [author, recipient] = [renames.authorOf(message), renames.recipientOf(message)];
-	if (!('author' in message) || includesName(ownNicks, author)) return toRoomName(`@${recipient}`);
-	return includesName(ownNicks, recipient) ? toRoomName(`@${author}`) : null;
+	if (!('author' in message) || includesName(ownNicks, author)) return toConversationName(`@${recipient}`);
+	return includesName(ownNicks, recipient) ? toConversationName(`@${author}`) : null;
 }
 
 /** Whether the user wrote a message, on any device and under any nick. */

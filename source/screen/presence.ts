@@ -1,4 +1,5 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import {toConversationName} from '../chat/client/names.ts';
 import type {Presence} from '../chat/protocol/events.ts';
 import {mainRoom, toRoomName} from '../chat/state/rooms.ts';
 
@@ -26,4 +27,6 @@ export function offlineMembersIn(conversation: string, client: ClientSnapshot): 
 export const isIn =
 	(conversation: string) =>
 	({nick, rooms}: Presence): boolean =>
-		conversation.startsWith('@') ? `@${toRoomName(nick)}` === conversation : rooms.includes(conversation);
+		conversation.startsWith('@')
+			? toConversationName(`@${nick}`) === conversation
+			: rooms.includes(conversation);

@@ -1,6 +1,7 @@
+import {toConversationName} from '../chat/client/names.ts';
 import type {ReadRequest} from '../chat/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/protocol/limits.ts';
-import {isLoad, loadRoom, privately, toRoomName} from '../chat/state/rooms.ts';
+import {isLoad, loadRoom, privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {foldCase, searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -31,7 +32,7 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
 	if (words.length === 0 && from === undefined && place === undefined) return null;
 	if (place === undefined) return {words, from, conversation: shown === loadRoom ? loadRoom : undefined};
-	return {words, from, conversation: toRoomName(place.startsWith('@') ? place : `#${place}`)};
+	return {words, from, conversation: toConversationName(place.startsWith('@') ? place : `#${place}`)};
 }
 
 /** Returns the filter with which a replica finds a query's matches, or null if its room cannot exist. */

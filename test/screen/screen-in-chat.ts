@@ -92,13 +92,18 @@ export class ScreenInChat {
 	/** Revokes a person, and invites `successor` under the same nick. */
 	replace(person: string, successor: string): void {
 		const {nick} = this.#sessionOf(person);
-		const operator = this.#sessionOf(`operator of ${person}`, nick);
-		const invitation = personOf(successor);
-		void operator.change({type: 'revoke'});
+		void this.#sessionOf(`revoker of ${person}`, nick).change({type: 'revoke'});
+		this.applyRequests(`revoker of ${person}`);
+		this.invite(successor, nick);
+	}
+
+	invite(person: string, nick: string): void {
+		const operator = this.#sessionOf(`inviter of ${person}`, nick);
+		const invitation = personOf(person);
 		void operator.change({type: 'invite', invitation, access: 'write', validForMs: 1000, reissues: true});
-		this.applyRequests(`operator of ${person}`);
-		void this.#sessionOf(successor, nick).open();
-		this.applyRequests(successor, invitation);
+		this.applyRequests(`inviter of ${person}`);
+		void this.#sessionOf(person, nick).open();
+		this.applyRequests(person, invitation);
 		this.#publishRoster();
 	}
 

@@ -1,4 +1,5 @@
 import type {Presence, RenamedPeople} from '../protocol/events.ts';
+import {nickPattern} from '../protocol/limits.ts';
 import {byNick, mergePresence} from '../protocol/presence-lists.ts';
 import type {PersonNames} from '../state/members.ts';
 import {toRoomName} from '../state/rooms.ts';
@@ -7,6 +8,16 @@ import type {Target} from '../state/types.ts';
 /** Whether `name` is among `names`, in any case. */
 export const includesName = (names: readonly string[], name: string): boolean =>
 	names.some(each => toRoomName(each) === toRoomName(name));
+
+/**
+ * Normalizes a name such as `#Ops` or `@Bob`. The result is also the address of the conversation, so a nick that
+ * would no longer be valid, such as `İpek` or `½`, has only its ASCII letters lowercased.
+ */
+export function toConversationName(name: string): string {
+	const normalized = toRoomName(name);
+	const isUsable = !name.startsWith('@') || nickPattern.test(normalized.slice(1));
+	return isUsable ? normalized : name.replaceAll(/[A-Z]/g, toRoomName);
+}
 
 /** Returns a person's nick and former nicks, the current one last. */
 export const nicksOf = ({formerNicks, nick}: PersonNames): readonly string[] =>
@@ -75,7 +86,7 @@ export class Renames {
 
 	/** Returns the current name of a conversation: `@robert` for `@bob` after bob's rename. Rooms keep theirs. */
 	conversationOf(name: string): string {
-		return name.startsWith('@') ? toRoomName(`@${this.nickOf(name.slice(1))}`) : name;
+		return name.startsWith('@') ? toConversationName(`@${this.nickOf(name.slice(1))}`) : name;
 	}
 
 	/**

@@ -1,5 +1,6 @@
+import {toConversationName} from '../../chat/client/names.ts';
 import {validateTarget} from '../../chat/protocol/target-validation.ts';
-import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../chat/state/rooms.ts';
+import {type MessageKind, mainRoom, targetOf} from '../../chat/state/rooms.ts';
 import {roomLines, topicText} from '../conversations.ts';
 import {noticeLimit} from '../panes/messages.ts';
 import type {UpdateResult} from '../state.ts';
@@ -16,7 +17,7 @@ export const roomCommands = {
 		example: '/join #ops',
 		run: context => {
 			const {room = ''} = context.texts;
-			return open(context, toRoomName(room.startsWith('#') ? room : `#${room}`));
+			return open(context, toConversationName(room.startsWith('#') ? room : `#${room}`));
 		},
 		runInLineMode: ({state, texts: {room = ''}}) => enter(state, room.startsWith('#') ? room : `#${room}`),
 	},
@@ -44,7 +45,7 @@ export const roomCommands = {
 		isWrite: true,
 		run: context => {
 			const {nick = '', text} = context.texts;
-			const opened = open(context, toRoomName(/^[@#]/.test(nick) ? nick : `@${nick}`));
+			const opened = open(context, toConversationName(/^[@#]/.test(nick) ? nick : `@${nick}`));
 			if (text === undefined || opened.state.toast?.isError) return opened;
 			return withEffects(opened.state, ...opened.effects, say(opened.state, text));
 		},
@@ -89,7 +90,7 @@ function open({state, input}: CommandContext, name: string): UpdateResult {
 }
 
 function enter({rooms}: LineState, name: string): LineResult {
-	const room = toRoomName(name);
+	const room = toConversationName(name);
 	const problem = room === mainRoom ? undefined : problemOf(room);
 	if (problem !== undefined) return {lines: [problem]};
 	return showPlace(room, room.startsWith('@') || rooms.includes(room) ? rooms : [...rooms, room]);

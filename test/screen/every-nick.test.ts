@@ -1,0 +1,64 @@
+import {join} from 'node:path';
+import {expect, jest, test} from '@jest/globals';
+import fc from 'fast-check';
+import {ConversationFile} from '../../cli/tui/conversation-file.ts';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {decodeInvitation, encodeInvitation} from '../../source/chat/client/invitation.ts';
+import {readConfig} from '../../source/chat/config.ts';
+import {clientDecoders} from '../../source/chat/protocol/client-codec.ts';
+import {newWord} from '../../source/chat/protocol/identity.ts';
+import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
+import {readMarksOf} from '../../source/screen/update/read-marks.ts';
+import {onCleanup} from '../support/cleanup.ts';
+import {personOf} from '../support/person-of.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {ScreenInChat} from './screen-in-chat.ts';
+
+const isValid = (nick: string) => validateNick(nick) === undefined;
+const letters = Array.from({length: 0x2_00_00}, (_, code) => String.fromCodePoint(code)).filter(isValid);
+const fold = (letter: string) => letter.normalize('NFKC').toLowerCase();
+const oneOf = (choices: readonly string[]) => fc.nat(choices.length - 1).map(index => choices[index]!);
+const letter = fc.oneof(
+	oneOf([...'aIΣ_-1']),
+	oneOf(letters),
+	oneOf(letters.filter(each => fold(each) !== each)),
+	oneOf(letters.filter(each => fold(each).length > each.length)),
+);
+const nicks = fc.string({unit: letter, minLength: 1, maxLength: 16, size: 'max'}).filter(isValid);
+
+test('every valid nick can be invited, written to, answered and stored', () => {
+	jest.useFakeTimers();
+	onCleanup(() => void jest.useRealTimers());
+	const cluster = readConfig('cluster.json');
+	const property = fc.property(nicks, nick => {
+		const line = encodeInvitation(cluster, {cluster: '0'.repeat(32), word: newWord(), nick});
+		const chat = new ScreenInChat(() => {});
+		const {screen} = chat;
+		const send = (text: string) => {
+			screen.dispatch({type: 'key', key: {text}});
+			screen.dispatch({type: 'key', key: {name: 'enter'}});
+			chat.applyRequests('alice');
+		};
+		chat.invite('guest', decodeInvitation(line).invitation.nick!);
+		chat.post('guest', '@alice', 'question');
+		chat.publishMessages();
+		send(`/msg ${nick} answer`);
+		send('more');
+		chat.publishMessages();
+		jest.advanceTimersByTime(500);
+		expect(chat.log.map(({text, target}) => [text, target?.readers?.at(-1)])).toEqual([
+			['question', personOf('alice')],
+			['answer', personOf('guest')],
+			['more', personOf('guest')],
+		]);
+
+		screen.dispatch({type: 'key', key: {text: 'draft'}});
+		expect(clientDecoders.readMarks(readMarksOf(screen.state, screen.input))).toHaveLength(1);
+		const path = join(temporaryDirectory(), 'state.json');
+		new ConversationFile(path, chat.store.correspondents).write(screen.state);
+		const saved = new ConversationFile(path, new ClientStore().correspondents).read();
+		expect(saved?.conversations.map(each => each.line.text)).toEqual(['', 'draft']);
+		screen.close();
+	});
+	fc.assert(property, {examples: [['İpek'], ['⑴'], ['ﷺ'.repeat(16)], ['ΟΔΥΣΣΕΑΣ']]});
+});
