@@ -358,6 +358,13 @@ test('one module knows the operating system, and one knows how the program is in
 	expect(users(/import\.meta\.|process\.execPath|'node:sea'/)).toEqual(['source/common/installation.ts']);
 });
 
+test('one module sends chat messages to clients', () => {
+	const senders = within('source/chat/endpoint', 'source/chat/server').filter(path =>
+		/encodeMessage(?:Page|Row)|\.(?:emit|publish)\([^;]*'(?:messages|read)'/.test(textOf(path)),
+	);
+	expect(senders).toEqual(['source/chat/endpoint/message-gate.ts']);
+});
+
 test('every source file has a doc comment', () => {
 	const undocumented = within('source', 'cli/tui', 'bench').filter(
 		path =>

@@ -45,6 +45,10 @@ export class TestProcess {
 		this.process.stderr!.setEncoding('utf8').on('data', (text: string) => {
 			this.stderr += text;
 		});
+		onCleanup(() => {
+			const violation = /privacy check failed.*/.exec(this.stderr);
+			if (violation) throw new Error(violation[0]);
+		});
 		this.exited = new Promise(end => {
 			this.process.once('close', code => end({code, stdout: this.stdout, stderr: this.stderr}));
 		});

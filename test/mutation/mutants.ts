@@ -613,6 +613,8 @@ const peopleMutants: readonly Mutant[] = [
 		'simulation people',
 		'messages: messages.filter(mayRead), slot',
 		'messages, slot',
+		'{...range, messages}',
+		'range',
 	]),
 	...mutantsOf('source/chat/endpoint/subscriptions.ts', [
 		'a page of history includes the private messages of others',
@@ -1165,14 +1167,20 @@ const networkMutants: readonly Mutant[] = [
 			' || position > published',
 		],
 		[
+			'a throttled page includes the private messages of others',
+			'test chat/endpoint/subscriptions sends a throttled subscriber only its own',
+			'(subscriber, visible, range.end)',
+			'(subscriber, hasOwnPage ? messages : visible, range.end)',
+		],
+		[
 			'a page continues after a gap in the log',
 			'test chat/endpoint/subscriptions Subscriptions sends nothing beyond a gap',
 			'position !== messages[0]!.position + index || ',
 		],
 	),
 	...mutantsOf('source/chat/endpoint/log-reader.ts', [
-		'a search returns private messages of other users',
-		'test chat/endpoint/log-reader does the same work',
+		'a search counts private messages of other users',
+		'test chat/endpoint/log-reader toward the limit',
 		'connection.mayRead(message) && ',
 	]),
 	...mutantsOf('source/chat/endpoint/session-router.ts', [

@@ -39,6 +39,7 @@ import type {ClientNetwork, ClientSocket, SocketListener} from './client-network
 import {shareOf} from './fair-share.ts';
 import {defaultEndpointLimits, type EndpointLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
+import {MessageGate} from './message-gate.ts';
 import {PresenceExchange} from './presence-exchange.ts';
 import {ProfilePublisher} from './profile-publisher.ts';
 import {Publisher} from './publisher.ts';
@@ -67,6 +68,8 @@ export type EndpointHandlers = LogHandlers & {
 	/** Broadcasts an event to the other replicas, which handle it in their endpoint's `peerEvents`. */
 	readonly sendToPeers: (event: string, data: unknown) => void;
 	readonly saveReadMarks: (marks: DeviceReadMarks) => Promise<void>;
+	/** Reports a bug that `MessageGate` has contained. Unlike `onError`, it does not stop the replica. */
+	readonly onPrivacyViolation: (line: string) => void;
 };
 
 export type EndpointOptions = {
@@ -222,13 +225,15 @@ export class ClientEndpoint {
 		const {host, network} = options;
 		const scheduler = new WorkScheduler(host.clock, () => network.dispatched());
 		this.#admission = new Admission({...options, ...this.#handlers, newSalt: () => randomId(host)});
+		const gate = new MessageGate(network, this.#handlers.onPrivacyViolation);
 		this.#subscriptions = new SubscriberGroups({
-			network,
+			gate,
 			...this.#handlers,
 			scheduler,
 			limits: this.#limits,
 		});
 		this.#logReader = new LogReader({
+			gate,
 			...this.#handlers,
 			scheduler,
 			limits: this.#limits,

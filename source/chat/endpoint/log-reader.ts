@@ -1,5 +1,4 @@
 import type {Slot} from '../../consensus/index.ts';
-import {encodeMessagePage} from '../protocol/client-codec.ts';
 import {
 	type MessageRange,
 	maxConcurrentReads,
@@ -15,6 +14,7 @@ import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNewcomerShare} from './fair-share.ts';
 import type {EndpointLimits} from './limits.ts';
+import type {MessageGate} from './message-gate.ts';
 import type {ReadMessages} from './subscriptions.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
@@ -43,6 +43,7 @@ export type LogHandlers = {
 };
 
 export type LogReaderOptions = LogHandlers & {
+	readonly gate: MessageGate;
 	readonly scheduler: Pick<WorkScheduler, 'add'>;
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
 	/** Returns the id of the person who owns a nick. */
@@ -84,7 +85,9 @@ export class LogReader {
 			const range = await (slot === undefined
 				? this.#read(connection, request, bytes)
 				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
-			connection.socket.emit('read', {...encodeMessagePage({...range, isLive: false}), id});
+			// A read takes several turns, during which a person may lose access or leave a gateway.
+			const messages = range.messages.filter(message => connection.mayRead(message));
+			this.#options.gate.answer(connection, id, {...range, messages});
 		} catch (error) {
 			connection.refuse('this replica cannot read its chat log: try another');
 			this.#options.onError(error);

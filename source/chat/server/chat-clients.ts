@@ -154,7 +154,7 @@ export class ChatClients {
 	}
 
 	#createEndpoint(): ClientEndpoint {
-		const {cluster, hasFaultInjection, id, localDirectory} = this.#options;
+		const {cluster, hasFaultInjection, id, localDirectory, log} = this.#options;
 		const {accessLog, chat, directory, host, network, limits} = this.#parts;
 		const {replica, state} = chat;
 		const files = replica.machine.storage;
@@ -194,6 +194,7 @@ export class ChatClients {
 				serviceState: () => this.status.serviceState(),
 				status: () => this.status.status(),
 				onError: error => replica.fail(error),
+				onPrivacyViolation: line => log(line, 'error'),
 			},
 		});
 	}

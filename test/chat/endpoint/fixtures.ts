@@ -20,6 +20,7 @@ import type {
 	ServerToClient,
 } from '../../../source/chat/protocol/events.ts';
 import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
+import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
@@ -130,6 +131,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			status: () => statusOf(0),
 			serviceState: () => healthyState,
 			onError: error => errors.push(error),
+			onPrivacyViolation: line => errors.push(new Error(line)),
 			...handlers,
 		},
 	});
@@ -249,6 +251,14 @@ export class TestClient {
 
 export const connectClient = (port: number, credentials?: Credentials): Promise<TestClient> =>
 	new TestClient(port).hello('client', credentials);
+
+/** Connects a new person, and returns a target that only that person may read. */
+export async function connectReader(port: number) {
+	const credentials = newCredentials();
+	const target = {room: '@bob', readers: [deviceIdOf(credentials.identity.publicKey)]};
+	return {client: await connectClient(port, credentials), target};
+}
+
 export const connectMonitor = (port: number): Promise<TestClient> => new TestClient(port).hello('monitor');
 
 /**

@@ -3,7 +3,13 @@ import {maxConcurrentReads, type ReadRequest} from '../../../source/chat/protoco
 import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {messageAt} from '../client/fixtures.ts';
-import {connectClient, type EndpointFixture, startEndpoint, type TestClient} from './fixtures.ts';
+import {
+	connectClient,
+	connectReader,
+	type EndpointFixture,
+	startEndpoint,
+	type TestClient,
+} from './fixtures.ts';
 
 let fixture: EndpointFixture;
 let client: TestClient;
@@ -150,6 +156,29 @@ describe('LogReader', () => {
 			expect(await observe('pin470')).toEqual(await observe('pin999'));
 		},
 	);
+
+	test("does not count other people's private messages toward the limit", async () => {
+		await start();
+		const {target} = await connectReader(fixture.port);
+		fixture.log.messages.push(messageAt(1), messageAt(2, {target}));
+		expect(await read({limit: 1})).toMatchObject({positions: [1]});
+	});
+
+	test('leaves out a private message whose reader loses access during the read', async () => {
+		const chat = new ReplicatedState({sessions: 1});
+		fixture = await startEndpoint({handlers: {chat: () => chat}});
+		const {log, port} = fixture;
+		const reader = await connectReader(port);
+		({client} = reader);
+		log.write(100);
+		log.messages.push(messageAt(101, {target: reader.target}));
+		expect((await read({})).positions).toContain(101);
+		log.reads = 0;
+		log.beforeRead = async () => {
+			if (log.reads === 2) jest.spyOn(chat.members, 'personOf').mockReturnValue('1'.repeat(32));
+		};
+		expect((await read({})).positions).not.toContain(101);
+	});
 
 	test.each([{by: 0}, {text: 'x'.repeat(101)}, {limit: 0}])('refuses a request with %j', async wrong => {
 		await start();

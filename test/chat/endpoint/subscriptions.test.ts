@@ -2,6 +2,7 @@ import {setImmediate as nextTurn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
+import {MessageGate} from '../../../source/chat/endpoint/message-gate.ts';
 import {SubscriberGroups} from '../../../source/chat/endpoint/subscriber-groups.ts';
 import {Subscriptions} from '../../../source/chat/endpoint/subscriptions.ts';
 import {decodeMessagePage} from '../../../source/chat/protocol/client-codec.ts';
@@ -13,12 +14,17 @@ import {pollUntil} from '../../support/wait.ts';
 import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
+	connectReader,
 	openRawClient,
 	startEndpoint,
 	startWithClient,
 	type TestClient,
 	tcpOf,
 } from './fixtures.ts';
+
+function failTest(line: string): never {
+	throw new Error(line);
+}
 
 /** An in-memory subscriber that receives pages synchronously. */
 class FakeSubscriber {
@@ -118,10 +124,13 @@ class LogSimulation {
 		this.written = isWaiting ? Math.max(start, last - 2) : last;
 		this.published = this.written;
 		this.#subscriptions = new SubscriberGroups({
-			network: {
-				publish: ([room], _event, rows, except = []) =>
-					this.#broadcast(room!, decodeMessagePage(rows)!, except),
-			},
+			gate: new MessageGate(
+				{
+					publish: ([room], _event, rows, except = []) =>
+						this.#broadcast(room!, decodeMessagePage(rows)!, except),
+				},
+				failTest,
+			),
 			scheduler: {
 				add: (_path, run) => void (this.queuedReads ? this.queuedReads.push(run) : run()),
 				addBroadcast: run => void this.queuedBroadcasts.push(run),
@@ -347,7 +356,7 @@ test('Subscriptions answers the latest request of a subscriber', async () => {
 test('Subscriptions sends nothing beyond a gap in the log', async () => {
 	const received: MessagePage[] = [];
 	const subscriptions = new Subscriptions({
-		network: {publish() {}},
+		gate: new MessageGate({publish() {}}, failTest),
 		room: 'chat',
 		scheduler: {add: (_path, run) => void run(), addBroadcast: () => {}},
 		lastPosition: () => 9,
@@ -417,6 +426,22 @@ describe('Subscriptions with real connections', () => {
 		const {messages} = await client.next('messages');
 		expect(messages.at(-1)!.position).toBe(6);
 		expect(fixture.log.reads).toBe(0);
+	});
+
+	test('sends a throttled subscriber only its own private messages', async () => {
+		const {endpoint, port} = await startEndpoint();
+		const [{client, target}, other] = [await connectReader(port), await connectReader(port)];
+		client.socket.emit('subscribe', {after: 0, bytes: 4096});
+		await client.next('messages');
+		endpoint.publishMessages(
+			Array.from({length: 20}, (_, index) =>
+				plainMessageAt(index + 1, {text: 'x'.repeat(3000), target: index % 2 === 0 ? other.target : target}),
+			),
+		);
+		expect(await Promise.race([client.next('messages'), client.next('refused')])).toMatchObject({
+			isLive: false,
+			messages: [{position: 2}, {position: 4}],
+		});
 	});
 
 	test('moves a slow subscriber out of the live room, and sends it pages from the log', async () => {

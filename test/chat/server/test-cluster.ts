@@ -124,7 +124,10 @@ export class InProcessCluster {
 			skipSlots: [],
 			loss: 0,
 			hasFaultInjection: false,
-			log: line => this.logLines.get(id)!.push(line),
+			log: (line, level) => {
+				this.logLines.get(id)!.push(line);
+				if (level === 'error') onCleanup(() => Promise.reject(new Error(`replica ${id} logged: ${line}`)));
+			},
 			onFatal: error => {
 				if (this.fatalErrors.has(id)) throw new Error(`replica ${id} reported two fatal errors`);
 				this.fatalErrors.set(id, error);

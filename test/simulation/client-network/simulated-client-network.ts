@@ -8,8 +8,10 @@ import {
 	startChatReplica,
 } from '../../../source/chat/server/chat-replica.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
+import type {Logger} from '../../../source/common/logger.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
+import {InvariantViolation} from '../invariant-checker.ts';
 import type {World} from '../world.ts';
 import {ClientHost} from './client-host.ts';
 import {ClientPort} from './client-port.ts';
@@ -41,7 +43,11 @@ export class SimulatedClientNetwork {
 		options: ChatReplicaOptions,
 		limits: Partial<EndpointLimits> = {},
 	): Promise<{readonly chat: ChatReplica; readonly clients: ChatClients}> {
-		const {cluster, id, log} = options;
+		const {cluster, id} = options;
+		const log: Logger = (line, level) => {
+			options.log(line, level);
+			if (level === 'error') this.#world.fail(new InvariantViolation('no logged error', `r${id}: ${line}`));
+		};
 		const host = process.environment;
 		const readMarks = await loadReadMarks(directory.readMarks, host.disk);
 		const chat = await startChatReplica(host, directory, options);
