@@ -16,7 +16,8 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	noPermissions: 'choose a directory on another disk, such as --data ~/paxos-chat',
 	noLocks: 'choose a directory on another disk with --data',
 	released: 'it may be switched off, and its directory deleted',
-	otherVersion: `use that version, or move it aside to start a new chat; \`${programName} restore\` at commit 1c264ca5 converts log version 18`,
+	otherVersion:
+		'use that version, or move the data aside to start a new chat; to convert log version 18, build commit 1c264ca5 and run its `restore`',
 	otherCluster: 'restore the matching secret next to it, or choose another --data',
 	otherReplica: 'choose another --data',
 };

@@ -3,6 +3,7 @@ import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {defaults, rulesHash, tunables} from '../../source/chat/cluster.ts';
 import {parseConfig, readConfig} from '../../source/chat/config.ts';
+import {newWord} from '../../source/chat/protocol/identity.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -123,6 +124,10 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		[withReplica(2, {id: 3}), 'replicas[2].id: must be from 0 to 2, got 3'],
 		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, got -1'],
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is also the address of replicas[0]'],
+		[
+			{...validFile, invitation: {cluster: 'c'.repeat(32), word: newWord(), isUsedInIrc: true}},
+			'invitation.isUsedInIrc: is from an earlier version: move this file aside, and join again with the same invitation',
+		],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
 		[{...validFile, electionTimeout: 5}, 'electionTimeout: unknown key; did you mean electionTimeoutMs?'],
 		[{...validFile, 'a b': 5}, '"a b": unknown key'],
