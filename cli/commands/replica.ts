@@ -1,7 +1,7 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {explainError} from '../../source/chat/advice.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
-import {findUnreachable} from '../../source/chat/server/listen.ts';
+import {findUnencrypted, findUnreachable} from '../../source/chat/server/listen.ts';
 import {startServer} from '../../source/chat/server/server.ts';
 import type {Logger} from '../../source/common/logger.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
@@ -47,6 +47,8 @@ async function runReplica(cluster: ClusterConfig, id: ReplicaId, flags: Flags, l
 	log(
 		`is listening on ${formatAddress({host: bind, port})}${flags.faults ? ', with fault commands enabled' : ''}`,
 	);
+	const warning = findUnencrypted(id, cluster);
+	if (warning) log(warning, 'warn');
 	void findUnreachable(id, cluster).then(problem => problem && log(problem, 'warn'));
 	onSignal(refuseRequestsSignal, () => server.quiesce());
 	void Promise.race([server.isAccepted, sleep(peerTimeoutMs, true)]).then(isAccepted =>

@@ -5,6 +5,7 @@ import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
 import {toError, UserError} from '../../common/errors.ts';
 import {isLoopback} from '../../common/local-address.ts';
+import {programName} from '../../common/program-name.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, allAddresses, type ClusterConfig} from '../cluster.ts';
@@ -54,6 +55,13 @@ export async function findUnreachable(id: ReplicaId, {replicas}: ClusterConfig):
 	const where = address === bind ? address : `${bind} (${address} on this machine)`;
 	const addresses = isLoopback(host) ? 'an address of this machine as "host", and ' : '';
 	return `other machines cannot reach r${id} at ${where}: in cluster.json, give r${id} ${addresses}"bind": "0.0.0.0"`;
+}
+
+/** Returns a warning if other machines can reach a replica that does not use TLS. */
+export function findUnencrypted(id: ReplicaId, cluster: ClusterConfig): string | undefined {
+	const {bind, certificate} = addressOf(cluster, id)!;
+	if (certificate !== undefined || isLoopback(bind)) return undefined;
+	return `accepts unencrypted connections on ${bind}, because every "host" is a loopback address: add "tls": true to cluster.json, run \`${programName} secret\`, and restart the cluster`;
 }
 
 function listenError(error: unknown, id: ReplicaId, bind: string, port: number): UserError {

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
-import {findUnreachable} from '../../../source/chat/server/listen.ts';
+import {findUnencrypted, findUnreachable} from '../../../source/chat/server/listen.ts';
 
 /** Simulates a Debian host name, which /etc/hosts maps to loopback with a line such as `127.0.1.1 ant`. */
 const ownName = '127.1';
@@ -30,4 +30,12 @@ describe('findUnreachable', () => {
 		expect(await findUnreachable(1, clusterWith(ownName))).toBeUndefined();
 		expect(await findUnreachable(0, clusterWith('localhost', 'localhost', '127.0.0.2'))).toBeUndefined();
 	});
+});
+
+test('findUnencrypted warns only about a public bind address without TLS', () => {
+	const cluster = clusterWith('127.0.0.1', '0.0.0.0', '127.0.0.2');
+	expect(findUnencrypted(0, cluster)).toMatch(/unencrypted connections on 0\.0\.0\.0.*"tls": true/);
+	expect(findUnencrypted(1, cluster)).toBeUndefined();
+	const replicas = cluster.replicas.map(replica => ({...replica, certificate: 'PEM'}));
+	expect(findUnencrypted(0, {...cluster, replicas})).toBeUndefined();
 });
