@@ -46,6 +46,7 @@ export const slowFiles: readonly string[] = [
 	'simulation/message-costs.test.ts',
 	'chat/endpoint/sockets/keep-alive.test.ts',
 	'simulation/slow-links.test.ts',
+	'listeners/hostile-strangers.test.ts',
 	'node/members.test.ts',
 	'chat/log/power-cuts.test.ts',
 	'model-checking/model-checker.test.ts',

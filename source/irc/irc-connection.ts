@@ -119,11 +119,9 @@ export class IrcConnection {
 			awaitReceipt: () => host.receipts.wait(this, () => host.onPing(this)()),
 		});
 		socket.setNoDelay(true);
-		socket.setTimeout(registrationMs);
-		socket.on('timeout', () => {
-			this.close('registration timed out');
-			socket.destroySoon();
-		});
+		const deadline = setTimeout(() => {
+			if (!this.isRegistered) this.close('registration timed out');
+		}, registrationMs);
 		socket.on('data', data => this.#onData(data));
 		socket.on('drain', () => {
 			this.#checkDrained();
@@ -134,6 +132,7 @@ export class IrcConnection {
 			this.hasEnded = true;
 		});
 		socket.on('close', () => {
+			clearTimeout(deadline);
 			// Stop processing any buffered input from the disconnected client.
 			this.#isClosed = true;
 			this.#checkDrained();
@@ -496,7 +495,6 @@ export class IrcConnection {
 		if (this.#isClosed) return;
 		if (!failure) {
 			this.nick = nick;
-			this.socket.setTimeout(0);
 			if (from === null) this.#host.onRegistered(this);
 			else this.#host.onRenamed(this, from);
 		} else if (failure.denial === 'nameTaken') {

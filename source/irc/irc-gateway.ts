@@ -161,6 +161,8 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 		// A connection has to be accepted before it can evict another.
 		this.#server.maxConnections = connections + 1;
 		this.#server.on('connection', socket => this.#unregistered.add(socket));
+		// Node reports a TLS handshake that has timed out, but leaves its socket open.
+		this.#server.on('tlsClientError', (_error, socket: Socket) => socket.destroy());
 		this.#presenceTimer = setInterval(() => this.#updatePeople(), presenceIntervalMs);
 	}
 

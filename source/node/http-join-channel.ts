@@ -1,16 +1,10 @@
 import {once} from 'node:events';
-import {
-	createServer,
-	request as httpRequest,
-	type IncomingMessage,
-	type Server,
-	type ServerResponse,
-} from 'node:http';
-import {createServer as createEncryptedServer} from 'node:https';
+import {request as httpRequest, type IncomingMessage, type Server, type ServerResponse} from 'node:http';
 import {formatAddress} from '../common/sockets/address.ts';
 import {connectDirectly, startTls, withStepTimeout} from '../common/sockets/connect.ts';
 import {describeStall} from '../common/sockets/connect-steps.ts';
 import {certificateProblem} from '../common/sockets/dial.ts';
+import {createGuardedHttpServer} from '../common/sockets/guarded-http-server.ts';
 import {codeOf} from '../common/system-errors.ts';
 import {peersPath} from '../replication/index.ts';
 import type {JoinChannel, JoinResponse} from './join.ts';
@@ -19,7 +13,6 @@ import {parseAddress} from './options.ts';
 
 const path = '/join';
 const maxBodyBytes = 65_536;
-const httpTimeouts = {headersTimeout: 5000, requestTimeout: 30_000};
 const selfCheckTimeoutMs = 1000;
 
 type ListenOptions = Pick<NodeOptions<never, unknown, never>, 'address' | 'bind' | 'tls'>;
@@ -31,18 +24,13 @@ export class HttpJoinChannel implements JoinChannel {
 	#answer: (body: string) => Promise<JoinResponse> = async () => ({status: 503, body: '{}'});
 
 	constructor(options: ListenOptions) {
-		const {tls} = options;
 		this.#options = options;
 		// Register the request listener first: socket.io wraps it when attaching, and forwards all requests for
 		// other paths to it.
-		const listener = (request: IncomingMessage, response: ServerResponse) =>
-			void this.#respond(request, response);
-		this.httpServer = tls
-			? createEncryptedServer(
-					{...httpTimeouts, key: tls.key, cert: tls.cert, minVersion: 'TLSv1.3'},
-					listener,
-				)
-			: createServer(httpTimeouts, listener);
+		this.httpServer = createGuardedHttpServer(
+			(request, response) => void this.#respond(request, response),
+			options.tls,
+		);
 	}
 
 	async listen(answer: (body: string) => Promise<JoinResponse>): Promise<void> {
@@ -67,7 +55,7 @@ export class HttpJoinChannel implements JoinChannel {
 			request.url === path && request.method === 'POST'
 				? await readBody(request).then(this.#answer, () => ({status: 400, body: '{}'}))
 				: {status: otherStatus, body: '{}'};
-		response.writeHead(status, {connection: 'close'}).end(body);
+		response.writeHead(status).end(body);
 	}
 
 	/**

@@ -1,10 +1,11 @@
-import {hash, timingSafeEqual} from 'node:crypto';
+import {timingSafeEqual} from 'node:crypto';
 import {once} from 'node:events';
-import {createServer, type IncomingMessage, type ServerResponse} from 'node:http';
+import type {IncomingMessage, ServerResponse} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {gzipSync} from 'node:zlib';
 import {ConnectionQuota} from '../../../source/common/connection-quota.ts';
 import {fitConnections} from '../../../source/common/open-files.ts';
+import {createGuardedHttpServer} from '../../../source/common/sockets/guarded-http-server.ts';
 import {log} from '../../output.ts';
 
 export type WebServerOptions = {
@@ -16,7 +17,6 @@ export type WebServerOptions = {
 	readonly begin: () => string;
 };
 
-const limits = {headersTimeout: 5000, requestTimeout: 10_000, maxHeaderSize: 8192};
 const maxConnections = 1000;
 /**
  * A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current
@@ -44,7 +44,7 @@ const headers = {
  */
 export class WebServer {
 	readonly #options: WebServerOptions;
-	readonly #server = createServer(limits, (request, response) => this.#answer(request, response));
+	readonly #server = createGuardedHttpServer((request, response) => this.#answer(request, response));
 	readonly #viewers = new Set<ServerResponse>();
 	readonly #pages: Readonly<Record<string, Buffer>>;
 
@@ -83,7 +83,7 @@ export class WebServer {
 	#answer({headers: {host = ''}, method, url = ''}: IncomingMessage, response: ServerResponse): void {
 		const refuse = (status: number, reason: string) =>
 			response
-				.writeHead(status, {...headers, 'content-type': 'text/plain; charset=utf-8', connection: 'close'})
+				.writeHead(status, {...headers, 'content-type': 'text/plain; charset=utf-8'})
 				.end(`${reason}\n`);
 		const [path = '', query = ''] = url.split('?');
 		const page = Object.hasOwn(this.#pages, path) ? this.#pages[path] : undefined;
@@ -103,14 +103,15 @@ export class WebServer {
 		else this.#follow(response);
 	}
 
-	/** Looks for the key among all parameters, because mail programs and messengers add their own to links. */
+	/** Finds the key by its length, because mail programs and messengers add their own parameters to links. */
 	#isAllowed(query: string): boolean {
 		const {key} = this.#options;
-		const digest = (text: string) => hash('sha256', text, 'buffer');
-		return (
-			key === null ||
-			[...new URLSearchParams(query).keys()].some(name => timingSafeEqual(digest(name), digest(key)))
+		if (key === null) return true;
+		const expected = Buffer.from(key);
+		const given = [...new URLSearchParams(query).keys()].find(
+			name => Buffer.byteLength(name) === expected.length,
 		);
+		return given !== undefined && timingSafeEqual(Buffer.from(given), expected);
 	}
 
 	#follow(response: ServerResponse): void {

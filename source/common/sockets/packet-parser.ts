@@ -34,11 +34,20 @@ class Encoder {
 	}
 }
 
+/** Decodes the packets of one connection. */
 class Decoder extends EventEmitter {
+	#hasConnected = false;
+
 	/** Decodes and emits a packet. Throws if it is invalid, which makes socket.io close the connection. */
 	add(text: string): void {
 		const packet = decodePacket(text);
 		if (!packet) throw new Error('invalid packet');
+		if (packet.type === connect) {
+			// socket.io would create a socket for each CONNECT packet that arrives in the same read.
+			if (this.#hasConnected) throw new Error('already connected');
+			this.#hasConnected = true;
+		}
+
 		this.emit('decoded', packet);
 	}
 

@@ -1,7 +1,13 @@
-import type {Server as HttpServer} from 'node:http';
-import {Server, type ServerOptions as SocketServerOptions} from 'socket.io';
+import {type Server as HttpServer, type IncomingMessage, ServerResponse} from 'node:http';
+import {Server, type Socket, type ServerOptions as SocketServerOptions} from 'socket.io';
 import {type ServerOptions, WebSocketServer} from 'ws';
 import {parser} from './packet-parser.ts';
+
+/** The engine.io connection underlying a socket.io socket. */
+export type EngineConnection = Socket['conn'];
+
+/** How long a connection may take to close gracefully before its socket is destroyed. */
+const closeTimeoutMs = 1000;
 
 /** The minimum average size of the chunks in which a message may arrive. */
 const minPartBytes = 256;
@@ -36,6 +42,8 @@ const commonOptions = {
 	serveClient: false,
 	perMessageDeflate: false,
 	httpCompression: false,
+	// The time allowed from the WebSocket upgrade to the first socket.io packet.
+	connectTimeout: 5000,
 	// Pings keep bytes flowing on an idle connection, so that silence shows that it has broken.
 	pingInterval: 5000,
 };
@@ -54,12 +62,56 @@ function refuseOtherPaths(httpServer: HttpServer, path: string): void {
 	servedPaths.set(httpServer, [...(servedPaths.get(httpServer) ?? []), path]);
 }
 
-/** Attaches a socket.io server to an HTTP server, which may host others at different paths. */
+/** Middleware that refuses requests which our own programs never make. */
+function screenRequest(
+	{url = '', headers}: IncomingMessage,
+	response: unknown,
+	next: (error?: Error) => void,
+): void {
+	// engine.io refuses plain HTTP requests, but would keep their connections alive.
+	if (response instanceof ServerResponse) response.setHeader('connection', 'close');
+	// Only browsers send an origin. Any web page could otherwise reach the cluster through its visitors.
+	const isFromPage = headers.origin !== undefined;
+	const query = URL.parse(url, 'ws://replica')?.searchParams;
+	// Given a session id or another version, engine.io would open a WebSocket that no limit of ours covers.
+	const isNewSession = query?.getAll('EIO').join() === '4' && !query.has('sid');
+	next(isFromPage || !isNewSession ? new Error('refused') : undefined);
+}
+
+/**
+ * Attaches a socket.io server to an HTTP server, which may host others at different paths. A TCP connection
+ * yields at most one socket, and is closed with it.
+ */
 export function createSocketServer(
 	httpServer: HttpServer,
 	options: Partial<SocketServerOptions> & {readonly path: string},
 ): Server {
 	const server = new Server(httpServer, {...commonOptions, ...options});
 	refuseOtherPaths(httpServer, options.path);
+	server.engine.use(screenRequest);
+	server.engine.on('connection', (conn: EngineConnection) => {
+		conn.once('close', () => void closeEngineConnection(conn));
+	});
+	server.on('connection', socket => {
+		// Drop the untrusted `auth` object, which can be as large as a packet and lives as long as the connection.
+		socket.handshake.auth = {};
+		// socket.io passes the rest of a read to middleware even after a refusal has closed the socket.
+		socket.use((_event, next) => {
+			if (socket.connected) next();
+		});
+		socket.on('disconnect', () => socket.conn.close());
+	});
 	return server;
+}
+
+/** Waits for a connection to close and destroys it after `closeTimeoutMs`; `ws` alone would wait 30 s. */
+export function closeEngineConnection({request: {socket}}: EngineConnection): Promise<void> {
+	if (socket.destroyed) return Promise.resolve();
+	return new Promise(resolve => {
+		const timer = setTimeout(() => socket.destroy(), closeTimeoutMs);
+		socket.once('close', () => {
+			clearTimeout(timer);
+			resolve();
+		});
+	});
 }

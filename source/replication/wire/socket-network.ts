@@ -1,10 +1,9 @@
-import {once} from 'node:events';
 import type {Server as HttpServer} from 'node:http';
 import type {Socket as TcpSocket} from 'node:net';
 import type {Server, Socket} from 'socket.io';
 import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames, maxPingTimeoutMs} from '../../common/sockets/frame-filter.ts';
-import {createSocketServer} from '../../common/sockets/socket-server.ts';
+import {closeEngineConnection, createSocketServer} from '../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../common/sockets/tls-records.ts';
 import type {
 	ConnectionListener,
@@ -31,10 +30,6 @@ export type SocketNetworkOptions = {
  */
 const maxHelloBytes = 16_384;
 const maxFrameBytes = 16_777_216;
-/** The time allowed from the WebSocket upgrade to the first socket.io packet. */
-const connectTimeoutMs = 5000;
-/** The grace period in which a refused peer can read the reason before its socket is destroyed. */
-const closeDelayMs = 1000;
 /**
  * Limits on the send queue of a slow peer. Exceeding one closes the connection, and the peer may reconnect.
  */
@@ -63,15 +58,8 @@ export class SocketNetwork implements Network {
 		this.#server = createSocketServer(this.#options.httpServer, {
 			path: peersPath,
 			maxHttpBufferSize: maxHelloBytes,
-			connectTimeout: connectTimeoutMs,
 			// A ping would wait behind a large frame. `PeerConnection` watches the arriving bytes instead.
 			pingTimeout: maxPingTimeoutMs,
-			// Browsers send an origin; replicas do not.
-			allowRequest: ({headers}, done) => done('replicas only', headers.origin === undefined),
-		});
-		this.#server.engine.on('connection', (conn: Socket['conn']) => {
-			// Destroy the socket, or a closing WebSocket would wait 30 s for the other side.
-			conn.once('close', () => destroyLater(conn.request.socket));
 		});
 		this.#server.on('connection', socket => this.#serve(socket, accept));
 		await this.#options.listen?.();
@@ -105,14 +93,9 @@ export class SocketNetwork implements Network {
 	async close(): Promise<void> {
 		const {httpServer} = this.#options;
 		httpServer.close();
-		const closed = Array.from(this.#server?.sockets.sockets.values() ?? [], socket => {
-			const {socket: tcp} = socket.request;
-			const closeEvent = tcp.closed ? undefined : once(tcp, 'close');
-			close(socket);
-			return closeEvent;
-		});
+		const closed = Array.from(this.#server?.sockets.sockets.values() ?? [], close);
 		this.#server?.engine.close();
-		await Promise.allSettled(closed);
+		await Promise.all(closed);
 		httpServer.closeAllConnections();
 	}
 
@@ -129,7 +112,7 @@ export class SocketNetwork implements Network {
 				this.#options.onAdmitted?.(tcp);
 				void socket.join([...rooms]);
 			},
-			close: () => close(socket),
+			close: () => void close(socket),
 			destroy: () => destroy(socket),
 		});
 		// The middleware never calls `next`, so untrusted events never reach socket.io's own listeners.
@@ -137,8 +120,6 @@ export class SocketNetwork implements Network {
 		socket.on('disconnect', () => {
 			this.#admitted.delete(socket);
 			listener.onClose();
-			// Close the transport too, or the dialer could rejoin repeatedly and get a new challenge each time.
-			socket.conn.close();
 		});
 	}
 }
@@ -158,17 +139,15 @@ function watchSendQueue({conn}: Socket): SendQueue {
 	return queue;
 }
 
-function close(socket: Socket): void {
+function close(socket: Socket): Promise<void> {
 	socket.disconnect(true);
-	destroyLater(socket.request.socket);
+	return closeEngineConnection(socket.conn);
 }
 
 function destroy(socket: Socket): void {
 	socket.disconnect(true);
 	socket.request.socket.destroy();
 }
-
-const destroyLater = (tcp: TcpSocket): void => void setTimeout(() => tcp.destroy(), closeDelayMs).unref();
 
 function toDialError(error: unknown): DialError {
 	const cause = causeOf(error);

@@ -1,5 +1,5 @@
 import {once} from 'node:events';
-import {Agent, request as httpRequest} from 'node:http';
+import {Agent} from 'node:http';
 import {connect} from 'node:net';
 import {describe, expect, jest, test} from '@jest/globals';
 import {WebSocket} from 'ws';
@@ -16,7 +16,6 @@ import {Members, noMembers} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
 import {createSocketServer} from '../../../source/common/sockets/socket-server.ts';
-import {closeAfterTest} from '../../support/cleanup.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {healthyState, okOf, refusedOf} from '../client/fake-replica.ts';
 import {viewEntered} from '../client/fixtures.ts';
@@ -27,7 +26,6 @@ import {
 	connectMonitor,
 	createOpenRequest,
 	createRequest,
-	enginePath,
 	identity,
 	openRawClient,
 	openRawSocket,
@@ -44,13 +42,6 @@ import {
 const until = (condition: () => boolean) => pollUntil(condition, `${condition}`, 1);
 
 const chatOf = (members: Members) => Object.assign(new ReplicatedState({sessions: 1}), {members});
-
-/** Expects the endpoint to reject a web page's WebSocket request with status 400. */
-async function expectBadRequest(port: number, query = ''): Promise<void> {
-	const page = new WebSocket(`ws://127.0.0.1:${port}${enginePath}${query}`, {origin: 'http://evil.example'});
-	const [error] = (await once(page, 'error')) as [Error];
-	expect(error.message).toContain('400');
-}
 
 describe('ClientEndpoint: handshake', () => {
 	test("sends the server's identity in the challenge and the service state in the welcome", async () => {
@@ -114,9 +105,6 @@ describe('ClientEndpoint: handshake', () => {
 		const silent = new TestClient(port);
 		expect(await silent.next('refused')).toBe('no hello within 0.5 s');
 		await silent.closed;
-		// The timeout also applies to a connection that never joins a namespace.
-		const silentSocket = await openRawSocket(port);
-		await waitForClose(silentSocket);
 		expect(endpoint.clients).toBe(0);
 	});
 
@@ -228,33 +216,6 @@ describe('ClientEndpoint: administrators', () => {
 });
 
 describe('ClientEndpoint: connections', () => {
-	test('refuses web pages', async () => {
-		const {port} = await startEndpoint();
-		await expectBadRequest(port);
-		const client = new TestClient(port, {extraHeaders: {origin: `http://127.0.0.1:${port}`}});
-		expect(await client.failed).toBeInstanceOf(Error);
-	});
-
-	test('refuses long polling, old protocol versions and other namespaces', async () => {
-		const {port} = await startEndpoint();
-		const ask = httpRequest({port, path: `${paths.clients}?EIO=4&transport=polling`}).end();
-		const [response] = await once(ask, 'response');
-		expect(response.statusCode).toBe(400);
-		response.resume();
-		const old = new WebSocket(`ws://127.0.0.1:${port}${paths.clients}?EIO=3&transport=websocket`);
-		await waitForClose(old);
-		const elsewhere = await openRawSocket(port);
-		elsewhere.send('40/admin,');
-		await waitForClose(elsewhere);
-	});
-
-	test('refuses to replace an open connection', async () => {
-		const {port} = await startEndpoint();
-		const first = closeAfterTest(new WebSocket(`ws://127.0.0.1:${port}${enginePath}`));
-		const {sid} = JSON.parse(String((await once(first, 'message'))[0]).slice(1));
-		for (const name of ['sid', 's%69d']) await expectBadRequest(port, `&${name}=${sid}`);
-	});
-
 	test('evicts the oldest connection of the network that has the most', async () => {
 		const {port} = await startEndpoint({connections: 3});
 		const agent = new Agent({localAddress: '127.0.0.2'}) as unknown as string;
@@ -298,18 +259,6 @@ describe('ClientEndpoint: connections', () => {
 		expect(peer.socket.connected).toBe(true);
 		peer.close();
 		peers.disconnectSockets(true);
-	});
-
-	test('lets a connection join the namespace only once', async () => {
-		const {port, endpoint} = await startEndpoint();
-		const many = await openRawSocket(port);
-		for (let again = 0; again < 100; again++) many.send('40');
-		await waitForClose(many);
-		const back = await openRawClient(port);
-		expect(endpoint.clients).toBe(1);
-		for (const frame of ['41', '40', '41', '40']) back.send(frame);
-		await waitForClose(back);
-		await until(() => endpoint.clients === 0);
 	});
 });
 
@@ -564,15 +513,6 @@ describe('ClientEndpoint: protocol errors', () => {
 		await team.waitForServer();
 	});
 
-	test('closes connections that send a message in many fragments', async () => {
-		const {port} = await startEndpoint();
-		for (const connect of [openRawSocket, openRawClient]) {
-			const client = await connect(port);
-			for (let part = 0; part < 20; part++) client.send('4', {fin: false});
-			expect((await once(client, 'close'))[0]).toBe(1008);
-		}
-	});
-
 	test('closes connections that send the hello byte by byte', async () => {
 		const {port} = await startEndpoint();
 		const client = await openRawSocket(port);
@@ -586,14 +526,6 @@ describe('ClientEndpoint: protocol errors', () => {
 		}
 
 		expect((await closed)[0]).toBe(1008);
-	});
-
-	test('closes connections that send binary data', async () => {
-		const {port} = await startEndpoint();
-		const client = await openRawClient(port);
-		client.send('459-["submit",{"_placeholder":true,"num":0}]');
-		client.send(Buffer.alloc(1000));
-		await waitForClose(client);
 	});
 
 	test('ignores the payload of the connect packet', async () => {

@@ -41,7 +41,7 @@ test('sends every viewer the initial state, then each update', async () => {
 	for (const read of readers) expect(await read(14)).toBe('data: "next"\n\n');
 });
 
-test('rejects other methods, unknown paths, foreign hosts and oversized headers', async () => {
+test('rejects other methods, unknown paths and foreign hosts', async () => {
 	const {get, port} = await start();
 	for (const method of ['POST', 'PUT', 'DELETE', 'OPTIONS', 'HEAD'])
 		expect((await get('/events', {method})).status).toBe(405);
@@ -59,7 +59,6 @@ test('rejects other methods, unknown paths, foreign hosts and oversized headers'
 	expect(await statusFor('stranger.example.org')).toBe('421');
 	for (const host of ['localhost:8080', '192.168.1.2', '[::1]:8080', 'laptop.local:80'])
 		expect([host, await statusFor(host)]).toEqual([host, '200']);
-	expect(await answerTo(`GET /${'x'.repeat(20_000)} HTTP/1.1\r\n\r\n`)).toBe('431');
 });
 
 test('shows a closed chat only to viewers with the full link', async () => {

@@ -250,18 +250,6 @@ describe('PeerTransport: time limits', () => {
 		expect([zero.logLines, one.logLines]).toEqual([lines, lines]);
 	});
 
-	test.concurrent('closes a silent connection within seconds', async () => {
-		const [zero] = await connectPeers(2);
-		const silent = connect(zero.port, '127.0.0.1');
-		onCleanup(() => silent.destroy());
-		const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13';
-		silent.write(
-			`GET ${paths.peers}?EIO=4&transport=websocket HTTP/1.1\r\nHost: x\r\n${upgrade}\r\nSec-WebSocket-Key: ${btoa('0123456789abcdef')}\r\n\r\n`,
-		);
-		silent.resume();
-		await once(silent, 'close');
-	});
-
 	test.concurrent('accepts a second process with the id of a replica when the first one is silent, as after a power cut', async () => {
 		const server = await rawServer(socket => welcome(socket));
 		const zero = await openAlone(server.port);
@@ -312,21 +300,6 @@ describe('PeerTransport: time limits', () => {
 		socket.send(frame.slice(2000));
 		await until(() => zero.received.length === 1);
 		expect(zero.receivedBytes).toBeLessThan(4000);
-	});
-
-	test.concurrent('refuses web pages, other paths and plain HTTP', async () => {
-		const [zero, one] = await connectPeers(2);
-		const page = new RawPeer(zero.port, {origin: 'http://evil.example'});
-		await page.closed();
-		expect(page.events).toEqual([]);
-		const elsewhere = new RawPeer(zero.port, {path: '/elsewhere/'});
-		await elsewhere.closed();
-		const polling = await fetch(`http://127.0.0.1:${zero.port}${paths.peers}?EIO=4&transport=polling`);
-		expect(polling.status).toBe(400);
-		expect((await fetch(`http://127.0.0.1:${zero.port}${paths.peers}socket.io.js`)).status).toBe(400);
-		expect((await fetch(`http://127.0.0.1:${zero.port}/`)).status).toBe(404);
-		zero.transport.broadcast([vote(1)]);
-		await until(() => one.received.length === 1);
 	});
 });
 
@@ -573,17 +546,6 @@ describe('PeerTransport: untrusted input', () => {
 		zero.transport.broadcast([vote(1)]);
 		expect(await tolerated.event('message')).toEqual(encodePacket([vote(1)]));
 		expect(zero.received).toEqual([]);
-	});
-
-	test('closes only the connection on which a frame is too long', async () => {
-		const [zero, one] = await connectPeers(2);
-		const {peer} = await RawPeer.connect(zero.port);
-		peer.send('hello', 'x'.repeat(20_000));
-		await peer.closed();
-		expect(peer.events.map(([name]) => name)).toEqual(['challenge']);
-		zero.transport.broadcast([vote(1)]);
-		await until(() => one.received.length === 1);
-		expect(one.connectedPeersHistory).toEqual([[0]]);
 	});
 
 	test('survives malformed upgrade requests', async () => {

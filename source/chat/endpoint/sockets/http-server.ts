@@ -1,13 +1,12 @@
-import {createServer, type IncomingMessage, type RequestListener, type Server} from 'node:http';
-import {createServer as createEncryptedServer, Server as EncryptedServer} from 'node:https';
+import type {IncomingMessage, RequestListener, Server} from 'node:http';
+import {Server as EncryptedServer} from 'node:https';
 import type {Socket} from 'node:net';
 import type {AccessLog} from '../../../common/access-log.ts';
 import {ConnectionQuota} from '../../../common/connection-quota.ts';
 import {networksOf} from '../../../common/local-address.ts';
+import {createGuardedHttpServer} from '../../../common/sockets/guarded-http-server.ts';
 import type {WorkScheduler} from '../work-scheduler.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
-
-const timeouts = {headersTimeout: 5000, requestTimeout: 10_000, connectionsCheckingInterval: 1000};
 
 /**
  * CPU time charged for one TLS handshake. The estimate is deliberately low, so that a thousand clients
@@ -36,21 +35,13 @@ export function createReplicaHttpServer(
 ): ReplicaHttpServer {
 	const respond: RequestListener = (request, response) => {
 		const {status, text} = answer(request) ?? {status: 404, text: ''};
-		// Disable keep-alive, or a client could hold its connection indefinitely by repeating the request.
 		const headers = {
-			connection: 'close',
 			'content-type': 'text/plain; version=0.0.4; charset=utf-8',
 			...(status === 401 && {'www-authenticate': 'Bearer'}),
 		};
 		response.writeHead(status, headers).end(text);
 	};
-	const httpServer =
-		certificate === undefined
-			? createServer(timeouts, respond)
-			: createEncryptedServer(
-					{...timeouts, ...certificate, minVersion: 'TLSv1.3', handshakeTimeout: timeouts.headersTimeout},
-					respond,
-				);
+	const httpServer = createGuardedHttpServer(respond, certificate);
 	httpServer.maxConnections = total;
 	const quota = new ConnectionQuota(untrusted, address =>
 		accessLog?.refuse(address, 'evicted: holds the most connections and the quota is full'),
@@ -76,16 +67,3 @@ export function scheduleHandshakes(httpServer: Server, scheduler: Pick<WorkSched
 		scheduler.add(networksOf(socket.remoteAddress), start, deferredMs);
 	});
 }
-
-/**
- * Middleware that rejects requests with a session id, which engine.io would accept without calling
- * `allowRequest`.
- */
-export const refuseUpgrade = (
-	{url = ''}: IncomingMessage,
-	_response: unknown,
-	next: (error?: Error) => void,
-): void =>
-	next(
-		URL.parse(url, 'ws://replica')?.searchParams.has('sid') !== false ? new Error('no upgrades') : undefined,
-	);

@@ -1,18 +1,16 @@
 import type {Socket} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
+import {closeEngineConnection} from '../../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
 import {keepAliveMs, minBytesPerMs} from '../../protocol/slow-links.ts';
 import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
-import {type EngineConnection, setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
+import {setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
 
 /** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */
 const bytesPerWeight = 32_768;
 /** Estimated memory overhead of each buffered chunk of a partially received packet. */
 const partBytes = 400;
-
-/** How long a connection may take to close gracefully before its socket is destroyed. */
-const closeTimeoutMs = 1000;
 
 /**
  * A socket.io socket whose buffers are limited and charged to the connection quota. The send queue is
@@ -86,8 +84,6 @@ export class MeteredSocket implements ClientSocket {
 		this.#socket.on('disconnect', () => {
 			this.isClosed = true;
 			listener.onClose();
-			// Close the transport too, so that a client cannot rejoin the namespace on the same connection.
-			this.#socket.conn.close();
 		});
 	}
 
@@ -186,16 +182,4 @@ export class MeteredSocket implements ClientSocket {
 		this.#onDrained = undefined;
 		callback();
 	}
-}
-
-/** Waits for a connection to close and destroys it after `closeTimeoutMs`; `ws` alone would wait 30 s. */
-export function closeEngineConnection({request: {socket}}: EngineConnection): Promise<void> {
-	if (socket.destroyed) return Promise.resolve();
-	return new Promise(resolve => {
-		const timer = setTimeout(() => socket.destroy(), closeTimeoutMs);
-		socket.once('close', () => {
-			clearTimeout(timer);
-			resolve();
-		});
-	});
 }

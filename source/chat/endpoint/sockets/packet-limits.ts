@@ -1,13 +1,9 @@
-import type {Socket} from 'socket.io';
 import * as ws from 'ws';
 import {UserError} from '../../../common/errors.ts';
 import {networksOf} from '../../../common/local-address.ts';
-import {maxPartsOf} from '../../../common/sockets/socket-server.ts';
+import {type EngineConnection, maxPartsOf} from '../../../common/sockets/socket-server.ts';
 import type {ConnectionUsage, SocketListener} from '../client-network.ts';
 import type {WorkScheduler} from '../work-scheduler.ts';
-
-/** The engine.io connection underlying a socket.io socket. */
-export type EngineConnection = Socket['conn'];
 
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;

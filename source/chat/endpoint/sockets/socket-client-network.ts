@@ -1,7 +1,11 @@
-import type {Server as HttpServer, IncomingMessage} from 'node:http';
+import type {Server as HttpServer} from 'node:http';
 import type {Server} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
-import {createSocketServer} from '../../../common/sockets/socket-server.ts';
+import {
+	closeEngineConnection,
+	createSocketServer,
+	type EngineConnection,
+} from '../../../common/sockets/socket-server.ts';
 import {paths, type ServerToClient} from '../../protocol/events.ts';
 import {maxBacklogMs} from '../../protocol/slow-links.ts';
 import type {
@@ -12,9 +16,9 @@ import type {
 	SocketListener,
 } from '../client-network.ts';
 import type {WorkScheduler} from '../work-scheduler.ts';
-import {refuseUpgrade, scheduleHandshakes} from './http-server.ts';
-import {closeEngineConnection, MeteredSocket} from './metered-socket.ts';
-import {type EngineConnection, limitPackets, scheduleReads} from './packet-limits.ts';
+import {scheduleHandshakes} from './http-server.ts';
+import {MeteredSocket} from './metered-socket.ts';
+import {limitPackets, scheduleReads} from './packet-limits.ts';
 
 /** The real `ClientNetwork`: a socket.io server that handles only its own path of a shared HTTP server. */
 export class SocketClientNetwork implements ClientNetwork {
@@ -44,21 +48,15 @@ export class SocketClientNetwork implements ClientNetwork {
 			connectTimeout: limits.helloTimeoutMs,
 			// A ping may wait behind other data, so `MeteredSocket` detects silence instead.
 			pingTimeout: maxBacklogMs,
-			allowRequest: (request, decide) => {
-				const reason = this.#validateConnection(request);
-				decide(reason, reason === undefined);
-			},
+			allowRequest: (_request, decide) => decide('this replica is stopping', !this.#isClosed),
 		});
 		this.#restrictEngine(this.#server, scheduler);
 		this.#server.on('connection', socket => {
-			if (this.#isClosed || this.#listeners.has(socket.conn)) {
+			if (this.#isClosed) {
 				socket.disconnect(true);
 				return;
 			}
 
-			// Drop the client-supplied `auth` object: it can be as large as a packet and lives as long as the
-			// connection.
-			socket.handshake.auth = {};
 			const metered = new MeteredSocket(socket, this.#quota, limits);
 			const listener = accept(metered);
 			this.#listeners.set(socket.conn, listener);
@@ -100,25 +98,14 @@ export class SocketClientNetwork implements ClientNetwork {
 		);
 	}
 
-	/** Hardens engine.io: limits packet sizes, schedules handshakes and reads fairly, and refuses upgrades. */
+	/** Limits packet sizes, and schedules handshakes and reads fairly. */
 	#restrictEngine({engine}: Server, scheduler: Pick<WorkScheduler, 'add'>): void {
 		scheduleHandshakes(this.#httpServer, scheduler);
-		engine.use(refuseUpgrade);
 		engine.on('connection', (conn: EngineConnection) => {
 			this.#engineConnections.add(conn);
 			limitPackets(conn, () => this.#listeners.get(conn));
 			scheduleReads(conn, scheduler, () => this.#listeners.get(conn)?.usage);
-			conn.once('close', () => {
-				this.#engineConnections.delete(conn);
-				void closeEngineConnection(conn);
-			});
+			conn.once('close', () => this.#engineConnections.delete(conn));
 		});
-	}
-
-	#validateConnection(request: IncomingMessage): string | undefined {
-		if (this.#isClosed) return 'this replica is stopping';
-		// Browsers always send an Origin header, and our clients never do. Without this check, any web page could
-		// reach the cluster through a visitor's browser.
-		return request.headers.origin === undefined ? undefined : 'web pages may not connect';
 	}
 }

@@ -1,0 +1,148 @@
+/** Runs one table of hostile behaviors against every listener, and counts the work that they cause. */
+import * as crypto from 'node:crypto';
+import * as tls from 'node:tls';
+import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {onCleanup} from '../support/cleanup.ts';
+import type {Listener} from './listeners.ts';
+import {frame, httpRequest, type Step, Stranger} from './stranger.ts';
+
+// Every check of a signature, proof or key ends in one of these two functions.
+const verify = jest.fn(crypto.verify);
+const timingSafeEqual = jest.fn(crypto.timingSafeEqual);
+jest.unstable_mockModule('node:crypto', () => ({...crypto, verify, timingSafeEqual}));
+/** Replaces the IRC gateway's time limits, which are too long to wait for. */
+const ircTimeoutMs = 5000;
+jest.unstable_mockModule('node:tls', () => ({
+	...tls,
+	createServer: (options: tls.TlsOptions, accept: () => void) =>
+		tls.createServer({...options, handshakeTimeout: ircTimeoutMs}, accept),
+}));
+const {startListeners} = await import('./listeners.ts');
+const {registrationMs} = await import('../../source/irc/irc-connection.ts');
+
+const checks = () => verify.mock.calls.length + timingSafeEqual.mock.calls.length;
+const challengesTo = ({received}: Stranger) => received.split('"challenge"').length - 1;
+
+const names = ['peers', 'clients', 'join', 'irc', 'web'] as const;
+let listeners: Record<(typeof names)[number], Listener>;
+beforeAll(async () => {
+	listeners = await startListeners();
+});
+beforeEach(() => void jest.clearAllMocks());
+
+/** Takes over a handshake in which the steps `rest` remain, starting with `next`. */
+type Behavior = (stranger: Stranger, next: Step, rest: readonly Step[]) => Promise<void>;
+
+const behaviors: Record<string, Behavior> = {
+	'repeats a message after its answer': (stranger, next, rest) => stranger.follow([next, ...rest]),
+	'pipelines copies of a message': (stranger, next, rest) =>
+		stranger.follow(rest.with(0, {...next, bytes: next.bytes.repeat(50)})),
+	'pipelines whole handshakes': (stranger, _, rest) => {
+		const handshake = rest.map(({bytes}) => bytes).join('');
+		return stranger.follow([{...rest.at(-1)!, bytes: handshake.repeat(50)}]);
+	},
+	'sends garbage': stranger => stranger.send('\xff\0[\r\n'.repeat(50)),
+	'leaves within a message': (stranger, {bytes}) => stranger.send(bytes.slice(0, -1)),
+	'resets within a message': (stranger, {bytes}) =>
+		stranger.send(bytes.slice(0, -1)).then(() => stranger.reset()),
+	'resets before the answer': (stranger, {bytes}) => stranger.send(bytes).then(() => stranger.reset()),
+};
+
+/** Shows that the listener still works, and that it has handled the earlier connections. Costs one check. */
+async function expectRefusal(listener: Listener): Promise<void> {
+	const stranger = new Stranger(listener);
+	await stranger.follow(listener.steps);
+	await stranger.leave();
+	expect(stranger.received).toMatch(listener.steps.at(-1)!.answer);
+}
+
+describe.each(names)('the listener for %s', name => {
+	test('refuses wrong credentials after exactly one check', async () => {
+		await expectRefusal(listeners[name]);
+		expect(checks()).toBe(1);
+	});
+
+	test.each(Object.entries(behaviors))(
+		'spends at most one challenge and one check on a stranger who %s',
+		async (_, behave) => {
+			const {steps} = listeners[name];
+			for (const [index, next] of steps.entries()) {
+				const before = checks();
+				const stranger = new Stranger(listeners[name]);
+				await stranger.follow(steps.slice(0, index));
+				await behave(stranger, next, steps.slice(index));
+				await stranger.leave();
+				await expectRefusal(listeners[name]);
+				expect(challengesTo(stranger)).toBeLessThanOrEqual(1);
+				expect(checks() - before - 1).toBeLessThanOrEqual(1);
+			}
+		},
+	);
+
+	test('refuses an oversized message unchecked', async () => {
+		const stranger = new Stranger(listeners[name]);
+		await stranger.follow(listeners[name].oversized);
+		expect(checks()).toBe(0);
+	});
+});
+
+test('every listener hangs up on a stranger who falls silent or trickles, at any step', async () => {
+	const schedule = setTimeout;
+	const shorten = (run: () => void, ms?: number) => schedule(run, ms === registrationMs ? ircTimeoutMs : ms);
+	const spy = jest.spyOn(globalThis, 'setTimeout').mockImplementation(shorten as typeof setTimeout);
+	onCleanup(() => spy.mockRestore());
+	const stall = async (listener: Listener, index: number, bytes: string) => {
+		const stranger = new Stranger(listener);
+		await stranger.follow(listener.steps.slice(0, index));
+		stranger.trickle(bytes);
+		await stranger.closed();
+		expect(challengesTo(stranger)).toBeLessThanOrEqual(1);
+	};
+	const stalls = Object.values(listeners).flatMap(listener =>
+		listener.steps.flatMap(({bytes}, index) => [
+			stall(listener, index, ''),
+			stall(listener, index, bytes.slice(0, -1)),
+		]),
+	);
+	const beforeTls = Object.values(listeners).map(each => stall({...each, isEncrypted: false}, 0, ''));
+	await Promise.all([...stalls, ...beforeTls]);
+	expect(checks()).toBe(0);
+});
+
+describe.each(['peers', 'clients'] as const)('the socket.io server for %s', name => {
+	const upgrade = () => listeners[name].steps[0]!;
+
+	test.each([
+		['a web page', 'Host:', 'Origin: http://localhost\r\nHost:'],
+		['an old version of engine.io', 'EIO=4', 'EIO=3'],
+		['an old version after the current one', 'EIO=4', 'EIO=4&EIO=3'],
+		['to replace an open connection', '?', '?sid=SESSION&'],
+		['to replace an open connection by an escaped name', '?', '?s%69d=SESSION&'],
+	])('refuses %s', async (_, from, to) => {
+		const [first, second] = [new Stranger(listeners[name]), new Stranger(listeners[name])];
+		await first.follow([upgrade()]);
+		const session = /"sid":"(.+?)"/.exec(first.received)![1]!;
+		const bytes = upgrade().bytes.replace(from, to.replace('SESSION', session));
+		await second.follow([{bytes, answer: /\r\n/}]);
+		expect(second.received).toMatch(/^HTTP\/1.1 400 /);
+	});
+
+	test('refuses long polling, and answers no further request', async () => {
+		const stranger = new Stranger(listeners[name]);
+		const poll = {bytes: httpRequest(`GET /${name}/?EIO=4&transport=polling HTTP/1.1`), answer: /\}/};
+		await stranger.follow([poll, poll]);
+		expect(stranger.received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 400']);
+	});
+
+	test.each([
+		['leaving and rejoining', frame('41') + frame('40')],
+		['another namespace', frame('40/admin,')],
+		['binary data', frame('4', 0x82)],
+		['a message in many fragments', frame('6', 0x01) + frame('6', 0).repeat(20) + frame('6', 0x80)],
+	])('reads no hello after %s', async (_, bytes) => {
+		const {steps} = listeners[name];
+		const stranger = new Stranger(listeners[name]);
+		await stranger.follow(steps.with(2, {...steps[2]!, bytes: bytes + steps[2]!.bytes}));
+		expect([challengesTo(stranger), checks()]).toEqual([1, 0]);
+	});
+});
