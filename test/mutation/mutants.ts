@@ -1249,7 +1249,7 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'an invitation does not reserve its name',
 			'test chat/state/devices are reserved',
-			'this.#invitations.reserves(nameKey, time)',
+			'this.#invitations.reserves(({key}) => key === nameKey, time)',
 			'false',
 		],
 		[

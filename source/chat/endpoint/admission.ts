@@ -6,8 +6,8 @@ import type {EndpointHello, OtherHello} from '../protocol/client-codec.ts';
 import type {SignedPerson} from '../protocol/events.ts';
 import {paths, secretDiffers} from '../protocol/events.ts';
 import {deviceIdOf, invitationHashOf, isValidSignature} from '../protocol/identity.ts';
-import {describeMismatch, isSupported} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
+import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../state/types.ts';
 import {completeRequest} from './request-completion.ts';
 
@@ -71,7 +71,7 @@ export type AdmissionOptions = {
 	readonly readDenial: (device: string, invitation: string | null) => Denial | undefined;
 	/** Returns false if this replica may be missing decisions that the cluster has made. */
 	readonly isUpToDate: () => boolean;
-	readonly chat: () => {readonly members: Members};
+	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members'>;
 	/** Returns 128 random bits in hex. */
 	readonly newSalt: () => string;
 };
@@ -96,7 +96,6 @@ export class Admission {
 		const {nonce: serverNonce, version} = challenge;
 		if (hello.version !== version)
 			return `replica ${id} uses protocol ${version}, not ${hello.version}: update the older one`;
-		if (!isSupported(version)) return `this client ${describeMismatch(version)}`;
 		if (!('proof' in hello)) return `replicas connect to ${paths.peers}`;
 		const isAdministrator = hello.role === 'administrator';
 		const signed = {...identity, version, server: id, serverNonce, certificate: this.#pin};

@@ -1,16 +1,19 @@
 import {nameKeyOf} from '../protocol/names.ts';
+import {spellingLogVersion} from '../state/log-version.ts';
 import type {Members} from '../state/members.ts';
+import type {ReplicatedState} from '../state/replicated-state.ts';
 import {createTarget, normalizeRequest} from '../state/requests.ts';
+import {toRoomName} from '../state/rooms.ts';
 import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} from '../state/types.ts';
 
 /**
- * Fills in the fields that only the replica may set: the authenticated sender, or a private message's
- * readers.
+ * Fills in the fields that only the replica may set: the authenticated sender, a name's key and spelling, or a
+ * private message's readers.
  */
 export function completeRequest(
 	request: ClientRequest,
 	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation'> & {readonly isTrusted: boolean},
-	{members}: {readonly members: Pick<Members, 'ownerOf' | 'personOf' | 'spelledLike'>},
+	{members, logVersion}: Pick<ReplicatedState, 'members' | 'logVersion'>,
 	isOpen: boolean,
 	newSalt: () => string,
 ): SubmittedRequest | Denial {
@@ -36,14 +39,25 @@ export function completeRequest(
 	if (request.type === 'link' || request.type === 'removeDevice')
 		return normalizeRequest({...request, device, standing});
 	const nameKey = nameKeyOf(request.nick);
-	if (isClaim(request) && resolveNameKey(request.nick, members) !== nameKey) return 'nameTaken';
-	if (request.type === 'invite' && request.inviter !== undefined)
-		return normalizeRequest({...request, device, nameKey, inviterKey: nameKeyOf(request.inviter)});
-	if (request.type !== 'openSession') return normalizeRequest({...request, device, nameKey});
+	// The log compares only stamped spellings, so the names that have no stamp rely on this check.
+	const isSpellingFree = (nick: string) => resolveNameKey(nick, members) === nameKeyOf(nick);
+	if (isClaim(request) && !isSpellingFree(request.nick)) return 'nameTaken';
+	// An older replica would drop the stamps, and write a different log.
+	const mayStamp = logVersion.version >= spellingLogVersion;
+	const name = {nameKey, ...(mayStamp && isClaim(request) && {spelling: toRoomName(request.nick)})};
+	if (request.type === 'invite' && request.inviter !== undefined && isSpellingFree(request.inviter))
+		return normalizeRequest({
+			...request,
+			device,
+			...name,
+			inviterKey: nameKeyOf(request.inviter),
+			...(mayStamp && {inviterSpelling: toRoomName(request.inviter)}),
+		});
+	if (request.type !== 'openSession') return normalizeRequest({...request, device, ...name});
 	const {claimsName, intent, ...rest} = request;
 	return normalizeRequest({
 		...rest,
-		opener: {claimsName, ...(intent && {intent}), device, standing, nameKey, invitation},
+		opener: {claimsName, ...(intent && {intent}), device, standing, ...name, invitation},
 	});
 }
 

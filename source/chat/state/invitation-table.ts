@@ -79,9 +79,11 @@ export class InvitationTable {
 		return [...(this.#links.get(person)?.values() ?? [])];
 	}
 
-	/** Whether an invitation for a new member holds this name at `time`. */
-	reserves(nameKey: string, time: number): boolean {
-		return this.issuedFor(nameKey).some(each => each.access !== 'read' && !invitationDenial(each, time));
+	/** Whether an invitation for a new member holds a matching name at `time`. */
+	reserves(matches: (name: Name) => boolean, time: number): boolean {
+		return [...this.#named.values()].some(
+			each => matches(each.name) && each.access !== 'read' && !invitationDenial(each, time),
+		);
 	}
 
 	/** Adds an entry. At the limit, it replaces the oldest one that is used or expired, or else the oldest. */

@@ -8,9 +8,12 @@ export const firstLogVersion: LogVersion = {version: 0, slot: 0};
  * The log and protocol version of this release. A release that adds to values or log lines, or applies them
  * differently, increments it and uses the new behavior only once `ReplicatedState.logVersion` has reached it.
  */
-export const latestLogVersion = 19;
+export const latestLogVersion = 20;
 
-/** The version of release 1.0. Programs that speak an earlier one are refused. */
+/** From this version on, claims of a name carry its `Name.spelling`, and renames are remembered. */
+export const spellingLogVersion = 20;
+
+/** The oldest supported version. Programs that speak an earlier one are refused. */
 export const oldestLogVersion = 19;
 
 /** Creates the request with which a leader raises the log version. */

@@ -12,7 +12,7 @@ import {
 	linkValidForMs,
 	type StoredInvitation,
 } from './invitation-table.ts';
-import {type Name, NameTable, type NameTableState} from './name-table.ts';
+import {areTwins, type Name, NameTable, type NameTableState} from './name-table.ts';
 import type {Writer} from './session-table.ts';
 import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './types.ts';
 
@@ -24,6 +24,8 @@ const maxNewcomers = 1000;
 const regularMessages = 8;
 /** How many denials are remembered for deduplication. Retries arrive within seconds, so few are needed. */
 const maxDenials = 100;
+/** How many renames are remembered, so that a late copy of one cannot undo the next. */
+const maxRecentRenames = 100;
 /** Once this many first devices are removed, which are never forgotten, only members can make links. */
 const maxRetiredDevices = 10_000;
 /** How many renamed people are listed for clients. Members come first, then the most recently renamed. */
@@ -67,6 +69,8 @@ export type MembersState = {
 	readonly devices: DeviceTableState;
 	/** The most recent denials, by request key. */
 	readonly denials: ReadonlyArray<readonly [request: string, denial: Denial]>;
+	/** The request keys of the most recent renames. */
+	readonly recentRenames: readonly string[];
 	readonly names: NameTableState;
 	readonly invitations: readonly StoredInvitation[];
 };
@@ -78,6 +82,7 @@ export const noMembers: MembersState = {
 	renamed: [],
 	devices: noDevices,
 	denials: [],
+	recentRenames: [],
 	names: {owned: [], retired: []},
 	invitations: [],
 };
@@ -93,6 +98,7 @@ export class Members {
 	readonly #invitations: InvitationTable;
 	readonly #gateways: Set<string>;
 	readonly #denials: Map<string, Denial>;
+	#recentRenames: readonly string[];
 	readonly #renamed: Set<string>;
 	readonly #devices: DeviceTable;
 	/** Incremented whenever a person's names, devices or membership change. Not replicated. */
@@ -105,6 +111,7 @@ export class Members {
 	constructor(from = noMembers) {
 		this.#gateways = new Set(from.gateways);
 		this.#denials = new Map(from.denials);
+		this.#recentRenames = from.recentRenames;
 		this.#renamed = new Set(from.renamed);
 		this.#devices = new DeviceTable(from.devices);
 		this.#names = new NameTable(from.names);
@@ -121,6 +128,7 @@ export class Members {
 			renamed: [...this.#renamed],
 			devices: this.#devices.state(),
 			denials: [...this.#denials],
+			recentRenames: this.#recentRenames,
 			names: this.#names.state(),
 			invitations: this.#invitations.state(),
 		};
@@ -272,16 +280,29 @@ export class Members {
 		if (typeof grant === 'string') return grant;
 		const {person} = grant;
 		this.#keep(person);
-		if (grant.effect === 'setNick') this.#setNick(person, {key: opener.nameKey, nick});
-		if (grant.effect !== 'redeem') return undefined;
-		const {invitation} = grant;
-		// If the clock was set back, the name may have been claimed while its invitation seemed to have expired.
-		if ((this.ownerOf(invitation.name.key) ?? person) !== person) return 'nameTaken';
-		this.#invitations.redeem(invitation, person);
-		if (invitation.access === 'gateway') this.#gateways.add(person);
-		this.#admit(person);
-		this.#setNick(person, invitation.name);
+		if (grant.effect === 'none') return undefined;
+		const claimed = grant.effect === 'redeem' ? grant.invitation.name : toName(opener, nick);
+		if (this.#hasTwin(claimed, time)) return 'nameTaken';
+		if (grant.effect === 'redeem') {
+			const {invitation} = grant;
+			// If the clock was set back, the name may have been claimed while its invitation seemed to have expired.
+			if ((this.ownerOf(invitation.name.key) ?? person) !== person) return 'nameTaken';
+			this.#invitations.redeem(invitation, person);
+			if (invitation.access === 'gateway') this.#gateways.add(person);
+			this.#admit(person);
+		}
+
+		this.#setNick(person, claimed);
 		return undefined;
+	}
+
+	/** Like `open`, for the rename with the key `request`. A copy of a recent one only opens a session. */
+	rename(request: string, opener: Opener, nick: string, time: number): Denial | undefined {
+		const {intent, ...withoutIntent} = opener;
+		if (this.#recentRenames.includes(request)) return this.open(withoutIntent, nick, time);
+		const denial = this.open(opener, nick, time);
+		if (!denial) this.#recentRenames = [...this.#recentRenames, request].slice(-maxRecentRenames);
+		return denial;
 	}
 
 	#askerOf({device, standing}: DeviceSender): Asker {
@@ -295,7 +316,12 @@ export class Members {
 	#statusOf(nameKey: string, person: string, time: number): 'own' | 'free' | 'taken' {
 		if (this.isTaken(nameKey, person)) return 'taken';
 		if (this.ownerOf(nameKey) === person) return 'own';
-		return this.#invitations.reserves(nameKey, time) ? 'taken' : 'free';
+		return this.#invitations.reserves(({key}) => key === nameKey, time) ? 'taken' : 'free';
+	}
+
+	/** Whether a twin of this name is owned, retired, or reserved at `time`; see `areTwins`. */
+	#hasTwin(name: Name, time: number): boolean {
+		return this.#names.hasTwin(name) || this.#invitations.reserves(other => areTwins(name, other), time);
 	}
 
 	/** Records an invitation issued at `time`. One for a new member replaces any earlier one for that name. */
@@ -303,20 +329,27 @@ export class Members {
 		const {access, invitation: hash, nameKey, validForMs} = request;
 		if (this.#invitations.get(hash)) return 'invitationUsed';
 		if (access === 'recovery') return this.#recover(request, time);
+		const name = toName(request, request.nick);
 		if (access !== 'read') {
-			if (nameKey === programNameKey) return 'nameTaken';
+			if (nameKey === programNameKey || this.#hasTwin(name, time)) return 'nameTaken';
 			if (this.ownerOf(nameKey) !== undefined) return 'nameOwned';
 			if (this.#names.isRetired(nameKey) && !request.reissues) return 'nameRetired';
 			this.#invitations.remove(this.#invitations.issuedFor(nameKey).filter(each => each.access !== 'read'));
 		}
 
-		const name = {key: nameKey, nick: request.nick};
 		this.#invitations.add({hash, madeAt: time, validForMs, usedBy: null, access, name});
-		const {device, inviter, inviterKey} = request;
+		const {device, inviter, inviterKey, inviterSpelling} = request;
 		// The invitation stands even if the operator's nick is denied.
 		if (inviter !== undefined && inviterKey !== undefined)
 			this.open(
-				{device, standing: 'secret', nameKey: inviterKey, claimsName: true, invitation: null},
+				{
+					device,
+					standing: 'secret',
+					nameKey: inviterKey,
+					...(inviterSpelling && {spelling: inviterSpelling}),
+					claimsName: true,
+					invitation: null,
+				},
 				inviter,
 				time,
 			);
@@ -501,6 +534,9 @@ export class Members {
 }
 
 const nonMemberKinds = {secret: 'operator', open: 'guest', none: 'outsider'} as const;
+
+const toName = ({nameKey: key, spelling}: Opener | InviteRequest, nick: string): Name =>
+	spelling === undefined ? {key, nick} : {key, nick, spelling};
 
 const toRow = ([person, {messages, renames}]: readonly [string, Person]): PersonRow => [
 	person,

@@ -4,7 +4,21 @@ import {toRoomName} from './rooms.ts';
  * A name as it is written, with the key by which it is compared; see `nameKeyOf`. Keys come from the log,
  * because the confusables table differs between versions.
  */
-export type Name = {readonly key: string; readonly nick: string};
+export type Name = {
+	readonly key: string;
+	readonly nick: string;
+	/**
+	 * `toRoomName(nick)`, by which clients compare names. It depends on the version of Unicode, so the receiving
+	 * replica stamps it on the claim. Absent if that replica had not reached `spellingLogVersion`.
+	 */
+	readonly spelling?: string;
+};
+
+/** Whether two names have different keys but the same stamped spelling, as `sam` and `ſam` do. */
+export const areTwins = (one: Name, other: Name): boolean =>
+	one.spelling !== undefined && one.spelling === other.spelling && one.key !== other.key;
+
+const spellingOf = ({nick, spelling}: Name): string => spelling ?? toRoomName(nick);
 
 /** The serializable form of `NameTable`. */
 export type NameTableState = {
@@ -20,7 +34,7 @@ export class NameTable {
 	/** The owners and the retired names, by name key. */
 	readonly #owners = new Map<string, string>();
 	readonly #retired: Map<string, Name>;
-	/** The owned and the retired names, by `toRoomName` of their nick. */
+	/** The owned and the retired names, by `spellingOf`. */
 	readonly #bySpelling = new Map<string, readonly Name[]>();
 
 	constructor({owned, retired}: NameTableState) {
@@ -45,6 +59,11 @@ export class NameTable {
 	/** Returns the owned and the retired names that differ from `nick` at most in case and Unicode form. */
 	spelledLike(nick: string): readonly Name[] {
 		return this.#bySpelling.get(toRoomName(nick)) ?? [];
+	}
+
+	/** Whether a twin of this name is owned or retired; see `areTwins`. */
+	hasTwin(name: Name): boolean {
+		return this.#indexedWith(name).some(other => areTwins(name, other));
 	}
 
 	/** Returns a person's former nicks, followed by their nick. */
@@ -78,13 +97,17 @@ export class NameTable {
 		this.#owned.delete(person);
 	}
 
-	#index(name: Name): void {
-		this.#bySpelling.set(toRoomName(name.nick), [...this.spelledLike(name.nick), name]);
+	#indexedWith(name: Name): readonly Name[] {
+		return this.#bySpelling.get(spellingOf(name)) ?? [];
 	}
 
-	#unindex({key, nick}: Name): void {
-		const others = this.spelledLike(nick).filter(name => name.key !== key);
-		if (others.length > 0) this.#bySpelling.set(toRoomName(nick), others);
-		else this.#bySpelling.delete(toRoomName(nick));
+	#index(name: Name): void {
+		this.#bySpelling.set(spellingOf(name), [...this.#indexedWith(name), name]);
+	}
+
+	#unindex(name: Name): void {
+		const others = this.#indexedWith(name).filter(({key}) => key !== name.key);
+		if (others.length > 0) this.#bySpelling.set(spellingOf(name), others);
+		else this.#bySpelling.delete(spellingOf(name));
 	}
 }

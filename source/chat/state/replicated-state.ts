@@ -4,7 +4,7 @@ import {assert, noVoters} from '../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../replication/index.ts';
 import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
-import {firstLogVersion} from './log-version.ts';
+import {firstLogVersion, spellingLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
 import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
@@ -52,8 +52,10 @@ export type ApplyResult = {
 const retainedHashes = 10_000;
 
 /**
- * The chat's state machine. It applies decided values in slot order, and each request exactly once and in
- * session order (rule R11). It also numbers the messages and maintains the log's hash chain.
+ * The chat's state machine. It applies decided values in slot order, and each message exactly once and in
+ * session order (rule R11). It also numbers the messages and maintains the log's hash chain. Of the other
+ * requests, it remembers only each client's latest, and the recent denials and renames: a late copy of any
+ * other is executed again.
  *
  * `apply` turns a value into chat log lines, and every state change follows from those lines alone, so
  * `replay` reaches the same state from the log. All replicas must reach the same state: nothing here may
@@ -349,6 +351,8 @@ export class ReplicatedState {
 	#execute(request: SessionlessRequest, slot: Slot, at: number): Denial | undefined {
 		switch (request.type) {
 			case 'openSession':
+				if (request.opener?.intent === 'rename' && this.logVersion.version >= spellingLogVersion)
+					return this.members.rename(requestFunctions.keyOf(request), request.opener, request.nick, at);
 				return request.opener && this.members.open(request.opener, request.nick, at);
 			case 'invite':
 				return this.members.invite(request, at);

@@ -189,6 +189,7 @@ export const isLogVersion = (value: unknown): value is number => isCount(value) 
 
 const count = v.custom<number>(isCount);
 const nameKey = v.pipe(v.string(), v.maxLength(maxNameKeyLength));
+const spelling = v.exactOptional(v.string());
 const sessionless = <const Type extends string>(type: Type) => ({
 	type: v.literal(type),
 	client: v.string(),
@@ -220,6 +221,7 @@ const openerSchema = v.object({
 	...naming,
 	...sender,
 	nameKey,
+	spelling,
 	invitation: v.nullable(hash),
 });
 
@@ -235,7 +237,14 @@ const clientRequestSchema = v.variant('type', [
 ]);
 const sessionlessSchema = v.variant('type', [
 	v.object({...openSession, opener: v.exactOptional(openerSchema)}),
-	v.object({...invite, device: hash, nameKey, inviterKey: v.exactOptional(nameKey)}),
+	v.object({
+		...invite,
+		device: hash,
+		nameKey,
+		spelling,
+		inviterKey: v.exactOptional(nameKey),
+		inviterSpelling: spelling,
+	}),
 	v.object({...revoke, device: hash, nameKey}),
 	v.object({...redact, device: hash}),
 	v.object({...changeReplicas, device: hash}),

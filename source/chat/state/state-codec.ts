@@ -55,7 +55,7 @@ export function decodeState(data: unknown): StateContent | undefined {
 
 const text = v.string();
 const count = v.custom<number>(isCount);
-const name = v.object({key: text, nick: text});
+const name = v.object({key: text, nick: text, spelling: v.exactOptional(text)});
 const people = v.array(v.tuple([text, count, count]));
 
 const token = {hash: text, madeAt: count, validForMs: count, usedBy: v.nullable(text)};
@@ -129,6 +129,7 @@ const stateSchema = v.object({
 		renamed: v.array(text),
 		devices: devicesSchema,
 		denials: v.array(v.tuple([text, v.picklist(denials)])),
+		recentRenames: v.optional(v.array(text), []),
 		names: v.object({owned: v.array(v.tuple([text, v.array(name)])), retired: v.array(name)}),
 		invitations: v.array(invitationSchema),
 	}),

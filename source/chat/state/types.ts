@@ -65,12 +65,15 @@ type ChangeRequest = Sessionless & {readonly device: string} & (
 		| ChangeReplicas
 	);
 
-/** An invitation as it is replicated. `inviterKey` is `nameKeyOf(inviter)`. */
+/** An invitation as it is replicated, with the keys and spellings of `nick` and `inviter`; see `Name`. */
 export type InviteRequest = Invite & {
 	readonly device: string;
 	readonly nick: string;
 	readonly nameKey: string;
+	readonly spelling?: string;
+	/** Absent if the inviter does not claim their nick. */
 	readonly inviterKey?: string;
+	readonly inviterSpelling?: string;
 };
 
 /** A change to the sender's own devices. A new device presents the hash of its link as `invitation`. */
@@ -233,6 +236,8 @@ export type Opener = DeviceSender & {
 	readonly intent?: 'rename';
 	/** The key of the requested name; see `nameKeyOf`. */
 	readonly nameKey: string;
+	/** The folded spelling of the requested name; see `Name.spelling`. */
+	readonly spelling?: string;
 	/** The hash of the invitation word that the person presented, if any. */
 	readonly invitation: string | null;
 };

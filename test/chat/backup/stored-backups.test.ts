@@ -8,9 +8,12 @@ import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {readStateCache} from '../../../source/chat/log/state-cache.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
+import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {latestLogVersion} from '../../../source/chat/state/log-version.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {privately} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {systemDisk, systemHost} from '../../../source/replication/index.ts';
@@ -64,12 +67,22 @@ test('a backup of the latest log version passes `verify`, except for its omitted
 	});
 });
 
-describe.each([19])('a backup of log version %i', version => {
+describe.each([19, 20])('a backup of log version %i', version => {
 	const conversation = [
 		'alice: for your eyes only',
 		'bob: nobody else will see it',
 		'robert: still between us',
 	];
+
+	test('has requests whose replay gives the members in its snapshot', async () => {
+		const replica = join(copyBackup(`backup-${version}`), 'replica-0');
+		const {state} = (await readStateCache(join(replica, 'snapshot'), systemDisk))!;
+		const lines = decodeLogLines(readFileSync(join(replica, 'chat.log'), 'utf8'))!;
+		const withoutState = lines.filter(line => !('state' in line));
+		const replayed = new ReplicatedState(defaults);
+		replayed.replay(withoutState, state.end);
+		expect(replayed.members.state()).toEqual(state.members);
+	});
 
 	test('keeps its people, their private conversation and their rights to their messages', async () => {
 		const {restored, connect} = await startFrom(copyBackup(`backup-${version}`));

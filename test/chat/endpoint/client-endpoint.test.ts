@@ -78,19 +78,19 @@ describe('ClientEndpoint: handshake', () => {
 		expect(new Set(nonces).size).toBe(10);
 	});
 
-	test('tells a client of an unsupported protocol why it is refused', async () => {
+	test('welcomes a client of the previous protocol', async () => {
 		const {port} = await startEndpoint();
-		const client = new TestClient(port, {query: {version: 18}});
+		const client = new TestClient(port, {query: {version: protocolVersion - 1}});
 		const challenge = await client.next('challenge');
-		expect(challenge.version).toBe(18);
+		expect(challenge.version).toBe(protocolVersion - 1);
 		client.socket.emit('hello', helloOf('client', {...newCredentials(), secret}, challenge));
-		expect(await client.next('refused')).toMatch(/^this client speaks protocol 18, .*update it/);
+		expect(await client.next('welcome')).toMatchObject({id: 1});
 	});
 
-	test('refuses another protocol version', async () => {
+	test.each([protocolVersion - 2, protocolVersion + 1])('refuses protocol version %i', async version => {
 		const {port} = await startEndpoint();
-		const reason = await refusalOf(port, () => ({role: 'client', version: protocolVersion + 1}));
-		const versions = `uses protocol ${protocolVersion}, not ${protocolVersion + 1}`;
+		const reason = await refusalOf(port, () => ({role: 'client', version}));
+		const versions = `uses protocol ${protocolVersion}, not ${version}`;
 		expect(reason).toBe(`replica 1 ${versions}: update the older one`);
 	});
 

@@ -4,6 +4,7 @@ import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';
 import {linkValidForMs} from '../../../source/chat/state/invitation-table.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
+import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {
@@ -26,8 +27,9 @@ class Chat {
 	readonly #isOpen: boolean;
 	#count = 0;
 
-	constructor(kind: 'open' | 'closed') {
+	constructor(kind: 'open' | 'closed', version = latestLogVersion) {
 		this.#isOpen = kind === 'open';
+		this.apply(createVersionRequest(version));
 	}
 
 	apply(request: Request) {
@@ -82,8 +84,8 @@ class Chat {
 }
 
 /** Creates a chat in which bob has the devices `laptop` and `phone`, and ann has `desk`. */
-function createChat(kind: 'open' | 'closed'): Chat {
-	const chat = new Chat(kind);
+function createChat(kind: 'open' | 'closed', version?: number): Chat {
+	const chat = new Chat(kind, version);
 	for (const [nick, device] of Object.entries({bob: 'laptop', ann: 'desk'})) {
 		if (kind === 'closed') chat.invite(nick, `for ${nick}`);
 		chat.open(device, nick, {word: `for ${nick}`});
@@ -345,6 +347,24 @@ describe('nicks', () => {
 	});
 });
 
+/** Returns a rename as a replica completes it now, to be applied later. */
+function receiveRename(chat: Chat, device: string, nick: string): Request {
+	const head = {client: device, nonce: newNonce(), nick};
+	return chat.complete(device, {...head, type: 'openSession', claimsName: true, intent: 'rename'});
+}
+
+test.each([
+	{version: 19, nick: 'bea'},
+	{version: 20, nick: 'cat'},
+])('a late copy of an earlier rename leaves the nick $nick in log version $version', ({version, nick}) => {
+	const chat = createChat('closed', version);
+	const first = receiveRename(chat, 'laptop', 'bea');
+	for (const request of [first, receiveRename(chat, 'laptop', 'cat'), first]) chat.apply(request);
+	expect(chat.state.members.namesOf(bob).nick).toBe(nick);
+	chat.apply(receiveRename(chat, 'laptop', 'bea'));
+	expect(chat.state.members.namesOf(bob).nick).toBe('bea');
+});
+
 describe('names that look different but that clients take for one', () => {
 	const names = [
 		['sam', 'ſam', 'fam'],
@@ -368,6 +388,71 @@ describe('names that look different but that clients take for one', () => {
 			expect(step()).toBeUndefined();
 			expect(attempts.map(each => chat.complete('laptop', each))).toEqual(Array(3).fill('nameTaken'));
 		}
+	});
+
+	const invite = {type: 'invite', invitation: idOf('twin'), access: 'write', validForMs: 1000} as const;
+
+	test.each(names)('%s blocks claims of %s that were received earlier', (nick, twin, lookalikeOfTwin) => {
+		const chat = createChat('open');
+		const steps = [
+			() => chat.invite(nick, 'word'),
+			() => chat.open('tablet', nick, {word: 'word'}).denial,
+			() => chat.change('operator', {type: 'revoke'}, {hasSecret: true}, nick),
+		];
+		const claims = steps.map(() => [
+			receiveRename(chat, 'laptop', twin),
+			chat.complete('new', {
+				type: 'openSession',
+				client: newNonce(),
+				nonce: 'n',
+				nick: twin,
+				claimsName: true,
+			}),
+			chat.complete('operator', {...invite, client: newNonce(), nonce: 'n', nick: twin}),
+		]);
+		const respelling = receiveRename(chat, 'laptop', twin);
+		for (const [index, step] of steps.entries()) {
+			expect(step()).toBeUndefined();
+			for (const claim of claims[index]!)
+				expect(chat.apply(claim).results).toMatchObject([{denial: 'nameTaken'}]);
+		}
+
+		expect(chat.open('laptop', lookalikeOfTwin, {intent: 'rename'}).denial).toBeUndefined();
+		expect(chat.apply(respelling).results).toMatchObject([{denial: 'nameTaken'}]);
+	});
+
+	test('an expired invitation loses its spelling, even if the clock is then set back', () => {
+		const chat = createChat('closed');
+		const rename = receiveRename(chat, 'laptop', 'ſam');
+		chat.invite('sam', 'word');
+		const opening = {type: 'openSession', client: 'c', nonce: 'n', nick: 'sam', claimsName: true} as const;
+		const redemption = chat.complete('tablet', opening, {word: 'word'});
+		chat.time = 2000;
+		expect(chat.apply(rename).results).toMatchObject([{status: 'opened'}]);
+		chat.time = 0;
+		expect(chat.apply(redemption).results).toMatchObject([{denial: 'nameTaken'}]);
+	});
+
+	test('an inviter gets neither the spelling that they invite nor that of a name without a stamp', () => {
+		const chat = createChat('open', 19);
+		chat.open('tablet', 'sue');
+		chat.apply(createVersionRequest());
+		for (const inviter of ['ſam', 'ſue']) {
+			expect(chat.invite('sam', inviter, 'write', {inviter})).toBeUndefined();
+			expect(chat.state.members.namesOf(idOf('operator')).nick).toBeNull();
+		}
+	});
+
+	test('log version 19 has no stamps, and those whom it gave one spelling can write after the upgrade', () => {
+		const chat = createChat('closed', 19);
+		const rename = receiveRename(chat, 'laptop', 'ſam');
+		chat.invite('sam', 'word', 'write', {inviter: 'root'});
+		chat.open('tablet', 'sam', {word: 'word'});
+		expect(chat.apply(rename).results).toMatchObject([{status: 'opened'}]);
+		expect(JSON.stringify([rename, chat.state.state()])).not.toContain('spelling');
+		chat.apply(createVersionRequest());
+		expect(chat.open('laptop', 'ſam', {intent: 'rename'}).say()).toBeDefined();
+		expect(chat.open('tablet', 'sam').say()).toBeDefined();
 	});
 
 	test.each(names)('%s gets the private messages for %s', (nick, twin, lookalikeOfTwin) => {

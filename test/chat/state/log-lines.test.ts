@@ -41,6 +41,7 @@ const state: StateContent = {
 		renamed: ['b0b'],
 		devices: {people: [], retired: ['01d'], unlinked: []},
 		denials: [['c1/n1', 'nameTaken']],
+		recentRenames: ['c1/n0'],
 		invitations: [
 			{
 				hash: 'c0de',

@@ -140,6 +140,7 @@ export class RandomChat {
 					standing: random.pick(['secret', 'open', 'none']),
 					invitation: random.chance(0.5) ? hashOf(this.#id()) : null,
 					...random.pick<Partial<Opener>>([{}, {intent: 'rename'}]),
+					...(random.chance(0.5) && {spelling: nameOf(usually())}),
 				},
 			);
 		},

@@ -3,6 +3,7 @@ import {isDeepStrictEqual} from 'node:util';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {decodeLogLines, encodeLogLine, kindOf, lineKinds} from '../../../source/chat/state/log-lines.ts';
+import {createVersionRequest} from '../../../source/chat/state/log-version.ts';
 import {findText, withoutTexts} from '../../../source/chat/state/redaction.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
@@ -125,6 +126,11 @@ const tables: Record<string, Table> = {
 		limit: 100,
 		grow: chat => chat.apply(chat.open(chat.newId(), {}, {standing: 'none'})),
 		size: ({members}) => members.denials.length,
+	},
+	renames: {
+		limit: 100,
+		grow: chat => chat.apply(createVersionRequest(), chat.open(0, {}, {intent: 'rename'})),
+		size: ({members}) => members.recentRenames.length,
 	},
 	'links of a person': {
 		limit: 4,
