@@ -82,6 +82,8 @@ export class Transcript {
 	readonly sentNonces: string[] = [];
 	/** For each session, the highest index in `sentNonces` of an opening that has succeeded. */
 	readonly #openings = new Map<string, number>();
+	/** The nonces of the renames that have succeeded. A late copy of one must not change the nick again. */
+	readonly #renames = new Set<string>();
 	readonly #submissions: Submission[] = [];
 	readonly #isOpen: boolean;
 
@@ -160,8 +162,11 @@ export class Transcript {
 			const person = this.ownerOf(request.nick)!;
 			lockOut(person.devices);
 			person.nicks.push(request.nick);
-		} else if (request.type === 'openSession' && request.opener?.intent === 'rename')
-			devices.find(({id}) => id === request.opener?.device)!.person.nicks.push(request.nick);
+		} else if (request.type === 'openSession' && request.opener?.intent === 'rename') {
+			const {person} = devices.find(({id}) => id === request.opener?.device)!;
+			if (!this.#renames.has(request.nonce)) person.nicks.push(request.nick);
+			this.#renames.add(request.nonce);
+		}
 	}
 
 	onResult(submission: Submission, result: SubmitResult): void {
