@@ -10,9 +10,8 @@ import {
 	probability,
 	seconds,
 } from '../../source/chat/argument-types.ts';
-import {defaultConfigPath, joinedConfigPath} from '../../source/common/config-path.ts';
+import {type ConfigChoice, chooseConfig} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {builtInConfigPath} from '../../source/common/installation.ts';
 
 /** A flag that takes a value. A `repeated` flag may be given more than once. */
 type ValueFlag<Value, Type extends 'value' | 'repeated' = 'value'> = {
@@ -125,12 +124,9 @@ type FlagValue<Flag> =
 			? readonly Value[]
 			: boolean;
 /** The parsed flags. An omitted flag has its default value, or else is undefined, empty or false. */
-export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[Name]>} & {
-	readonly config: string;
-	/** True if no configuration was found, so `config` is the file bundled with the program. */
-	readonly isBuiltIn: boolean;
-	readonly data: string;
-};
+export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[Name]>} & ConfigChoice & {
+		readonly data: string;
+	};
 
 /** The flags that select a cluster and this machine's part of it. They are passed on as a group. */
 export const locationFlags = ['config', 'chat', 'data', 'secretFile', 'id'] as const;
@@ -184,10 +180,6 @@ export function parseFlags(given: FlagTexts, addsChat = false): Flags {
 	});
 	const flags = Object.fromEntries(entries) as Flags;
 	if (given.chat && given.config) throw new UserError('--chat: cannot be combined with --config', 2);
-	const config =
-		flags.chat === undefined || addsChat
-			? (flags.config ?? defaultConfigPath())
-			: joinedConfigPath(flags.chat);
-	const isBuiltIn = flags.config === undefined && config === builtInConfigPath();
-	return {...flags, config, isBuiltIn, data: flags.data ?? 'data'};
+	const choice = chooseConfig({chat: addsChat ? undefined : flags.chat, config: flags.config});
+	return {...flags, ...choice, data: flags.data ?? 'data'};
 }

@@ -14,7 +14,14 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {administer, pollUntilClear, requireAnswer, withMonitor} from './cluster-access.ts';
-import {clusterFlags, loadCluster, monitorAdvice, nickOf, parseReplicaId} from './cluster-flags.ts';
+import {
+	type Context,
+	clusterFlags,
+	loadContext,
+	monitorAdvice,
+	nickOf,
+	parseReplicaId,
+} from './cluster-flags.ts';
 import {requireSecret} from './credentials.ts';
 import {LocalReplicas} from './local-replicas.ts';
 import {checkNewAddress, isOwnAddress} from './new-address.ts';
@@ -30,14 +37,14 @@ export type MachineChange = {readonly leaving: readonly string[]; readonly addre
  * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
  */
 export function changeMachines(change: MachineChange, flags: Flags): Promise<string> {
-	return withWorkingCluster(flags, async monitor => {
+	return withWorkingCluster(flags, async (monitor, context) => {
 		const leaving = change.leaving.map(id => parseReplicaId(monitor.cluster, 'ID', id));
 		const wanted = newPlaces(monitor.cluster, monitor.known, change.addresses);
 		const started = findStartedChange(monitor, leaving, wanted);
 		const voters = monitor.leader?.voters ?? [];
 		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
 			return `${namesOf(started.map(({id}) => id))}: already voting; nothing was changed`;
-		const added = started ?? (await startChange(monitor, leaving, wanted, flags));
+		const added = started ?? (await startChange(monitor, leaving, wanted, context));
 		for (const place of added) await startNew(monitor, place, flags);
 		await untilVoting(monitor, flags, added, leaving);
 		return [
@@ -52,7 +59,7 @@ export function changeMachines(change: MachineChange, flags: Flags): Promise<str
  * summary.
  */
 export function cancelMachineChange(flags: Flags): Promise<string> {
-	return withWorkingCluster(flags, async monitor => {
+	return withWorkingCluster(flags, async (monitor, context) => {
 		const {known, leader, cluster} = monitor;
 		const voters = leader?.voters ?? [];
 		if (!isChangePending(known, voters))
@@ -68,7 +75,7 @@ export function cancelMachineChange(flags: Flags): Promise<string> {
 			);
 		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
 		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
-		await decide(monitor, places, flags);
+		await decide(monitor, places, context);
 		await untilVoting(monitor, flags, [], dropped);
 		return `the replicas are ${namesOf(kept)}; ${describeReleased(dropped)}`;
 	});
@@ -80,15 +87,15 @@ export function cancelMachineChange(flags: Flags): Promise<string> {
  */
 async function withWorkingCluster<Result>(
 	flags: Flags,
-	use: (monitor: Monitor) => Promise<Result>,
+	use: (monitor: Monitor, context: Context) => Promise<Result>,
 ): Promise<Result> {
-	const listed = loadCluster(flags);
+	const context = await loadContext(flags);
 	await requireSecret(flags, 'this');
-	return withMonitor(listed, flags, async monitor => {
+	return withMonitor(context, async monitor => {
 		const {state, why} = await monitor.once();
 		requireAnswer(monitor, flags);
 		if (state === 'unavailable') throw new UserError(`${why}; nothing was changed`, 4);
-		return use(monitor);
+		return use(monitor, context);
 	});
 }
 
@@ -99,8 +106,8 @@ async function withWorkingCluster<Result>(
 const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0 ? known.places : cluster.replicas.map(place => withLeaving(place, false));
 
-function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], flags: Flags): Promise<void> {
-	return administer(cluster, flags, nickOf(flags, cluster), {
+function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], context: Context): Promise<void> {
+	return administer({...context, cluster}, nickOf(context.flags, cluster), {
 		type: 'changeReplicas',
 		places,
 		after: known.slot,
@@ -127,7 +134,7 @@ async function startChange(
 	monitor: Monitor,
 	leaving: readonly ReplicaId[],
 	added: readonly ReplicaPlace[],
-	flags: Flags,
+	context: Context,
 ): Promise<readonly ReplicaPlace[]> {
 	const {cluster} = monitor;
 	const before = placesOf(monitor).map(place =>
@@ -136,8 +143,8 @@ async function startChange(
 	refuseLossOfMajority(monitor, before.filter(({isLeaving}) => !isLeaving).length, added.length, leaving);
 	const places = [...before, ...added];
 	const next = withReplicas(cluster, {places});
-	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, flags.force, log);
-	await decide(monitor, places, flags);
+	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, context.flags.force, log);
+	await decide(monitor, places, context);
 	return added;
 }
 
@@ -158,7 +165,7 @@ async function startNew(monitor: Monitor, place: ReplicaPlace, flags: Flags): Pr
 		addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived',
 	);
 	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
-	await new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true}).startNew(id);
+	await new LocalReplicas(monitor.cluster, flags, {leaveRunning: true}).startNew(id);
 }
 
 function newPlaces(

@@ -2,22 +2,20 @@ import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {AdminChange} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {adviseWhenOffline, clusterError, timeoutMsOf} from './cluster-flags.ts';
+import {adviseWhenOffline, type Context, clusterError, timeoutMsOf} from './cluster-flags.ts';
 import {credentialsOf} from './credentials.ts';
 
 /** Runs `use` with a cluster monitor, and closes the monitor afterwards. */
 export async function withMonitor<Result>(
-	cluster: ClusterConfig,
-	flags: Flags,
+	context: Context,
 	use: (monitor: Monitor) => Promise<Result>,
 ): Promise<Result> {
-	const monitor = new Monitor({cluster, credentials: await credentialsOf(cluster, flags)});
+	const monitor = new Monitor({cluster: context.cluster, credentials: await credentialsOf(context)});
 	return use(monitor).finally(() => monitor.close());
 }
 
@@ -49,9 +47,8 @@ export type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) =
 
 /** Runs `use` with a chat client, and closes the client afterwards. */
 export async function withClient<Result>(
-	cluster: ClusterConfig,
+	{cluster, flags}: Pick<Context, 'cluster' | 'flags'>,
 	credentials: Credentials,
-	flags: Flags,
 	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
 	const client = new Client({
@@ -74,17 +71,9 @@ export async function withClient<Result>(
 }
 
 /** Submits an administrative change to the log. Rejects with a UserError if it is refused or times out. */
-export async function administer(
-	cluster: ClusterConfig,
-	flags: Flags,
-	nick: string,
-	change: AdminChange,
-): Promise<void> {
-	const failure = await withClient(
-		cluster,
-		await credentialsOf(cluster, flags),
-		flags,
-		(client, withTimeout) => withTimeout(client.administer(change, nick)),
+export async function administer(context: Context, nick: string, change: AdminChange): Promise<void> {
+	const failure = await withClient(context, await credentialsOf(context), (client, withTimeout) =>
+		withTimeout(client.administer(change, nick)),
 	);
 	if (failure !== undefined) throw new UserError(failure.reason);
 }

@@ -1,50 +1,53 @@
 import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
-import {join} from 'node:path';
 import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
+import {type ChatContext, rememberedPath, resolveChat} from '../../source/chat/directory/chat-folder.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
+	withKnownReplicas,
 	writeKnownReplicas,
 } from '../../source/chat/directory/known-replicas.ts';
 import {hasStorage} from '../../source/chat/directory/local-storage.ts';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
-import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
-import {defaultConfigPath, joinedChats} from '../../source/common/config-path.ts';
+import {chooseConfig, joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {programName} from '../../source/common/program-name.ts';
-import {attempt} from '../../source/common/system-errors.ts';
-import {followLinks} from '../../source/common/user-file.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 
+/** The chat and the person that a command means, with the flags that have selected them. */
+export type Context = ChatContext & {readonly flags: Flags};
+
 /**
- * Loads the cluster configuration and checks that --via names one of its replicas. Logs a notice if the
+ * Resolves a command's context, and checks that --via names one of its replicas. Logs a notice if the
  * built-in configuration is used, unless `isTui` is set: the TUI shows that notice itself.
  */
-export function loadCluster(flags: Flags, isTui = false): ClusterConfig {
+export async function loadContext(flags: Flags, isTui = false): Promise<Context> {
+	const listed = readConfig(flags.config);
+	applyReplicaCount(listed, flags);
+	const chat = resolveChat(listed);
 	const cluster = withoutReleased(
-		withKnownReplicas(applyReplicaCount(readConfig(flags.config), flags), flags),
+		withKnownReplicas(listed, rememberedPath(chat) ?? knownReplicasPath(flags.data)),
 		flags,
 	);
-	if (flags.isBuiltIn && !isTui) log(builtInNotice);
+	if (flags.chosenBy === 'builtIn' && !isTui) log(builtInNotice);
 	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
-	return cluster;
+	return {...chat, cluster, flags};
 }
 
 /** Applies `--replicas N` by saving the replica addresses in DATA, where later commands will find them. */
-function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, data}: Flags): ClusterConfig {
-	if (count === undefined) return cluster;
+function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, data}: Flags): void {
+	if (count === undefined) return;
 	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(`--replicas only applies to a local cluster, but ${config} lists other machines`, 2);
 	const path = knownReplicasPath(data);
@@ -58,16 +61,6 @@ function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, dat
 	const {host, port} = cluster.replicas[0]!;
 	const places = Array.from({length: Number(count)}, (_, id) => ({id, host, port: port + id}));
 	if (!existing) writeKnownReplicas(path, {slot: 0, places, nextId: places.length});
-	return cluster;
-}
-
-/**
- * Applies the last replica list this machine saw, since the replicas may have changed after cluster.json was
- * written.
- */
-function withKnownReplicas(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
-	const known = readKnownReplicas(rememberedPath(cluster) ?? knownReplicasPath(data));
-	return known ? withReplicas(cluster, known) : cluster;
 }
 
 /**
@@ -78,22 +71,6 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const replicas = cluster.replicas.filter(({id}) => !existsSync(releaseMarkerPath(replicaPath(data, id))));
 	const isUnchanged = replicas.length === cluster.replicas.length || replicas.length === 0;
 	return isUnchanged || cluster.invitation ? cluster : {listed: cluster.replicas, ...cluster, replicas};
-}
-
-/**
- * The path of the cached replica list for a cluster joined by invitation. Other clusters keep the list in
- * DATA, because a new cluster may reuse the same addresses.
- */
-function rememberedPath(cluster: ClusterConfig): string | undefined {
-	if (!cluster.invitation) return undefined;
-	const path = join(chatFolderOf(cluster).path, `replicas-${cluster.invitation.cluster}.json`);
-	return attempt(() => followLinks(path));
-}
-
-/** Caches the replica list of a cluster joined by invitation, for this user's next run. */
-export function rememberReplicas(cluster: ClusterConfig, known: KnownReplicas): void {
-	const path = rememberedPath(cluster);
-	if (path !== undefined) writeKnownReplicas(path, known);
 }
 
 export const builtInNotice = 'using the built-in cluster.json, with all replicas on this machine';
@@ -160,7 +137,7 @@ export const parseReplicaIds = (cluster: ClusterConfig, texts: readonly string[]
 		? cluster.replicas.map(({id}) => id)
 		: [...new Set(texts.map(text => parseReplicaId(cluster, 'ID', text)))];
 
-export function nickOf(flags: Flags, {invitation}: Pick<ClusterConfig, 'invitation'>): string {
+export function nickOf(flags: Pick<Flags, 'nick'>, {invitation}: Pick<ClusterConfig, 'invitation'>): string {
 	const chosen = flags.nick ?? invitation?.nick;
 	if (chosen !== undefined) return chosen;
 	const user = process.env.USER || systemUserName();
@@ -179,7 +156,7 @@ export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Fla
 export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
 	const chat = joinedChats().find(each => each.config === config);
 	const parts = [
-		config !== defaultConfigPath() &&
+		config !== chooseConfig().config &&
 			(chat ? `--chat ${shellQuote(chat.name)}` : `--config ${shellQuote(config)}`),
 		data !== 'data' && `--data ${shellQuote(data)}`,
 	];

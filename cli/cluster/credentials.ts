@@ -2,13 +2,13 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readCredentials} from '../../source/chat/client/user-credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {createUserDirectory} from '../../source/common/user-file.ts';
 import type {Flags} from '../arguments/flags.ts';
+import type {Context} from './cluster-flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 
 /**
@@ -27,13 +27,13 @@ export async function optionalSecret(
 }
 
 /** Returns the user's identity, along with the cluster secret if this machine has it. */
-export const credentialsOf = async (cluster: ClusterConfig, flags: Flags): Promise<Credentials> =>
-	readCredentials(cluster, await optionalSecret(cluster, flags));
+export const credentialsOf = async (context: Context): Promise<Credentials> =>
+	readCredentials(context, await optionalSecret(context.cluster, context.flags));
 
 /** Like `credentialsOf`, for a command that may claim a nick. Creates the chat's folder, so that a later `join` keeps the key. */
-export function lastingCredentialsOf(cluster: ClusterConfig, flags: Flags): Promise<Credentials> {
-	attempt(() => createUserDirectory(chatFolderOf(cluster).path));
-	return credentialsOf(cluster, flags);
+export function lastingCredentialsOf(context: Context): Promise<Credentials> {
+	attempt(() => createUserDirectory(context.folder.path));
+	return credentialsOf(context);
 }
 
 /**

@@ -1,11 +1,10 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
 import {UserError} from '../../source/common/errors.ts';
-import type {Flags} from '../arguments/flags.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
-import {rememberReplicas, startAdvice} from './cluster-flags.ts';
+import {type Context, startAdvice} from './cluster-flags.ts';
 import {findRunningClusters} from './cluster-probe.ts';
 
 /**
@@ -13,11 +12,11 @@ import {findRunningClusters} from './cluster-probe.ts';
  * allowed to read the chat.
  */
 export function followCluster(
-	cluster: ClusterConfig,
+	context: Context,
 	credentials: Credentials,
-	flags: Flags,
 	onLine: (line: string) => void,
 ): {readonly recorder: ClusterRecorder; readonly ended: Promise<number>} {
+	const {cluster, flags} = context;
 	const {promise: ended, resolve, reject} = Promise.withResolvers<number>();
 	// The caller awaits `ended` later; avoid an unhandled rejection in the meantime.
 	ended.catch(() => {});
@@ -26,7 +25,7 @@ export function followCluster(
 			cluster,
 			credentials,
 			...(flags.via !== undefined && {via: flags.via}),
-			onReplicas: known => rememberReplicas(cluster, known),
+			onReplicas: known => rememberReplicas(context, known),
 			onConnectionStatus: ({description, isDenied}) => {
 				if (isDenied) reject(new UserError(description));
 			},

@@ -3,6 +3,7 @@ import {join} from 'node:path';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {type ClusterSecret, readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {ensureFounded} from '../../source/chat/directory/founding.ts';
+import {knownReplicasPath, withKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {isAlive, ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
@@ -18,7 +19,7 @@ import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {quiesceTimeoutMs, untilShutdown} from '../shutdown.ts';
-import {clusterFlags, fullClusterFlags, loadCluster} from './cluster-flags.ts';
+import {clusterFlags, fullClusterFlags} from './cluster-flags.ts';
 import {dataAdvice, findRunningClusters, type RunningClusters, refuseOtherCluster} from './cluster-probe.ts';
 import {startReplicas} from './local-cluster.ts';
 
@@ -44,10 +45,10 @@ export class LocalReplicas {
 	#lastCheck: Promise<void> = Promise.resolve();
 	#onChange: () => void = () => {};
 
-	constructor(cluster: ClusterConfig, flags: Flags) {
+	constructor(cluster: ClusterConfig, flags: Flags, {leaveRunning}: Pick<Flags, 'leaveRunning'> = flags) {
 		this.#cluster = cluster;
 		this.#flags = flags;
-		this.#isLeftRunning = flags.leaveRunning;
+		this.#isLeftRunning = leaveRunning;
 		this.#supervisor = this.#newSupervisor();
 	}
 
@@ -136,8 +137,8 @@ export class LocalReplicas {
 	async restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		const {data} = this.#flags;
 		if (hasStorage(data, id)) return this.startNew(id, owner);
-		// Reload the configuration, since replicas may have been added since startup.
-		const {host} = addressOf(loadCluster(this.#flags, true), id)!;
+		// Replicas may have been added since startup.
+		const {host} = addressOf(withKnownReplicas(this.#cluster, knownReplicasPath(data)), id)!;
 		if (!isLoopback(host))
 			throw new UserError(
 				`r${id} is on ${host}; run this there: ${programName} restart ${id}${fullClusterFlags(this.#flags)}`,

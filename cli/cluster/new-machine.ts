@@ -7,10 +7,10 @@ import {isVoter} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {withMonitor} from './cluster-access.ts';
+import type {Context} from './cluster-flags.ts';
 
 const pollMs = 500;
 
@@ -18,17 +18,13 @@ const pollMs = 500;
  * Waits until the log lists the given replicas, and resolves with the updated configuration. Rejects with a
  * UserError if one of them has already been removed.
  */
-export function untilAdded(
-	config: ClusterConfig,
-	ids: readonly ReplicaId[],
-	flags: Flags,
-): Promise<ClusterConfig> {
-	return withMonitor(config, flags, async monitor => {
+export function untilAdded(context: Context, ids: readonly ReplicaId[]): Promise<ClusterConfig> {
+	return withMonitor(context, async monitor => {
 		const findMissing = () => ids.find(id => !addressOf(monitor.cluster, id));
 		await monitor.once();
 		if (findMissing() !== undefined)
 			log(
-				`waiting to be added; run this on a cluster machine: ${programName} add ${hostname()}:${config.replicas[0]!.port}`,
+				`waiting to be added; run this on a cluster machine: ${programName} add ${hostname()}:${context.cluster.replicas[0]!.port}`,
 			);
 		for (let id = findMissing(); id !== undefined; id = findMissing()) {
 			const {nextId} = monitor.known;
@@ -40,7 +36,7 @@ export function untilAdded(
 			await sleep(pollMs);
 		}
 
-		writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
+		writeKnownReplicas(knownReplicasPath(context.flags.data), monitor.known);
 		return monitor.cluster;
 	});
 }
@@ -49,12 +45,8 @@ export function untilAdded(
  * Notifies systemd (`Type=notify`) once the given replicas are voting, so that running `systemctl restart` on
  * one machine after another is a safe rolling restart.
  */
-export async function notifySystemd(
-	config: ClusterConfig,
-	ids: readonly ReplicaId[],
-	flags: Flags,
-): Promise<void> {
-	await withMonitor(config, flags, async monitor => {
+export async function notifySystemd(context: Context, ids: readonly ReplicaId[]): Promise<void> {
+	await withMonitor(context, async monitor => {
 		const isVoting = (id: ReplicaId) => {
 			const replica = monitor.store.replica(id);
 			return replica?.state === 'up' && isVoter(replica.status);

@@ -10,7 +10,7 @@ import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releasedError, releaseMarkerPath, systemDisk} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
+import {type Context, clusterFlags, parseReplicaId} from './cluster-flags.ts';
 
 /**
  * Resolves with the cluster and the replicas that `command` should run on this machine, taken from its
@@ -20,9 +20,10 @@ import {clusterFlags, loadCluster, parseReplicaId} from './cluster-flags.ts';
 export async function findOwnReplicas(
 	command: 'cluster' | 'replica',
 	idTexts: readonly string[],
-	flags: Flags,
+	context: Context,
 ): Promise<{readonly cluster: ClusterConfig; readonly ids: readonly ReplicaId[]}> {
-	let cluster = loadCluster(flags);
+	const {flags} = context;
+	let {cluster} = context;
 	if (cluster.invitation)
 		throw new UserError(
 			`${flags.config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
@@ -51,8 +52,7 @@ export async function findOwnReplicas(
 				2,
 			);
 		// Import lazily: only a new machine needs the monitor, and a replica would never release its memory.
-		if (newIds.length > 0)
-			cluster = await (await import('./new-machine.ts')).untilAdded(cluster, newIds, flags);
+		if (newIds.length > 0) cluster = await (await import('./new-machine.ts')).untilAdded(context, newIds);
 	}
 
 	return {cluster, ids: texts.map(text => parseReplicaId(cluster, 'ID', text))};

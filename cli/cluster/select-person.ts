@@ -2,26 +2,25 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {identityOfNick} from '../../source/chat/client/invitation.ts';
 import {includesName, isNickOf} from '../../source/chat/client/names.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import type {Flags} from '../arguments/flags.ts';
-import {nickOf} from './cluster-flags.ts';
+import {type Context, nickOf} from './cluster-flags.ts';
 import {lastingCredentialsOf} from './credentials.ts';
 
 /**
  * Returns the credentials of the person that --nick selects: the stored key for the user's own name, and a key
  * derived from it for any other. Rejects with a UserError if the chat would not admit a second person.
  */
-export async function selectPerson(cluster: ClusterConfig, flags: Flags): Promise<Credentials> {
-	const stored = await lastingCredentialsOf(cluster, flags);
+export async function selectPerson(context: Context): Promise<Credentials> {
+	const {cluster, flags} = context;
+	const stored = await lastingCredentialsOf(context);
 	const {nick} = flags;
 	if (nick === undefined) return stored;
 	const second = {identity: identityOfNick(stored.identity.word, nick), secret: stored.secret};
-	const profile = await fetchProfile(cluster, stored, flags);
+	const profile = await fetchProfile(context, stored);
 	if (!profile?.nick) {
 		// Keep the stored key for the default nick, so that two terminals that start together do not compete for it.
-		const isDefault = includesName([nickOf({...flags, nick: undefined}, cluster)], nick);
+		const isDefault = includesName([nickOf({nick: undefined}, cluster)], nick);
 		const admitsSecond = cluster.open || stored.secret !== undefined;
 		return admitsSecond && !isDefault && !cluster.invitation ? second : stored;
 	}
@@ -35,16 +34,12 @@ export async function selectPerson(cluster: ClusterConfig, flags: Flags): Promis
 }
 
 /** Resolves with the profile of a key, or with undefined if no replica accepts its connection. */
-function fetchProfile(
-	cluster: ClusterConfig,
-	credentials: Credentials,
-	{via = 0}: Flags,
-): Promise<Profile | undefined> {
+function fetchProfile({cluster, flags}: Context, credentials: Credentials): Promise<Profile | undefined> {
 	const {promise, resolve} = Promise.withResolvers<Profile | undefined>();
 	const client = new Client({
 		cluster,
 		credentials,
-		via,
+		via: flags.via ?? 0,
 		onProfile: resolve,
 		onConnectionStatus({state}) {
 			// The profile comes with the welcome, so there is nothing to wait for after that.

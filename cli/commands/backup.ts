@@ -8,7 +8,7 @@ import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster, restoreCommand} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, restoreCommand} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {log, printLine} from '../output.ts';
 
@@ -18,8 +18,9 @@ import {log, printLine} from '../output.ts';
  * confirm that the copy is complete, keeps the copy and fails with exit code 4.
  */
 export async function backup([directory = '']: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
-	const report = await askReplicas(cluster, flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
+	const report = await askReplicas(context);
 	const lengths = new Map(report?.replicas.map(({id, messages}) => [id, messages ?? 0]));
 	const {messages, absentReplicas} = await restoreBackup({
 		source: flags.data,
@@ -45,11 +46,11 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
  * Returns a monitor report, or undefined if this cluster is not running (another one may be using its
  * addresses).
  */
-async function askReplicas(cluster: ClusterConfig, flags: Flags): Promise<MonitorReport | undefined> {
-	const secret = await readSecret(flags);
-	const running = await findRunningClusters(cluster);
+async function askReplicas(context: Context): Promise<MonitorReport | undefined> {
+	const secret = await readSecret(context.flags);
+	const running = await findRunningClusters(context.cluster);
 	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
-	return withMonitor(cluster, flags, async monitor => {
+	return withMonitor(context, async monitor => {
 		const report = await monitor.once();
 		// Wait for a second report, which gives the replicas in DATA time to catch up to the first one.
 		await monitor.once();

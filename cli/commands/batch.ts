@@ -12,7 +12,7 @@ import {withMonitor} from '../cluster/cluster-access.ts';
 import {
 	adviseWhenOffline,
 	clusterError,
-	loadCluster,
+	loadContext,
 	monitorAdvice,
 	nickOf,
 	timeoutMsOf,
@@ -32,12 +32,13 @@ const defaultTimeoutSeconds = 120;
 export async function batch(flags: Flags): Promise<number> {
 	if (flags.readOnly) throw new UserError('--batch changes the cluster: run it without --read-only', 2);
 	const isTui = isTerminal() && !flags.plain && !flags.json;
-	const cluster = loadCluster(flags, isTui);
+	const context = await loadContext(flags, isTui);
+	const {cluster} = context;
 	const timeoutMs = timeoutMsOf(flags, defaultTimeoutSeconds);
 	const history = flags.history === undefined ? undefined : await openOperationLog(flags.history);
 	const load = startLoad({
 		cluster,
-		credentials: await credentialsOf(cluster, flags),
+		credentials: await credentialsOf(context),
 		messages: flags.batch ?? 1,
 		clients: flags.clients ?? 1,
 		messageBytes: flags.size ?? 100,
@@ -53,7 +54,7 @@ export async function batch(flags: Flags): Promise<number> {
 	if (shutdownSignal.aborted) load.stop();
 	let tuiExitCode = 0;
 	if (isTui) {
-		tuiExitCode = await openTui(cluster, flags, {initialView: 'batch', load});
+		tuiExitCode = await openTui(context, {initialView: 'batch', load});
 		// The user may have closed the TUI before the batch finished.
 		load.stop();
 	}
@@ -65,8 +66,7 @@ export async function batch(flags: Flags): Promise<number> {
 		throw new UserError(`--history: ${error.message}`, 1, {cause: error});
 	});
 	// An interrupted or timed-out batch exits immediately, without comparing the logs.
-	const logs =
-		result.reason === 'done' ? await withMonitor(cluster, flags, monitor => monitor.once()) : undefined;
+	const logs = result.reason === 'done' ? await withMonitor(context, monitor => monitor.once()) : undefined;
 	printReport(result.report, logs, flags);
 	if (logs?.agreement === 'diverged') return 5;
 	// The TUI's monitor detected a divergence.

@@ -3,7 +3,7 @@ import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {isTerminal, log} from '../output.ts';
@@ -13,19 +13,20 @@ import {openTui} from '../tui/open-tui.ts';
 /** `paxos-chat`: opens the chat, starting the local replicas if the cluster is not running. */
 export async function chat(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.plain && !flags.json;
-	const cluster = loadCluster(flags, isTui);
+	const context = await loadContext(flags, isTui);
 	// The TUI opens first and starts the replicas itself, so that it can show their progress.
-	if (isTui) return openTui(cluster, flags, {initialView: 'chat'});
-	const replicas = new LocalReplicas(cluster, flags);
+	if (isTui) return openTui(context, {initialView: 'chat'});
+	const replicas = new LocalReplicas(context.cluster, flags);
 	try {
 		await replicas.start(log);
-		const credentials = await selectPerson(cluster, replicas.flags);
+		const started = {...context, flags: replicas.flags};
+		const credentials = await selectPerson(started);
 		if (shutdownSignal.aborted) return shutdownSignal.reason as number;
 		const {runLineMode} = await import('../line-mode/line-mode.ts');
-		const isAllSent = await runLineMode(cluster, credentials, replicas.flags);
+		const isAllSent = await runLineMode(started, credentials);
 		await replicas.checkOwner();
 		if (replicas.stopAtEnd)
-			await Promise.race([withMonitor(cluster, replicas.flags, untilOtherClientsLeft), untilShutdown()]);
+			await Promise.race([withMonitor(started, untilOtherClientsLeft), untilShutdown()]);
 		return isAllSent ? 0 : 1;
 	} finally {
 		await replicas.end();

@@ -10,7 +10,7 @@ import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags} from '../cluster/cluster-flags.ts';
+import {clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
 import {startReplicas} from '../cluster/local-cluster.ts';
 import {findOwnReplicas} from '../cluster/own-replicas.ts';
 import {isDebugLine, log, serviceLog} from '../output.ts';
@@ -23,7 +23,8 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService(serviceLog);
-	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, flags);
+	const context = await loadContext(flags);
+	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, context);
 	await refuseOtherVersion(flags.data);
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
 	const ports = await Promise.allSettled(ids.map(id => tryToListen(id, config)));
@@ -68,7 +69,9 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)
-		void import('../cluster/new-machine.ts').then(({notifySystemd}) => notifySystemd(config, ids, flags));
+		void import('../cluster/new-machine.ts').then(({notifySystemd}) =>
+			notifySystemd({...context, cluster: config}, ids),
+		);
 	// Keep the event loop alive: if other commands restart all replicas, no child process is left to do so.
 	const waiting = setInterval(() => {}, 60_000);
 	const code = await Promise.race([shutdown, stopped.promise]);
@@ -103,7 +106,7 @@ async function joinOthers(config: ClusterConfig, ids: readonly ReplicaId[], flag
 	const stop = `to stop them: ${programName} stop${clusterFlags(flags)}`;
 	if (down.length === 0) throw new UserError(`already running: ${namesOf(ids)}; ${stop}`);
 	const {LocalReplicas} = await import('../cluster/local-replicas.ts');
-	await new LocalReplicas(config, {...flags, leaveRunning: true}).restartAll(down, () => {});
+	await new LocalReplicas(config, flags, {leaveRunning: true}).restartAll(down, () => {});
 	log(`started ${namesOf(down)} (the others were already running); ${stop}`);
 	return 0;
 }

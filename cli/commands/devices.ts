@@ -9,7 +9,7 @@ import {UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';
@@ -80,8 +80,8 @@ async function withProfile(
 		withTimeout: WithTimeout,
 	) => Promise<void>,
 ): Promise<number> {
-	const cluster = loadCluster(flags);
-	await withClient(cluster, await selectPerson(cluster, flags), flags, async (client, withTimeout) => {
+	const context = await loadContext(flags);
+	await withClient(context, await selectPerson(context), async (client, withTimeout) => {
 		const profile = await withTimeout(client.untilProfile(), 'no replica answered');
 		const {nick, person} = profile;
 		if (nick === null) throw new UserError(describeDenial(person === '' ? 'deviceRemoved' : 'noName'));

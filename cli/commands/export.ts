@@ -10,7 +10,7 @@ import {UserError} from '../../source/common/errors.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient, withMonitor} from '../cluster/cluster-access.ts';
-import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
+import {clusterError, loadContext} from '../cluster/cluster-flags.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLines} from '../output.ts';
 
@@ -24,12 +24,13 @@ const pageMessages = 1000;
 export async function exportRoom([name = mainRoom]: readonly string[], flags: Flags): Promise<number> {
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
 	if (!roomPattern.test(room)) throw new UserError('ROOM: must be 1 to 31 letters, digits, _ or -', 2);
-	const cluster = loadCluster(flags);
-	return withClient(cluster, await selectPerson(cluster, flags), flags, async ({store}, withTimeout) => {
+	const context = await loadContext(flags);
+	const {cluster} = context;
+	return withClient(context, await selectPerson(context), async ({store}, withTimeout) => {
 		const read: ReadPart = request => withTimeout(store.read(request), 'no more messages arrived');
 		// Wait for a connection first, so that replicas that are still starting do not count as down.
 		await read({after: 0, by: -1, limit: 1});
-		const confirmed = confirmedLength(await withMonitor(cluster, flags, monitor => monitor.once()));
+		const confirmed = confirmedLength(await withMonitor(context, monitor => monitor.once()));
 		const before = (confirmed ?? store.lastPosition) + 1;
 		let count = 0;
 		for await (const part of readParts(read, {

@@ -5,7 +5,7 @@ import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {loadContext, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
@@ -34,7 +34,7 @@ async function execute(
 	idTexts: readonly string[],
 	done: string,
 ): Promise<number> {
-	const cluster = loadCluster(flags);
+	const {cluster} = await loadContext(flags);
 	const ids = parseReplicaIds(cluster, idTexts.length === 0 ? ['all'] : idTexts);
 	const client = await openAdminClient(cluster, flags, command.kind);
 	const outcomes = await Promise.all(ids.map(id => client.execute(id, command)));

@@ -1,7 +1,7 @@
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
+import {loadContext, monitorAdvice} from '../cluster/cluster-flags.ts';
 import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 
@@ -12,7 +12,8 @@ const pollMs = 500;
  * vote.
  */
 export async function foundRunningCluster(flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
 	const client = await openAdminClient(cluster, flags, 'found');
 	const ids = cluster.replicas.map(({id}) => id);
 	const ask = async () => {
@@ -24,7 +25,7 @@ export async function foundRunningCluster(flags: Flags): Promise<number> {
 	const unreachable = await pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	if (unreachable !== undefined)
 		throw new UserError(`${unreachable}; nothing was founded: start all replicas, and try again`, 3);
-	const obstacle = await withMonitor(cluster, flags, monitor =>
+	const obstacle = await withMonitor(context, monitor =>
 		pollUntilClear(flags, () =>
 			monitor.leader?.voters.length === ids.length ? undefined : 'not all replicas vote yet',
 		),

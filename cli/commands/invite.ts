@@ -10,7 +10,7 @@ import {isLoopback} from '../../source/common/local-address.ts';
 import {shortPasswordOf} from '../../source/irc/login.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withClient} from '../cluster/cluster-access.ts';
-import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, nickOf} from '../cluster/cluster-flags.ts';
 import {lastingCredentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
@@ -22,13 +22,14 @@ const dayMs = 86_400_000;
  */
 export async function invite([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
 	const secret = await requireSecret(flags, 'invite');
 	const {expires: days = defaultDays, gateway, readOnly, recover} = flags;
 	if ([gateway, readOnly, recover].filter(Boolean).length > 1)
 		throw new UserError('--gateway, --read-only and --recover are mutually exclusive', 2);
 	if (recover) {
-		const word = await newInvitation(cluster, flags, nick, 'recovery');
+		const word = await newInvitation(context, nick, 'recovery');
 		printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick, isLink: true}));
 		log(
 			`all devices of ${nick} are removed; send this line to ${nick}, for a new device; whoever uses it first becomes ${nick}, and can read their private messages; it expires in ${countOf(days, 'day')}`,
@@ -37,7 +38,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 		return 0;
 	}
 
-	const word = await newInvitation(cluster, flags, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
+	const word = await newInvitation(context, nick, readOnly ? 'read' : gateway ? 'gateway' : 'write');
 	printLine(encodeInvitation(cluster, {cluster: clusterIdOf(secret), word, nick}));
 	log(
 		`send this line to ${nick}; ${readOnly ? 'anyone who has it can read the chat' : 'the first person to use it becomes a member'}; it expires in ${countOf(days, 'day')}`,
@@ -65,11 +66,11 @@ export function explainJoining({replicas}: ClusterConfig): void {
 
 /** Registers an invitation for `nick`, valid for --expires days, and returns the invitation's secret. */
 export async function newInvitation(
-	cluster: ClusterConfig,
-	flags: Flags,
+	context: Context,
 	nick: string,
 	access: Invite['access'],
 ): Promise<string> {
+	const {cluster, flags} = context;
 	const word = newWord();
 	const validForMs = (flags.expires ?? defaultDays) * dayMs;
 	const invitation = invitationHashOf(word);
@@ -80,32 +81,27 @@ export async function newInvitation(
 		validForMs,
 		...(access !== 'read' && {inviter: nickOf(flags, cluster)}),
 	};
-	await withClient(
-		cluster,
-		await lastingCredentialsOf(cluster, flags),
-		flags,
-		async (client, withTimeout) => {
-			const first = await withTimeout(client.administer(change, nick));
-			const isRetired = first?.denial === 'nameRetired';
-			const failure = isRetired
-				? await withTimeout(client.administer({...change, reissues: true}, nick))
-				: first;
-			if (failure) throw new UserError(failure.reason);
-			if (isRetired)
-				log(
-					`warning: ${nick} was the name of a revoked person; new messages to it will reach whoever uses this invitation`,
-				);
-		},
-	);
+	await withClient(context, await lastingCredentialsOf(context), async (client, withTimeout) => {
+		const first = await withTimeout(client.administer(change, nick));
+		const isRetired = first?.denial === 'nameRetired';
+		const failure = isRetired
+			? await withTimeout(client.administer({...change, reissues: true}, nick))
+			: first;
+		if (failure) throw new UserError(failure.reason);
+		if (isRetired)
+			log(
+				`warning: ${nick} was the name of a revoked person; new messages to it will reach whoever uses this invitation`,
+			);
+	});
 	return word;
 }
 
 /** `paxos-chat revoke NAME`: removes the member with this name, and retires their names. */
 export async function revoke([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
 	await requireSecret(flags, 'revoke');
-	await administer(cluster, flags, nick, {type: 'revoke'});
+	await administer(context, nick, {type: 'revoke'});
 	printLine(`${nick} is no longer a member, and any invitation for that name is void`);
 	return 0;
 }

@@ -1,13 +1,12 @@
 import {X509Certificate} from 'node:crypto';
 import {appendFileSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {
 	ownCertificate,
 	type ServerCertificate,
 	watchOwnCertificate,
 } from '../../source/chat/directory/certificate.ts';
-import {chatFolderOf} from '../../source/chat/directory/chat-folder.ts';
+import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -15,7 +14,7 @@ import {writeUserFile} from '../../source/common/user-file.ts';
 import type {DevicesFile} from '../../source/irc/devices.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster, nickOf, rememberReplicas, startAdvice} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
 import {findRunningClusters} from '../cluster/cluster-probe.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {selectPerson} from '../cluster/select-person.ts';
@@ -27,18 +26,19 @@ import {toListenError} from './helpers/listen-error.ts';
 export async function irc(flags: Flags): Promise<number> {
 	runAsService(serviceLog);
 	const {host, port} = flags.listen ?? {host: '127.0.0.1', port: 6667};
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
 	// Beyond loopback, require TLS and passwords to prevent eavesdropping and impersonation.
 	const certificate = isLoopback(host) ? undefined : await ownCertificate();
 	const denial = Promise.withResolvers<string>();
 	const gateway = new IrcGateway({
 		cluster,
 		// In an open chat, the gateway derives the key for each nick itself.
-		credentials: await (cluster.open ? credentialsOf : selectPerson)(cluster, flags),
+		credentials: await (cluster.open ? credentialsOf : selectPerson)(context),
 		nick: nickOf(flags, cluster),
 		certificate,
-		devicesFile: devicesFileOf(cluster, port),
-		onReplicas: known => rememberReplicas(cluster, known),
+		devicesFile: devicesFileOf(context, port),
+		onReplicas: known => rememberReplicas(context, known),
 		onDenied: denial.resolve,
 		log: serviceLog,
 	});
@@ -80,8 +80,8 @@ const describeCertificate = ({cert}: ServerCertificate): string =>
  * Returns this gateway's own devices file. Writes are frequent and are not fsynced: the file only has to
  * survive a process crash, not a power failure.
  */
-function devicesFileOf(cluster: ClusterConfig, port: number): DevicesFile {
-	const path = join(chatFolderOf(cluster).path, `irc-${port}.json`);
+function devicesFileOf({folder}: Context, port: number): DevicesFile {
+	const path = join(folder.path, `irc-${port}.json`);
 	return {
 		read: () => readFileSync(path, 'utf8'),
 		write: text => writeUserFile(path, text, {flush: false}),

@@ -5,12 +5,8 @@ import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts
 import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {chatFolderOf, isDerivedName} from '../../source/chat/directory/chat-folder.ts';
-import {
-	identityDirectoryOf,
-	readStoredIdentity,
-	replaceIdentity,
-} from '../../source/chat/directory/identity-file.ts';
+import {isDerivedName, resolveChat} from '../../source/chat/directory/chat-folder.ts';
+import {hasIdentity, readStoredIdentity, replaceIdentity} from '../../source/chat/directory/identity-file.ts';
 import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import {createIdentity, type Identity} from '../../source/chat/protocol/identity.ts';
 import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
@@ -20,6 +16,7 @@ import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import {attempt} from '../../source/common/system-errors.ts';
+import {userDirectory} from '../../source/common/user-directory.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
@@ -66,7 +63,7 @@ const isTaken = ({path, config}: ChatFolder): boolean => existsSync(path) || exi
  * name cannot be used.
  */
 function chooseFolder(cluster: ClusterConfig, wanted?: string): Record<'folder' | 'chat', ChatFolder> {
-	const folder = chatFolderOf(cluster);
+	const {folder} = resolveChat(cluster);
 	if (existsSync(folder.config)) {
 		if (wanted === undefined || wanted === folder.name) return {folder, chat: folder};
 		throw new UserError(`--chat: you have already joined this chat as "${folder.name}"; omit the flag`, 2);
@@ -100,7 +97,9 @@ async function withStoredKey(
 ): Promise<Entry> {
 	const isNew = !isTaken(folder);
 	try {
-		return await redeem(await readStoredIdentity(isNew ? folder.path : identityDirectoryOf(folder.path)));
+		return await redeem(
+			await readStoredIdentity(isNew || hasIdentity(folder.path) ? folder.path : userDirectory('DATA')),
+		);
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		// An unused key would hide the account's, which the chat may know through a cluster.json elsewhere.
@@ -143,7 +142,7 @@ async function addDevice(
 	const name = hostname()
 		.replaceAll(/[^\w.-]/g, '')
 		.slice(0, maxDeviceNameLength);
-	const failure = await withClient(cluster, credentials, flags, (client, withTimeout) =>
+	const failure = await withClient({cluster, flags}, credentials, (client, withTimeout) =>
 		withTimeout(client.administer({type: 'addDevice', name}, nick)),
 	);
 	if (failure) throw new UserError(failure.reason);
@@ -161,7 +160,7 @@ async function enterChat(
 	flags: Flags,
 ): Promise<Entry> {
 	await checkInvitation(cluster, invitation, credentials, flags);
-	return withClient(cluster, credentials, flags, async (client, withTimeout) => {
+	return withClient({cluster, flags}, credentials, async (client, withTimeout) => {
 		const session = client.session(nickOf(flags, cluster));
 		const failure = await withTimeout(session.open());
 		const isReader = failure?.denial === 'readOnly';

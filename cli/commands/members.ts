@@ -3,7 +3,7 @@ import type {MemberList, OpenInvitation} from '../../source/chat/protocol/events
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
-import {clusterError, loadCluster} from '../cluster/cluster-flags.ts';
+import {clusterError, loadContext} from '../cluster/cluster-flags.ts';
 import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
 import {printLines} from '../output.ts';
 import {openAdminClient} from './faults.ts';
@@ -12,14 +12,15 @@ import {requireLeader} from './skip.ts';
 
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */
 export async function showMembers(flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
 	if (cluster.invitation && !(await optionalSecret(cluster, flags)))
 		throw new UserError(
 			'members: only operators of the chat can do that; in the chat, /who lists the people',
 			2,
 		);
 	await requireSecret(flags, 'members');
-	const result = await withMonitor(cluster, flags, async monitor => {
+	const result = await withMonitor(context, async monitor => {
 		const leader = await requireLeader(monitor, flags);
 		const admin = await openAdminClient(monitor.cluster, flags, 'members');
 		return admin.execute(leader, {kind: 'listMembers'});

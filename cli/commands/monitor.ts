@@ -7,7 +7,7 @@ import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, isTerminal, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
@@ -15,9 +15,9 @@ import {formatTable} from './helpers/table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;
-	const cluster = loadCluster(flags, isTui);
-	if (isTui) return openTui(cluster, flags, {initialView: 'monitor'});
-	return withMonitor(cluster, flags, client => (flags.once ? printOnce : printRepeatedly)(client, flags));
+	const context = await loadContext(flags, isTui);
+	if (isTui) return openTui(context, {initialView: 'monitor'});
+	return withMonitor(context, client => (flags.once ? printOnce : printRepeatedly)(client, flags));
 }
 
 async function printOnce(client: Monitor, flags: Flags): Promise<number> {

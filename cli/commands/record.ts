@@ -1,6 +1,6 @@
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
 import {createRecording} from '../cluster/recording-file.ts';
@@ -8,9 +8,9 @@ import {log} from '../output.ts';
 
 /** `paxos-chat record FILE`: records the cluster for playback in the playground, until Ctrl+C. */
 export async function record([path = '']: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
-	const credentials = await credentialsOf(cluster, flags);
-	const {recorder, ended} = followCluster(cluster, credentials, flags, createRecording(path));
+	const context = await loadContext(flags);
+	const credentials = await credentialsOf(context);
+	const {recorder, ended} = followCluster(context, credentials, createRecording(path));
 	log(`recording until Ctrl+C; to play ${path}: ${programName} playground, then "Recordings"`);
 	return ended.finally(() => recorder.close());
 }

@@ -5,17 +5,17 @@ import {addressOf} from '../../source/chat/cluster.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster, nickOf} from '../cluster/cluster-flags.ts';
+import {loadContext, nickOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat redact POSITION`: erases a message's text from all replicas' logs. Accepts `123` or `#123`. */
 export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
 	await requireSecret(flags, 'redact');
-	const leftovers = await withMonitor(cluster, flags, async monitor => {
-		await administer(cluster, flags, nickOf(flags, cluster), {type: 'redact', position});
+	const leftovers = await withMonitor(context, async monitor => {
+		await administer(context, nickOf(flags, context.cluster), {type: 'redact', position});
 		await monitor.once();
 		return findLeftovers(monitor, flags.data);
 	});

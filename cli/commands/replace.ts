@@ -7,7 +7,7 @@ import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
-import {fullClusterFlags, loadCluster, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
+import {fullClusterFlags, loadContext, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';
@@ -20,13 +20,14 @@ const pollMs = 500;
  * local replica that is not running, creates new storage first.
  */
 export async function replace(idTexts: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
+	const {cluster} = context;
 	const ids = [...new Set(idTexts.map(text => parseReplicaId(cluster, 'ID', text)))];
 	const names = ids.map(id => `r${id}`).join(' ');
 	const client = await openAdminClient(cluster, flags, 'replace');
 	let hadVote = true;
 	let isRenewed = false;
-	const obstacle = await withMonitor(cluster, flags, monitor => {
+	const obstacle = await withMonitor(context, monitor => {
 		const ask = async () => {
 			// Look up the leader on every attempt, because each voter change ends the current view.
 			const outcome = await client.execute(await requireLeader(monitor, flags), {kind: 'replace', ids});
@@ -81,7 +82,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 		if (storage === 'inUse') continue;
 		const kept = storage.setAside === undefined ? '' : `; the old files are in ${storage.setAside}`;
 		log(`r${id} has new storage${kept}`);
-		const replicas = new LocalReplicas(cluster, {...flags, leaveRunning: true});
+		const replicas = new LocalReplicas(cluster, flags, {leaveRunning: true});
 		await replicas.restart(id).catch((error: unknown) => log(messageOf(error)));
 	}
 }

@@ -11,13 +11,14 @@ import {waitForOwnerExit} from '../../source/supervisor/owner.ts';
 import type {ReplicaMessage} from '../../source/supervisor/replica-process.ts';
 import {refuseRequestsSignal} from '../../source/supervisor/stop-replicas.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {findOwnReplicas} from '../cluster/own-replicas.ts';
 import {serviceLog} from '../output.ts';
 import {onSignal, runAsService, untilShutdown} from '../shutdown.ts';
 
 export async function replica(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService(serviceLog);
-	const {cluster, ids} = await findOwnReplicas('replica', idTexts, flags);
+	const {cluster, ids} = await findOwnReplicas('replica', idTexts, await loadContext(flags));
 	const id = ids[0]!;
 	// Prefix the id, because replicas on one machine may share a terminal or log file.
 	const log: Logger = (line, level) => serviceLog(`r${id} ${line}`, level);

@@ -1,12 +1,12 @@
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster, parseReplicaIds} from '../cluster/cluster-flags.ts';
+import {loadContext, parseReplicaIds} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {printLine} from '../output.ts';
 
 export async function restart(idTexts: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const {cluster} = await loadContext(flags);
 	const ids = parseReplicaIds(cluster, idTexts);
-	const replicas = new LocalReplicas(cluster, {...flags, leaveRunning: true});
+	const replicas = new LocalReplicas(cluster, flags, {leaveRunning: true});
 	await replicas.restartAll(ids, (id, pid) => printLine(`r${id} is running as process ${pid}`));
 	return 0;
 }

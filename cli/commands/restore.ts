@@ -9,12 +9,12 @@ import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
+import {clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const {cluster} = await loadContext(flags);
 	const {data, secretFile, id, last, asConfigured} = flags;
 	const restored = await restoreBackup({
 		source,

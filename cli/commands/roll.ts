@@ -7,7 +7,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
-import {loadCluster, monitorAdvice} from '../cluster/cluster-flags.ts';
+import {loadContext, monitorAdvice} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';
@@ -17,10 +17,10 @@ import {openAdminClient} from './faults.ts';
  * vote again. The chat stays available while they pick up a new version or new settings.
  */
 export async function roll(flags: Flags): Promise<number> {
-	return withMonitor(loadCluster(flags), flags, async monitor => {
+	return withMonitor(await loadContext(flags), async monitor => {
 		const {replicas} = await monitor.once();
 		const startSlot = Math.max(...replicas.map(({executed}) => executed ?? 0));
-		const local = new LocalReplicas(monitor.cluster, {...flags, leaveRunning: true});
+		const local = new LocalReplicas(monitor.cluster, flags, {leaveRunning: true});
 		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
 		if (waiting.size === 0)
 			throw new UserError(`no replica has storage in ${flags.data}; is it the right --data?`, 2);

@@ -4,17 +4,17 @@ import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {clusterError, loadCluster, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {clusterError, loadContext, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 
 /** `paxos-chat skip [SLOT]`: makes the leader skip a slot, and prints the slot. */
 export async function skip([slotText]: readonly string[], flags: Flags): Promise<number> {
-	const cluster = loadCluster(flags);
+	const context = await loadContext(flags);
 	const slot =
 		slotText === undefined ? null : parseValue('SLOT', integer(1, Number.MAX_SAFE_INTEGER - 1), slotText);
-	const client = await openAdminClient(cluster, flags, 'skip');
-	const leader = await withMonitor(cluster, flags, monitor => requireLeader(monitor, flags));
+	const client = await openAdminClient(context.cluster, flags, 'skip');
+	const leader = await withMonitor(context, monitor => requireLeader(monitor, flags));
 	const outcome = await client.execute(leader, {kind: 'skip', slot});
 	if (outcome.ok) {
 		printLine(String(outcome.slot));

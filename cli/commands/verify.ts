@@ -5,13 +5,14 @@ import {
 } from '../../source/chat/backup/verify.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadCluster} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/cluster-flags.ts';
 import {printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
-	const result = await verifyData(flags.data, loadCluster(flags).sessions, flags.secretFile);
+	const {cluster} = await loadContext(flags);
+	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
 	printLines(flags.json ? [JSON.stringify(result)] : formatVerification(result));
 	if (result.diverged) return 5;
 	return result.ok ? 0 : 1;

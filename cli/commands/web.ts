@@ -2,14 +2,14 @@ import {networkInterfaces} from 'node:os';
 import {renderUnicodeCompact} from 'uqr';
 import {type Credentials, newCredentials} from '../../source/chat/client/credentials.ts';
 import {deriveWord} from '../../source/chat/client/invitation.ts';
-import {type ClusterConfig, wildcardAddresses} from '../../source/chat/cluster.ts';
+import {wildcardAddresses} from '../../source/chat/cluster.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {readBundledFile} from '../../source/common/installation.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, loadCluster} from '../cluster/cluster-flags.ts';
+import {type Context, clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
 import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
 import {isTerminal, log, printLines} from '../output.ts';
@@ -23,9 +23,9 @@ const viewersName = 'web';
 /** `paxos-chat web`: serves a read-only view of the running cluster to browsers, until Ctrl+C. */
 export async function web(flags: Flags): Promise<number> {
 	const {host, port} = flags.listen ?? {host: '127.0.0.1', port: 8080};
-	const cluster = loadCluster(flags);
-	const {credentials, key} = await guestOf(cluster, flags);
-	const {recorder, ended} = followCluster(cluster, credentials, flags, line => server.send(line));
+	const context = await loadContext(flags);
+	const {credentials, key} = await guestOf(context);
+	const {recorder, ended} = followCluster(context, credentials, line => server.send(line));
 	const server: WebServer = new WebServer({
 		page: readBundledFile('dist/playground.html'),
 		key,
@@ -59,22 +59,23 @@ export async function web(flags: Flags): Promise<number> {
  * read-only invitation; the link's key is derived from it, and grants access to this web server only.
  */
 async function guestOf(
-	cluster: ClusterConfig,
-	flags: Flags,
+	context: Context,
 ): Promise<{readonly credentials: Credentials; readonly key: string | null}> {
+	const {cluster, flags} = context;
 	const guest: Credentials = {
 		...newCredentials(),
 		secret: await optionalSecret(cluster, flags),
 		isGuest: true,
 	};
 	if (cluster.open) return {credentials: guest, key: null};
-	const invitation = cluster.invitation?.word ?? (await inviteViewers(cluster, flags));
+	const invitation = cluster.invitation?.word ?? (await inviteViewers(context));
 	return {credentials: {...guest, invitation}, key: deriveWord('web', invitation)};
 }
 
-async function inviteViewers(cluster: ClusterConfig, flags: Flags): Promise<string> {
+async function inviteViewers(context: Context): Promise<string> {
+	const {flags} = context;
 	await requireSecret(flags, 'web');
-	const word = await newInvitation(cluster, flags, viewersName, 'read');
+	const word = await newInvitation(context, viewersName, 'read');
 	log(
 		`anyone with this link can read the chat; to revoke it: ${programName} revoke ${viewersName}${clusterFlags(flags)}`,
 	);

@@ -8,6 +8,7 @@ import {readMentions} from '../../source/chat/client/mentions.ts';
 import {nicksOf, toConversationName} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import type {Presence, Profile, ReadRequest} from '../../source/chat/protocol/events.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
@@ -23,11 +24,11 @@ import type {LineResult, LineState} from '../../source/screen/slash-commands/com
 import type {Flags} from '../arguments/flags.ts';
 import {
 	adviseWhenOffline,
+	type Context,
 	clusterError,
 	isMemberOf,
 	monitorAdvice,
 	nickOf,
-	rememberReplicas,
 	timeoutMsOf,
 } from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, log, printLines} from '../output.ts';
@@ -40,12 +41,8 @@ import {parseJsonInput, printJson, type ShownMessage, toJsonEvent, toJsonMessage
  * standard error, and no control characters except tabs. Resolves with true if all messages were committed.
  * Throws a UserError if no replica can be reached, or if nothing is acknowledged within the timeout.
  */
-export async function runLineMode(
-	cluster: ClusterConfig,
-	credentials: Credentials,
-	flags: Flags,
-): Promise<boolean> {
-	const mode = new LineMode(cluster, credentials, flags);
+export async function runLineMode(context: Context, credentials: Credentials): Promise<boolean> {
+	const mode = new LineMode(context, credentials);
 	try {
 		return await Promise.race([mode.run(), mode.earlyExit.promise]);
 	} finally {
@@ -97,7 +94,8 @@ class LineMode {
 	#wasOnline = false;
 	readonly #startedAtMs = performance.now();
 
-	constructor(cluster: ClusterConfig, credentials: Credentials, flags: Flags) {
+	constructor(context: Context, credentials: Credentials) {
+		const {cluster, flags} = context;
 		const {json, via} = flags;
 		const nick = nickOf(flags, cluster);
 		this.#cluster = cluster;
@@ -130,7 +128,7 @@ class LineMode {
 				for (const [position, by] of redactions) printJson({type: 'redacted', position, by});
 			},
 			onConnectionStatus: connection => this.#onConnection(connection),
-			onReplicas: known => rememberReplicas(cluster, known),
+			onReplicas: known => rememberReplicas(context, known),
 			onMismatch: reason => this.earlyExit.reject(new UserError(reason, 5)),
 			onTimeout: reason => this.#giveUp(reason === 'unreachable' ? 3 : 4),
 		});

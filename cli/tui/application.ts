@@ -7,8 +7,7 @@ import {readParts} from '../../source/chat/client/log-reads.ts';
 import {toConversationName} from '../../source/chat/client/names.ts';
 import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
+import {keyDirectory, rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
@@ -39,10 +38,10 @@ import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
 import {
 	builtInNotice,
+	type Context,
 	isMemberOf,
 	isOnOneMachine,
 	nickOf,
-	rememberReplicas,
 	startAdvice,
 } from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
@@ -62,7 +61,7 @@ import {TerminalSession} from './terminal/terminal-session.tsx';
 export type TuiOptions = {
 	/** Keyboard input, buffered since the program started. */
 	readonly input: TerminalInput;
-	readonly cluster: ClusterConfig;
+	readonly context: Context;
 	readonly credentials: Credentials;
 	/** Local replica processes; also carries the CLI flags. */
 	readonly replicas: LocalReplicas;
@@ -120,7 +119,8 @@ export class Application {
 	#hasReportedHeld = false;
 
 	constructor(options: TuiOptions) {
-		const {cluster, credentials, replicas} = options;
+		const {context, credentials, replicas} = options;
+		const {cluster} = context;
 		const {via} = replicas.flags;
 		const nick = nickOf(replicas.flags, cluster);
 		this.#options = options;
@@ -142,9 +142,9 @@ export class Application {
 			},
 			subscribeFrom: options.initialView === 'batch' ? null : {recent: initialMessageCount},
 			onMismatch: this.#notify,
-			onReplicas: known => rememberReplicas(cluster, known),
+			onReplicas: known => rememberReplicas(context, known),
 		});
-		const statePath = join(keyDirectory(cluster, credentials.identity), 'state.json');
+		const statePath = join(keyDirectory(context, credentials.identity), 'state.json');
 		this.#conversationFile = new ConversationFile(statePath, this.#client.store.correspondents);
 		this.#session = this.#client.userSession(nick, {
 			onRenamed: (nick, takenNick) => this.#screen?.dispatch({type: 'renamed', nick, takenNick}),
@@ -177,8 +177,9 @@ export class Application {
 
 	/** Opens the TUI. Resolves with the exit code when the user quits or the process shuts down. */
 	async run(): Promise<number> {
-		const {cluster, replicas, isAscii, hasColor, initialView, load} = this.#options;
-		const {readOnly: isReadOnly, isBuiltIn} = replicas.flags;
+		const {context, replicas, isAscii, hasColor, initialView, load} = this.#options;
+		const {cluster} = context;
+		const {readOnly: isReadOnly, chosenBy} = replicas.flags;
 		const isMember = isMemberOf(cluster, this.#options.credentials);
 		// Advise /restart where possible: a shell command typed into the chat would be sent as a message.
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && isOnOneMachine(cluster);
@@ -228,7 +229,7 @@ export class Application {
 		this.#settingsFile.saveChangesOf(screen);
 		for (const {problem} of [this.#settingsFile, this.#conversationFile, this.#options.outbox])
 			void problem.then(this.#notify);
-		if (isBuiltIn) this.#notify(builtInNotice);
+		if (chosenBy === 'builtIn') this.#notify(builtInNotice);
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});
 		if (shutdownSignal.aborted) quit();

@@ -1,7 +1,7 @@
 import {join} from 'node:path';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import type {Flags} from '../arguments/flags.ts';
+import type {Context} from '../cluster/cluster-flags.ts';
 import {credentialsOf, optionalSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {createRecording} from '../cluster/recording-file.ts';
@@ -29,10 +29,10 @@ export async function openDemoScreen(
 
 /** Runs the TUI and resolves with the exit code. Ink is imported lazily because it is slow to load. */
 export async function openTui(
-	cluster: ClusterConfig,
-	flags: Flags,
+	context: Context,
 	options: Pick<TuiOptions, 'initialView' | 'load'>,
 ): Promise<number> {
+	const {cluster, flags} = context;
 	const input = new TerminalInput(process.stdin);
 	const {Application} = await withLeanInk(() => import('./application.ts'));
 	const {openOutbox} = await import('./outbox-file.ts');
@@ -41,7 +41,7 @@ export async function openTui(
 	// Only the replicas of an existing chat know whose nick this is. If they fail, the TUI retries and reports it.
 	if (flags.nick !== undefined && options.initialView === 'chat' && (await optionalSecret(cluster, flags)))
 		await replicas.start(log).catch(() => {});
-	const stored = await (options.load ? credentialsOf : selectPerson)(cluster, flags);
+	const stored = await (options.load ? credentialsOf : selectPerson)(context);
 	const credentials = {
 		...stored,
 		// On the first start, the secret is created after the TUI has opened.
@@ -50,14 +50,14 @@ export async function openTui(
 		},
 	};
 	const {promise: problem, resolve: onProblem} = Promise.withResolvers<string>();
-	const directory = join(keyDirectory(cluster, credentials.identity), 'outbox');
+	const directory = join(keyDirectory(context, credentials.identity), 'outbox');
 	const canWrite = options.initialView !== 'batch' && !flags.readOnly;
 	const adopts = options.initialView === 'chat';
 	const outbox = {file: canWrite ? await openOutbox(directory, onProblem, {adopts}) : undefined, problem};
 	const app = new Application({
 		outbox,
 		input,
-		cluster,
+		context,
 		credentials,
 		replicas,
 		...displayOf(flags),

@@ -2,7 +2,7 @@ import {X509Certificate} from 'node:crypto';
 import {closeSync, openSync, readSync} from 'node:fs';
 import {isIP} from 'node:net';
 import * as v from 'valibot';
-import {defaultConfigPath} from '../common/config-path.ts';
+import {chooseConfig} from '../common/config-path.ts';
 import {UserError} from '../common/errors.ts';
 import {builtInConfigPath, readBundledFile} from '../common/installation.ts';
 import {isLoopback} from '../common/local-address.ts';
@@ -45,7 +45,7 @@ export class MissingCertificate extends UserError {
  * Reads and validates cluster.json. The default path is the one that `paxos-chat` would use in this
  * directory. Throws a UserError with exit code 2 that names the invalid value.
  */
-export function readConfig(path = defaultConfigPath()): ClusterConfig {
+export function readConfig(path = chooseConfig().config): ClusterConfig {
 	try {
 		return parseConfig(readConfigText(path), path);
 	} catch (error) {

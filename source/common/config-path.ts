@@ -21,25 +21,46 @@ export function chatNamed(name: string): ChatFolder {
 export const joinedChats = (): readonly ChatFolder[] =>
 	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed).filter(({config}) => existsSync(config));
 
-/** Returns the configuration path of a joined chat. Throws a UserError that lists the chats if the name is unknown. */
-export function joinedConfigPath(name: string): string {
+/** Returns a joined chat. Throws a UserError that lists the chats if the name is unknown. */
+function joinedChat(name: string): ChatFolder {
 	const names = joinedChats().map(chat => chat.name);
-	if (names.includes(name)) return chatNamed(name).config;
-	throw new UserError(`--chat: unknown chat "${name}"; you have joined ${names.join(', ') || 'none'}`, 2);
+	if (names.includes(name)) return chatNamed(name);
+	throw new UserError(`unknown chat "${name}"; you have joined ${names.join(', ') || 'none'}`, 2);
 }
 
 export const setDefaultChat = (name: string): void => writeUserFile(defaultChatPath(), `${name}\n`);
 
-/** Returns ./cluster.json if it exists, else the configuration of the default or only chat, else the built-in one. */
-export function defaultConfigPath(): string {
-	if (existsSync('cluster.json')) return 'cluster.json';
+function defaultChat(): ChatFolder | undefined {
+	const chats = joinedChats();
+	const name = attempt(() => readFileSync(defaultChatPath(), 'utf8').trim());
+	return chats.find(chat => chat.name === name || chats.length === 1);
+}
+
+/** The path of a configuration, with the reason why it was chosen. */
+export type ConfigChoice = {
+	readonly config: string;
+	readonly chosenBy: 'chat' | 'config' | 'directory' | 'default' | 'builtIn';
+};
+
+/** The name of a joined chat, or the path of a configuration. */
+type WantedChat = {readonly chat?: string | undefined; readonly config?: string | undefined};
+
+/**
+ * Chooses the configuration: the wanted one, else ./cluster.json, else that of the default chat, else the built-in
+ * one. Throws a UserError if the wanted chat is unknown.
+ */
+export function chooseConfig({chat, config}: WantedChat = {}): ConfigChoice {
+	if (chat !== undefined) return {config: joinedChat(chat).config, chosenBy: 'chat'};
+	if (config !== undefined) return {config, chosenBy: 'config'};
+	if (existsSync('cluster.json')) return {config: 'cluster.json', chosenBy: 'directory'};
 	const unsupported = join(userDirectory('CONFIG'), 'cluster.json');
 	if (existsSync(unsupported))
 		throw new UserError(
 			`${unsupported} is no longer read: to keep that chat, move the file into the folder ${chatNamed('original').path}`,
 			2,
 		);
-	const chats = joinedChats();
-	const name = attempt(() => readFileSync(defaultChatPath(), 'utf8').trim());
-	return chats.find(chat => chat.name === name || chats.length === 1)?.config ?? builtInConfigPath();
+	const folder = defaultChat();
+	return folder
+		? {config: folder.config, chosenBy: 'default'}
+		: {config: builtInConfigPath(), chosenBy: 'builtIn'};
 }

@@ -2,8 +2,9 @@ import {mkdirSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import type {Flags} from '../../cli/arguments/flags.ts';
-import {loadCluster, rememberReplicas} from '../../cli/cluster/cluster-flags.ts';
+import {loadContext} from '../../cli/cluster/cluster-flags.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
+import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
@@ -27,7 +28,7 @@ function flagsFor(name: string, more: object = {}): Flags {
 	return {config, data: join(home, name)} as Flags;
 }
 
-const idsOf = (flags: Flags) => loadCluster(flags).replicas.map(({id}) => id);
+const idsOf = async (flags: Flags) => (await loadContext(flags)).cluster.replicas.map(({id}) => id);
 
 test('a replica that is catching up does not overwrite a newer replica list', () => {
 	const path = knownReplicasPath(join(home, 'data'));
@@ -38,42 +39,46 @@ test('a replica that is catching up does not overwrite a newer replica list', ()
 	expect(readKnownReplicas(path)).toEqual(known(9, 5));
 });
 
-test('a new chat ignores the replica list of an earlier chat at the same addresses', () => {
-	rememberReplicas(loadCluster(flagsFor('earlier')), known(8, 4));
-	expect(idsOf(flagsFor('new'))).toEqual([0]);
+test('a new chat ignores the replica list of an earlier chat at the same addresses', async () => {
+	rememberReplicas(await loadContext(flagsFor('earlier')), known(8, 4));
+	expect(await idsOf(flagsFor('new'))).toEqual([0]);
 });
 
-test('a joined cluster uses its own last known replica list', () => {
+test('a joined cluster uses its own last known replica list', async () => {
 	const joined = (name: string, digit: string) =>
 		flagsFor(name, {invitation: {cluster: digit.repeat(32), word: newWord()}});
-	rememberReplicas(loadCluster(joined('one', '1')), known(8, 4));
-	expect(idsOf(joined('one', '1'))).toEqual([4]);
-	expect(idsOf(joined('two', '2'))).toEqual([0]);
+	rememberReplicas(await loadContext(joined('one', '1')), known(8, 4));
+	expect(await idsOf(joined('one', '1'))).toEqual([4]);
+	expect(await idsOf(joined('two', '2'))).toEqual([0]);
 });
 
-test('a member prefers a learned address to the listed one only after a restore', () => {
+test('a member prefers a learned address to the listed one only after a restore', async () => {
 	const flags = flagsFor('moved', {invitation: {cluster: '3'.repeat(32), word: newWord()}});
-	const learnFrom = (digit: string) => {
+	const learnFrom = async (digit: string) => {
 		const places = [{id: 0, host: 'dog', port: 7100}];
-		rememberReplicas(loadCluster(flags), {slot: 0, places, nextId: 1, cluster: digit.repeat(32)});
-		return loadCluster(flags).replicas;
+		rememberReplicas(await loadContext(flags), {slot: 0, places, nextId: 1, cluster: digit.repeat(32)});
+		return (await loadContext(flags)).cluster.replicas;
 	};
-	expect(learnFrom('3')).toMatchObject([{host: '127.0.0.1'}]);
-	expect(learnFrom('4')).toMatchObject([{host: 'dog', fallback: {host: '127.0.0.1'}}]);
+	expect(await learnFrom('3')).toMatchObject([{host: '127.0.0.1'}]);
+	expect(await learnFrom('4')).toMatchObject([{host: 'dog', fallback: {host: '127.0.0.1'}}]);
 });
 
-test('--replicas N creates a chat with N replicas, even with a local cluster.json', () => {
+test('--replicas N creates a chat with N replicas, even with a local cluster.json', async () => {
 	const five = flagsFor('five');
-	expect(idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
-	expect(idsOf(five)).toEqual([0, 1, 2, 3, 4]);
+	expect(await idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
+	expect(await idsOf(five)).toEqual([0, 1, 2, 3, 4]);
 	const joined = flagsFor('joined', {invitation: {cluster: '1'.repeat(32), word: newWord()}});
-	expect(() => idsOf({...joined, replicas: '5'} as Flags)).toThrow('lists other machines');
+	await expect(idsOf({...joined, replicas: '5'} as Flags)).rejects.toThrow('lists other machines');
 });
 
 test('a replica that has left the cluster is told so when it is started again', async () => {
 	const flags = flagsFor('released');
 	mkdirSync(join(flags.data, 'replica-1'), {recursive: true});
-	await expect(findOwnReplicas('replica', ['1'], flags)).rejects.toThrow('must be the id of a replica');
+	await expect(findOwnReplicas('replica', ['1'], await loadContext(flags))).rejects.toThrow(
+		'must be the id of a replica',
+	);
 	writeFileSync(join(flags.data, 'replica-1', 'released'), '');
-	await expect(findOwnReplicas('replica', ['1'], flags)).rejects.toThrow('replica 1 has left the cluster');
+	await expect(findOwnReplicas('replica', ['1'], await loadContext(flags))).rejects.toThrow(
+		'replica 1 has left the cluster',
+	);
 });

@@ -1,6 +1,7 @@
 /** The part of the client that the package exports; see docs/client.md. */
 
 import {expose} from '../../common/expose.ts';
+import {resolveChat} from '../directory/chat-folder.ts';
 import {Client} from './client.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientSnapshot, ConnectionStatus} from './client-store.ts';
@@ -67,7 +68,7 @@ type PublicRenames = Pick<Renames, 'authorOf' | 'recipientOf'>;
  * a replica, and rejects with a UserError if the user's identity cannot be read.
  */
 export async function connect(options: ConnectOptions): Promise<PublicClient> {
-	const credentials = options.credentials ?? (await readCredentials(options.cluster));
+	const credentials = options.credentials ?? (await readCredentials(resolveChat(options.cluster)));
 	const client = new Client({...options, credentials});
 	const exposeSession = (session: Session): PublicSession =>
 		Object.assign(expose(session, sessionMembers), {close: () => client.remove(session)});

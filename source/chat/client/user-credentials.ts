@@ -1,6 +1,5 @@
-import type {ClusterConfig} from '../cluster.ts';
-import {chatFolderOf} from '../directory/chat-folder.ts';
-import {identityDirectoryOf, readIdentity} from '../directory/identity-file.ts';
+import type {ChatContext} from '../directory/chat-folder.ts';
+import {readIdentity} from '../directory/identity-file.ts';
 import type {Credentials} from './credentials.ts';
 
 /**
@@ -8,9 +7,9 @@ import type {Credentials} from './credentials.ts';
  * user keeps their names across runs. For `secret`, see `Credentials`.
  */
 export async function readCredentials(
-	cluster: ClusterConfig,
+	{cluster, identityDirectory}: ChatContext,
 	secret?: Credentials['secret'],
 ): Promise<Credentials> {
-	const identity = await readIdentity(secret, identityDirectoryOf(chatFolderOf(cluster).path));
+	const identity = await readIdentity(secret, identityDirectory);
 	return {identity, invitation: cluster.invitation?.word, secret};
 }

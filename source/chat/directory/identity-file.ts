@@ -2,7 +2,6 @@ import {createHash} from 'node:crypto';
 import {existsSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
-import {userDirectory} from '../../common/user-directory.ts';
 import {followLinks, writeUserFile} from '../../common/user-file.ts';
 import {readKey, systemDisk} from '../../replication/index.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
@@ -11,9 +10,7 @@ import type {ClusterSecret} from './cluster-secret.ts';
 
 const pathIn = (directory: string) => join(directory, 'identity');
 
-/** Returns the directory with a chat's identity: its folder if `join` made a key for it, else the account's. */
-export const identityDirectoryOf = (chatFolder: string): string =>
-	existsSync(pathIn(chatFolder)) ? chatFolder : userDirectory('DATA');
+export const hasIdentity = (directory: string): boolean => existsSync(pathIn(directory));
 
 /** Stores another identity in a directory, and keeps the previous one beside it. Throws the system's error. */
 export function replaceIdentity(directory: string, {word}: Identity): void {

@@ -1,6 +1,7 @@
 import {join} from 'node:path';
 import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/regular-file.ts';
 import {writeUserFile} from '../../common/user-file.ts';
+import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 
@@ -32,4 +33,10 @@ export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	} catch (error) {
 		return ignoreUnlessSpecial(error);
 	}
+}
+
+/** Applies the replica list that is saved at `path`, since the replicas may have changed after cluster.json was written. */
+export function withKnownReplicas(cluster: ClusterConfig, path: string): ClusterConfig {
+	const known = readKnownReplicas(path);
+	return known ? withReplicas(cluster, known) : cluster;
 }
