@@ -141,7 +141,13 @@ describe('imports', () => {
 		]);
 		expect(places(/^(?:ink|react)(?:\/|$)/)).toEqual(['cli/tui']);
 		expect(users(/^meow$/)).toEqual(['cli/arguments/parse-arguments.ts']);
-		expect(places(/^valibot$/)).toEqual(['source/chat', 'source/load', 'cli/line-mode', 'cli/tui']);
+		expect(places(/^valibot$/)).toEqual([
+			'source/chat',
+			'source/irc',
+			'source/load',
+			'cli/line-mode',
+			'cli/tui',
+		]);
 	});
 
 	test('of the consensus core are its own files only', () => {
