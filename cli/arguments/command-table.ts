@@ -42,6 +42,15 @@ export const commands = {
 				? (await import('../commands/chat.ts')).chat(flags)
 				: (await import('../commands/batch.ts')).batch(flags),
 	},
+	chats: {
+		group: 'Chat',
+		description: 'list the chats you joined, or change the default',
+		arguments: '[CHAT]',
+		flags: [],
+		isStandalone: true,
+		examples: [['paxos-chat chats work', 'make work the chat that `paxos-chat` opens']],
+		run: async args => (await import('../commands/chats.ts')).chats(args),
+	},
 	irc: {
 		group: 'Chat',
 		description: 'run a gateway for IRC clients',
@@ -413,8 +422,8 @@ export const commands = {
 		arguments: '',
 		flags: ['via', 'timeout'],
 		examples: [
-			['paxos-chat join', 'paste the invitation; `paxos-chat` then opens this chat from any directory'],
-			['paxos-chat join --chat work', 'name the chat yourself, instead of after its first host'],
+			['paxos-chat join', 'paste the invitation; your first chat becomes the default'],
+			['paxos-chat join --chat clock', 'join with a new key under this name, for example for a bot'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
 		],
 		notes: ['A directory with its own cluster.json keeps using that cluster.'],

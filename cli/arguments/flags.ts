@@ -10,7 +10,7 @@ import {
 	probability,
 	seconds,
 } from '../../source/chat/argument-types.ts';
-import {type ConfigChoice, chooseConfig} from '../../source/common/config-path.ts';
+import {type ConfigChoice, chatVariables, chooseConfig} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 
 /** A flag that takes a value. A `repeated` flag may be given more than once. */
@@ -44,9 +44,9 @@ export const flagTable = {
 	config: valueFlag(
 		'FILE',
 		path,
-		'cluster configuration (default: cluster.json, else the cluster you joined, else three local replicas)',
+		'cluster configuration (default: cluster.json, else your default chat, else three local replicas)',
 	),
-	chat: valueFlag('NAME', chatName, 'one of the chats you joined (default: the last one)'),
+	chat: valueFlag('NAME', chatName, 'one of the chats you joined (default: see `chats`)'),
 	data: valueFlag('DATA', path, 'directory for the secret, journals and logs (default: data)'),
 	secretFile: valueFlag('FILE', path, 'path of the cluster secret (default: DATA/secret)'),
 	id: valueFlag('ID', anyReplicaId, "this machine's replica (default: the one with storage in DATA)"),
@@ -126,6 +126,8 @@ type FlagValue<Flag> =
 /** The parsed flags. An omitted flag has its default value, or else is undefined, empty or false. */
 export type Flags = {readonly [Name in FlagName]: FlagValue<(typeof flagTable)[Name]>} & ConfigChoice & {
 		readonly data: string;
+		/** Whether --data or its variable is set. */
+		readonly isDataGiven: boolean;
 	};
 
 /** The flags that select a cluster and this machine's part of it. They are passed on as a group. */
@@ -137,7 +139,7 @@ export const displayFlags = ['ascii', 'color', 'noColor'] as const;
 
 /** Environment variables that can replace flags, so that every machine can use the same command line. */
 export const flagVariables: Readonly<Partial<Record<FlagName, string>>> = {
-	config: 'PAXOS_CHAT_CONFIG',
+	...chatVariables,
 	data: 'PAXOS_CHAT_DATA',
 	secretFile: 'PAXOS_CHAT_SECRET_FILE',
 	id: 'PAXOS_CHAT_ID',
@@ -159,16 +161,16 @@ export type FlagTexts = Readonly<Partial<Record<FlagName, readonly string[]>>>;
 /**
  * Parses the values of all flags. A flag takes precedence over its environment variable, and an empty
  * variable counts as unset. Throws a UserError that names the flag or variable with the invalid value.
- * With `addsChat`, --chat names a new chat instead of selecting one.
+ * Unless the command `selectsChat`, --chat is only a name, and its variable is ignored.
  */
-export function parseFlags(given: FlagTexts, addsChat = false): Flags {
+export function parseFlags(given: FlagTexts, selectsChat = true): Flags {
 	const entries = flagNames.map(name => {
 		const flag = flagTable[name];
 		const texts = given[name] ?? [];
 		if (flag.type === 'switch') return [name, texts.length > 0] as const;
 		const spelling = spellingOf(name);
 		const {valueName, valueType} = flag as ValueFlag<unknown>;
-		const variable = flagVariables[name];
+		const variable = name === 'chat' ? undefined : flagVariables[name];
 		if (texts.length === 0 && variable && process.env[variable])
 			return [name, parseValue(variable, valueType, process.env[variable])] as const;
 		if (texts.includes(''))
@@ -180,6 +182,7 @@ export function parseFlags(given: FlagTexts, addsChat = false): Flags {
 	});
 	const flags = Object.fromEntries(entries) as Flags;
 	if (given.chat && given.config) throw new UserError('--chat: cannot be combined with --config', 2);
-	const choice = chooseConfig({chat: addsChat ? undefined : flags.chat, config: flags.config});
-	return {...flags, ...choice, data: flags.data ?? 'data'};
+	const wanted = given.chat || given.config ? flags : undefined;
+	const choice = chooseConfig(selectsChat ? wanted : {config: flags.config});
+	return {...flags, ...choice, data: flags.data ?? 'data', isDataGiven: flags.data !== undefined};
 }

@@ -61,7 +61,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const command: Command = commands[name];
 	checkFlags(name, command, given);
 	checkArgumentCount(name, command, args);
-	return {type: 'run', name, args, flags: parseFlags(given, name === 'join')};
+	return {type: 'run', name, args, flags: parseFlags(given, name !== 'join' && !command.isStandalone)};
 }
 
 const isCommand = (word: string): word is CommandName => Object.hasOwn(commands, word);

@@ -90,7 +90,7 @@ async function withWorkingCluster<Result>(
 	use: (monitor: Monitor, context: Context) => Promise<Result>,
 ): Promise<Result> {
 	const context = await loadContext(flags);
-	await requireSecret(flags, 'this');
+	await requireSecret(context.cluster, flags, 'this');
 	return withMonitor(context, async monitor => {
 		const {state, why} = await monitor.once();
 		requireAnswer(monitor, flags);

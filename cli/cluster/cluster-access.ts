@@ -2,6 +2,7 @@ import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
+import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {AdminChange} from '../../source/chat/state/types.ts';
@@ -47,14 +48,16 @@ export type WithTimeout = <Answer>(request: Promise<Answer>, problem?: string) =
 
 /** Runs `use` with a chat client, and closes the client afterwards. */
 export async function withClient<Result>(
-	{cluster, flags}: Pick<Context, 'cluster' | 'flags'>,
+	context: Context,
 	credentials: Credentials,
 	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
+	const {cluster, flags} = context;
 	const client = new Client({
 		cluster,
 		credentials,
 		...(flags.via !== undefined && {via: flags.via}),
+		onReplicas: known => rememberReplicas(context, known),
 		onConnectionStatus: adviseWhenOffline(cluster, flags),
 	});
 	const timeoutMs = timeoutMsOf(flags);

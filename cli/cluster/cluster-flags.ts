@@ -1,11 +1,18 @@
 import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
+import {basename, dirname} from 'node:path';
 import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {type ChatContext, rememberedPath, resolveChat} from '../../source/chat/directory/chat-folder.ts';
+import {optionalSecret} from '../../source/chat/directory/certificate.ts';
+import {
+	type ChatContext,
+	foldersOf,
+	rememberedPath,
+	resolveChat,
+} from '../../source/chat/directory/chat-folder.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
@@ -15,40 +22,64 @@ import {
 import {hasStorage} from '../../source/chat/directory/local-storage.ts';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import {validateNick} from '../../source/chat/protocol/nick-validation.ts';
-import {chooseConfig, joinedChats} from '../../source/common/config-path.ts';
+import {joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {attempt} from '../../source/common/system-errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releaseMarkerPath} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 
-/** The chat and the person that a command means, with the flags that have selected them. */
-export type Context = ChatContext & {readonly flags: Flags};
+/** The chat and the person that a command means, with its flags, and a notice if the choice may surprise. */
+export type Context = ChatContext & {readonly flags: Flags; readonly notice?: string | undefined};
 
 /**
- * Resolves a command's context, and checks that --via names one of its replicas. Logs a notice if the
- * built-in configuration is used, unless `isTui` is set: the TUI shows that notice itself.
+ * Resolves a command's context, and checks that --via names one of its replicas. Logs the notice, unless `isTui`
+ * is set: the TUI shows it itself.
  */
 export async function loadContext(flags: Flags, isTui = false): Promise<Context> {
 	const listed = readConfig(flags.config);
 	applyReplicaCount(listed, flags);
-	const chat = resolveChat(listed);
+	const hasSecret = (await optionalSecret(listed, flags)) !== undefined;
+	const chat = resolveChat(listed, {config: flags.config, hasSecret});
 	const cluster = withoutReleased(
 		withKnownReplicas(listed, rememberedPath(chat) ?? knownReplicasPath(flags.data)),
 		flags,
 	);
-	if (flags.chosenBy === 'builtIn' && !isTui) log(builtInNotice);
+	const notice = explainChoice(listed, flags);
+	if (notice && !isTui) log(notice);
 	if (flags.via !== undefined) parseReplicaId(cluster, '--via', String(flags.via));
-	return {...chat, cluster, flags};
+	return {...chat, cluster, flags, notice};
+}
+
+function explainChoice(cluster: ClusterConfig, {chosenBy}: Flags): string | undefined {
+	const hasOthers = joinedChats().length > foldersOf(cluster).length;
+	const others = hasOthers
+		? `; for a chat that you have joined, add --chat NAME (see ${programName} chats)`
+		: '';
+	if (chosenBy === 'builtIn')
+		return `using the built-in cluster.json, with all replicas on this machine${others}`;
+	return chosenBy === 'directory' && hasOthers
+		? `using the cluster.json of this directory${others}`
+		: undefined;
+}
+
+/** Throws a UserError if a command that runs replicas was given a chat that the user has only joined. */
+export function refuseJoined({invitation}: Pick<ClusterConfig, 'invitation'>, {config}: Flags): void {
+	if (invitation)
+		throw new UserError(
+			`${config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
+			2,
+		);
 }
 
 /** Applies `--replicas N` by saving the replica addresses in DATA, where later commands will find them. */
 function applyReplicaCount(cluster: ClusterConfig, {replicas: count, config, data}: Flags): void {
 	if (count === undefined) return;
-	if (cluster.invitation || !cluster.replicas.every(({host}) => isLoopback(host)))
+	if (cluster.invitation || !isOnOneMachine(cluster))
 		throw new UserError(`--replicas only applies to a local cluster, but ${config} lists other machines`, 2);
 	const path = knownReplicasPath(data);
 	const known = readKnownReplicas(path)?.places ?? cluster.replicas;
@@ -72,8 +103,6 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	const isUnchanged = replicas.length === cluster.replicas.length || replicas.length === 0;
 	return isUnchanged || cluster.invitation ? cluster : {listed: cluster.replicas, ...cluster, replicas};
 }
-
-export const builtInNotice = 'using the built-in cluster.json, with all replicas on this machine';
 
 export const isOnOneMachine = ({replicas}: ClusterConfig): boolean =>
 	replicas.every(({host}) => isLoopback(host));
@@ -140,7 +169,8 @@ export const parseReplicaIds = (cluster: ClusterConfig, texts: readonly string[]
 export function nickOf(flags: Pick<Flags, 'nick'>, {invitation}: Pick<ClusterConfig, 'invitation'>): string {
 	const chosen = flags.nick ?? invitation?.nick;
 	if (chosen !== undefined) return chosen;
-	const user = process.env.USER || systemUserName();
+	// In a container, the user may have no name, and `userInfo` then throws.
+	const user = process.env.USER || (attempt(() => userInfo().username) ?? '');
 	const nick = Array.from(user.normalize('NFC').replace(/[^\p{L}\p{N}_-]/gu, ''))
 		.slice(0, 16)
 		.join('');
@@ -150,14 +180,14 @@ export function nickOf(flags: Pick<Flags, 'nick'>, {invitation}: Pick<ClusterCon
 export const timeoutMsOf = (flags: Flags, defaultSeconds = 30): number =>
 	(flags.timeout ?? defaultSeconds) * 1000;
 
-export type ClusterSelection = Pick<Flags, 'config' | 'data'> & Partial<Pick<Flags, 'secretFile'>>;
+export type ClusterSelection = Pick<Flags, 'config' | 'chosenBy' | 'data'> &
+	Partial<Pick<Flags, 'secretFile'>>;
 
 /** Returns the shell-quoted flags that select the same cluster in another command, omitting defaults. */
-export function clusterFlags({config, data, secretFile}: ClusterSelection): string {
-	const chat = joinedChats().find(each => each.config === config);
+export function clusterFlags({config, chosenBy, data, secretFile}: ClusterSelection): string {
 	const parts = [
-		config !== chooseConfig().config &&
-			(chat ? `--chat ${shellQuote(chat.name)}` : `--config ${shellQuote(config)}`),
+		chosenBy === 'chat' && `--chat ${shellQuote(basename(dirname(config)))}`,
+		chosenBy === 'config' && `--config ${shellQuote(config)}`,
 		data !== 'data' && `--data ${shellQuote(data)}`,
 	];
 	return parts.flatMap(flag => (flag ? [` ${flag}`] : [])).join('') + secretFileFlag(secretFile);
@@ -173,12 +203,3 @@ const secretFileFlag = (path: string | undefined): string =>
 /** Returns the command line that restores the chat in `source` into a new cluster. */
 export const restoreCommand = (source: string, flags: ClusterSelection): string =>
 	`${programName} restore ${shellQuote(source)}${clusterFlags({...flags, data: `${source}-new`})}`;
-
-/** Returns the OS user name, or '' in containers where the user has none and `userInfo` throws. */
-function systemUserName(): string {
-	try {
-		return userInfo().username;
-	} catch {
-		return '';
-	}
-}

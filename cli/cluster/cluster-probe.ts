@@ -1,11 +1,15 @@
 import {ReplicaConnection} from '../../source/chat/client/connection.ts';
+import type {ConnectionFailure} from '../../source/chat/client/connection-failure.ts';
 import {helloOf, newCredentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
-import type {ClusterSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import type {Challenge} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {shellQuote} from '../../source/common/platform.ts';
+import {programName} from '../../source/common/program-name.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
+import type {Flags} from '../arguments/flags.ts';
 
 /**
  * Timeout for each step of a probe. A busy replica can take seconds to respond; a closed port fails at once.
@@ -13,7 +17,7 @@ import {shellQuote} from '../../source/common/platform.ts';
 const connectTimeoutMs = 5000;
 
 /** Maps the id of each running cluster to its data directory, if known. */
-export type RunningClusters = ReadonlyMap<string, string | undefined>;
+type RunningClusters = ReadonlyMap<string, string | undefined>;
 
 /**
  * Finds the clusters whose replicas respond at the configured addresses. Other listeners, such as an
@@ -23,39 +27,58 @@ export type RunningClusters = ReadonlyMap<string, string | undefined>;
 export async function findRunningClusters({
 	replicas,
 }: Pick<ClusterConfig, 'replicas'>): Promise<RunningClusters> {
-	const found = await Promise.all(replicas.map(clusterAt));
-	return new Map(found.flatMap(each => (each ? [[each.cluster, each.directory]] : [])));
+	return clustersAmong(await Promise.all(replicas.map(probe)));
 }
 
-/** Throws a UserError if clusters are running, but none of them is the one stored in DATA. */
-export function refuseOtherCluster(
-	running: RunningClusters,
-	secret: ClusterSecret | undefined,
-	data: string,
-): void {
-	if (running.size === 0 || (secret && running.has(clusterIdOf(secret)))) return;
+const clustersAmong = (probes: readonly Probe[]): RunningClusters =>
+	new Map(
+		probes.flatMap(({address, challenge}) =>
+			challenge?.id === address.id ? [[challenge.cluster, challenge.directory]] : [],
+		),
+	);
+
+/**
+ * Like `findRunningClusters`, before replicas are started from DATA. Rejects with a UserError if another cluster
+ * runs at their addresses, unless DATA holds none and the caller `mayJoin` that one instead. Also rejects if a new
+ * cluster would be founded beside a listener that does not say which one it belongs to.
+ */
+export async function checkAddresses(
+	{replicas}: Pick<ClusterConfig, 'replicas'>,
+	flags: Flags,
+	{mayJoin = false} = {},
+): Promise<RunningClusters> {
+	const probes = await Promise.all(replicas.map(probe));
+	const running = clustersAmong(probes);
+	const secret = await readSecret(flags);
+	const silent = probes.find(({kind}) => kind === 'noAnswer');
+	if (silent && !secret && running.size === 0)
+		throw new UserError(
+			`a program holds ${formatAddress(silent.address)} but does not answer, so no new cluster was created: try again, stop that program, or use a cluster.json with other ports`,
+			3,
+		);
+	if (running.size === 0 || (secret ? running.has(clusterIdOf(secret)) : mayJoin)) return running;
 	const [directory] = running.values();
-	const flag = directory === undefined ? 'its --data' : `--data ${shellQuote(directory)}`;
 	throw new UserError(
-		`the cluster at these addresses is not the one in ${data}: use ${flag} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
+		`the cluster at these addresses is not the one in ${flags.data}: use a cluster.json with other ports, or stop it: ${programName} stop --data ${shellQuote(directory ?? 'DATA')}`,
 	);
 }
 
-/** Returns advice to append to an error about a file that is missing from DATA. */
-export async function dataAdvice(cluster: ClusterConfig): Promise<string> {
-	const [directory] = (await findRunningClusters(cluster)).values();
+/** Says where running replicas are controlled. Their storage must not be started with another cluster.json. */
+export function controlAdvice(running: RunningClusters): string {
+	const [directory] = running.values();
 	return directory === undefined
 		? 'start the replicas, or pass their directory with --data'
-		: `the replicas run with --data ${shellQuote(directory)}`;
+		: `control the replicas from the directory where they were started, with --data ${shellQuote(directory)}`;
 }
 
-async function clusterAt(address: ReplicaAddress): Promise<Challenge | undefined> {
-	const challenge = await challengeAt(address);
-	return challenge?.id === address.id ? challenge : undefined;
-}
+/** Returns advice to append to an error about a file that is missing from DATA. */
+export const dataAdvice = async (cluster: ClusterConfig): Promise<string> =>
+	controlAdvice(await findRunningClusters(cluster));
 
-/** Resolves with the handshake challenge of the replica at this address, or undefined if there is none. */
-export function challengeAt(address: ReplicaAddress): Promise<Challenge | undefined> {
+type Probe = ConnectionFailure & {readonly address: ReplicaAddress; readonly challenge: Challenge | null};
+
+/** Resolves with the handshake challenge of the replica at this address, or with the reason why there is none. */
+export function probe(address: ReplicaAddress): Promise<Probe> {
 	return new Promise(resolve => {
 		const connection: ReplicaConnection = new ReplicaConnection({
 			address,
@@ -65,7 +88,7 @@ export function challengeAt(address: ReplicaAddress): Promise<Challenge | undefi
 			validateReplica: () => 'recognized',
 			onWelcome: () => {},
 			onServerEvent: () => {},
-			onClosed: () => resolve(connection.challenge ?? undefined),
+			onClosed: failure => resolve({...failure, address, challenge: connection.challenge}),
 		});
 	});
 }

@@ -7,10 +7,8 @@ import {knownReplicasPath, withKnownReplicas} from '../../source/chat/directory/
 import {hasStorage, localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import {isAlive, ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
-import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
-import {shellQuote} from '../../source/common/platform.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {openRegularSync} from '../../source/common/regular-file.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
@@ -19,8 +17,8 @@ import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {log} from '../output.ts';
 import {quiesceTimeoutMs, untilShutdown} from '../shutdown.ts';
-import {clusterFlags, fullClusterFlags} from './cluster-flags.ts';
-import {dataAdvice, findRunningClusters, type RunningClusters, refuseOtherCluster} from './cluster-probe.ts';
+import {clusterFlags, fullClusterFlags, refuseJoined} from './cluster-flags.ts';
+import {checkAddresses, controlAdvice, dataAdvice} from './cluster-probe.ts';
 import {startReplicas} from './local-cluster.ts';
 
 /**
@@ -28,17 +26,14 @@ import {startReplicas} from './local-cluster.ts';
  * they are detached. Replicas started by another process can be restarted from here, but keep their owner.
  */
 export class LocalReplicas {
-	/**
-	 * The cluster secret that `start` created or found in a running cluster's data directory. It is available
-	 * before any replica responds.
-	 */
+	/** The cluster secret that `start` has created. It is available before any replica responds. */
 	newSecret: ClusterSecret | undefined;
 	/** Whether `start` found another process's replicas in DATA. They may not be listening yet. */
 	wereRunning = false;
 	readonly #cluster: ClusterConfig;
-	#flags: Flags;
+	readonly #flags: Flags;
 	#isLeftRunning: boolean;
-	#supervisor: Supervisor;
+	readonly #supervisor: Supervisor;
 	#hasStarted = false;
 	/** The result of the last `checkOwner`. */
 	#isOwner = false;
@@ -49,12 +44,13 @@ export class LocalReplicas {
 		this.#cluster = cluster;
 		this.#flags = flags;
 		this.#isLeftRunning = leaveRunning;
-		this.#supervisor = this.#newSupervisor();
-	}
-
-	/** The CLI flags. After joining a running cluster, `data` points to that cluster's directory. */
-	get flags(): Flags {
-		return this.#flags;
+		this.#supervisor = new Supervisor({
+			configPath: flags.config,
+			dataDirectory: flags.data,
+			secretFile: flags.secretFile,
+			output: {path: this.#logPath},
+			extraArguments: flags.noFaults ? [] : ['--faults'],
+		});
 	}
 
 	/** Whether this process will stop the replicas when `end` is called. */
@@ -87,16 +83,16 @@ export class LocalReplicas {
 	 * replicas respond. `logStart` gets the line that announces the start, and `logLine` all others.
 	 */
 	async start(logLine: (line: string) => void, logStart = logLine): Promise<readonly ReplicaId[]> {
-		const {data, readOnly} = this.#flags;
+		const {data, isDataGiven, readOnly, replicas: count} = this.#flags;
 		const ids = localReplicaIds(this.#cluster, this.#flags);
 		if (ids.length < this.#cluster.replicas.length) return [];
 		this.wereRunning = (await runningReplicas(data)).length > 0;
 		if (this.wereRunning) return [];
-		const secret = await readSecret(this.#flags).catch(() => undefined);
+		const mayJoin = !isDataGiven && count === undefined;
 		const isAnyRunning = async () => {
-			const running = await findRunningClusters(this.#cluster);
-			if (secret) refuseOtherCluster(running, secret, data);
-			else if (running.size > 0) logLine(await this.#join(running));
+			const running = await checkAddresses(this.#cluster, this.#flags, {mayJoin});
+			if (running.size > 0 && !(await readSecret(this.#flags)))
+				logLine(`joined the chat running on this machine; ${controlAdvice(running)}`);
 			return running.size > 0;
 		};
 		if ((await isAnyRunning()) || readOnly) return [];
@@ -118,24 +114,10 @@ export class LocalReplicas {
 		}
 	}
 
-	/** Switches to the data directory of the running cluster, and returns a log line that names it. */
-	async #join(running: RunningClusters): Promise<string> {
-		const [[id, data] = []] = running;
-		if (data === undefined) return 'joined the chat running on this machine';
-		// Verify the directory against the cluster id, because the listener could have reported any path.
-		const secret = await readSecret({data}).catch(() => undefined);
-		if (secret && clusterIdOf(secret) === id) {
-			this.newSecret = secret;
-			this.#flags = {...this.#flags, data};
-			this.#supervisor = this.#newSupervisor();
-		}
-
-		return `joined the chat running on this machine, with --data ${shellQuote(data)}`;
-	}
-
 	/** Restarts a replica, regardless of which process started it. Resolves with its process id. */
 	async restart(id: ReplicaId, owner?: number | null): Promise<number> {
 		const {data} = this.#flags;
+		refuseJoined(this.#cluster, this.#flags);
 		if (hasStorage(data, id)) return this.startNew(id, owner);
 		// Replicas may have been added since startup.
 		const {host} = addressOf(withKnownReplicas(this.#cluster, knownReplicasPath(data)), id)!;
@@ -226,16 +208,5 @@ export class LocalReplicas {
 		const owner = await ownerOf(this.#flags.data);
 		if (owner !== undefined) return owner;
 		return this.#isLeftRunning ? null : process.pid;
-	}
-
-	#newSupervisor(): Supervisor {
-		const {config: configPath, data: dataDirectory, secretFile, noFaults} = this.#flags;
-		return new Supervisor({
-			configPath,
-			dataDirectory,
-			secretFile,
-			output: {path: this.#logPath},
-			extraArguments: noFaults ? [] : ['--faults'],
-		});
 	}
 }

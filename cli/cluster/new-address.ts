@@ -9,7 +9,7 @@ import {isLoopback} from '../../source/common/local-address.ts';
 import {type Address, formatAddress} from '../../source/common/sockets/address.ts';
 import {connectDirectly, withStepTimeout} from '../../source/common/sockets/connect.ts';
 import {codeOf} from '../../source/common/system-errors.ts';
-import {challengeAt} from './cluster-probe.ts';
+import {probe} from './cluster-probe.ts';
 
 const timeoutMs = 4000;
 
@@ -39,7 +39,7 @@ export async function checkNewAddress(
 	}, codeOf);
 	if (code === 'ECONNREFUSED') return;
 	if (code === 'connected') {
-		const id = (await challengeAt(address))?.id;
+		const id = (await probe(address)).challenge?.id;
 		const user = id === undefined ? 'this address is in use' : `this address is in use by r${id}`;
 		throw new UserError(`${name}: ${user}; choose another one`);
 	}

@@ -10,7 +10,7 @@ import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {releasedError, releaseMarkerPath, systemDisk} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {type Context, clusterFlags, parseReplicaId} from './cluster-flags.ts';
+import {type Context, clusterFlags, parseReplicaId, refuseJoined} from './cluster-flags.ts';
 
 /**
  * Resolves with the cluster and the replicas that `command` should run on this machine, taken from its
@@ -24,11 +24,7 @@ export async function findOwnReplicas(
 ): Promise<{readonly cluster: ClusterConfig; readonly ids: readonly ReplicaId[]}> {
 	const {flags} = context;
 	let {cluster} = context;
-	if (cluster.invitation)
-		throw new UserError(
-			`${flags.config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
-			2,
-		);
+	refuseJoined(cluster, flags);
 	const texts = idTexts.length === 0 && flags.id !== undefined ? [String(flags.id)] : idTexts;
 	if (texts.length === 0) {
 		const ids = localReplicaIds(cluster, flags);

@@ -2,10 +2,11 @@ import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {identityOfNick} from '../../source/chat/client/invitation.ts';
 import {includesName, isNickOf} from '../../source/chat/client/names.ts';
+import {keepFolder} from '../../source/chat/directory/chat-folder.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {type Context, nickOf} from './cluster-flags.ts';
-import {lastingCredentialsOf} from './credentials.ts';
+import {credentialsOf} from './credentials.ts';
 
 /**
  * Returns the credentials of the person that --nick selects: the stored key for the user's own name, and a key
@@ -13,7 +14,8 @@ import {lastingCredentialsOf} from './credentials.ts';
  */
 export async function selectPerson(context: Context): Promise<Credentials> {
 	const {cluster, flags} = context;
-	const stored = await lastingCredentialsOf(context);
+	keepFolder(context);
+	const stored = await credentialsOf(context);
 	const {nick} = flags;
 	if (nick === undefined) return stored;
 	const second = {identity: identityOfNick(stored.identity.word, nick), secret: stored.secret};

@@ -19,14 +19,13 @@ export async function chat(flags: Flags): Promise<number> {
 	const replicas = new LocalReplicas(context.cluster, flags);
 	try {
 		await replicas.start(log);
-		const started = {...context, flags: replicas.flags};
-		const credentials = await selectPerson(started);
+		const credentials = await selectPerson(context);
 		if (shutdownSignal.aborted) return shutdownSignal.reason as number;
 		const {runLineMode} = await import('../line-mode/line-mode.ts');
-		const isAllSent = await runLineMode(started, credentials);
+		const isAllSent = await runLineMode(context, credentials);
 		await replicas.checkOwner();
 		if (replicas.stopAtEnd)
-			await Promise.race([withMonitor(started, untilOtherClientsLeft), untilShutdown()]);
+			await Promise.race([withMonitor(context, untilOtherClientsLeft), untilShutdown()]);
 		return isAllSent ? 0 : 1;
 	} finally {
 		await replicas.end();

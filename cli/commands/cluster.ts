@@ -1,5 +1,4 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
 import {tryToListen} from '../../source/chat/server/listen.ts';
@@ -92,11 +91,8 @@ async function refuseOtherCluster(
 	flags: Flags,
 ): Promise<void> {
 	// Import lazily, because this long-running process would never release the client's memory.
-	const probe = await import('../cluster/cluster-probe.ts');
-	const running = await probe.findRunningClusters({
-		replicas: config.replicas.filter(({id}) => ids.includes(id)),
-	});
-	probe.refuseOtherCluster(running, await readSecret(flags), flags.data);
+	const {checkAddresses} = await import('../cluster/cluster-probe.ts');
+	await checkAddresses({replicas: config.replicas.filter(({id}) => ids.includes(id))}, flags);
 }
 
 /** Starts the replicas that are down, and hands them to the process that owns the running ones. */

@@ -1,6 +1,6 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {joinedChats} from '../../source/common/config-path.ts';
+import {chatNamed, joinedChats} from '../../source/common/config-path.ts';
 import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';
@@ -90,6 +90,8 @@ async function candidatesForArgument(
 			const {scenarios} = await import('../../source/demo/index.ts');
 			return scenarios.map(({name, description}) => [name, description]);
 		}
+		case 'CHAT':
+			return valuesOf(flagTable.chat, given);
 		case 'SHELL':
 			return shellName.choices.map(shell => [shell, '']);
 		case 'FILE':
@@ -116,7 +118,9 @@ function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candid
  */
 function replicaIds(given: GivenFlags): Candidates {
 	try {
-		const {replicas} = readConfig(given.get('config'));
+		const {replicas} = readConfig(
+			given.has('chat') ? chatNamed(given.get('chat')!).config : given.get('config'),
+		);
 		return replicas.map(({id, host, port}) => [String(id), `${host}:${port}`]);
 	} catch {
 		return [];

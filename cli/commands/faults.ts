@@ -55,7 +55,7 @@ export async function openAdminClient(
 	flags: Flags,
 	what: string,
 ): Promise<AdminClient> {
-	const secret = await requireSecret(flags, what);
+	const secret = await requireSecret(cluster, flags, what);
 	return new AdminClient({
 		cluster,
 		secret,

@@ -1,6 +1,7 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {encodeInvitation} from '../../source/chat/client/invitation.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {keepFolder} from '../../source/chat/directory/chat-folder.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import type {Invite} from '../../source/chat/state/types.ts';
@@ -11,7 +12,7 @@ import {shortPasswordOf} from '../../source/irc/login.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withClient} from '../cluster/cluster-access.ts';
 import {type Context, loadContext, nickOf} from '../cluster/cluster-flags.ts';
-import {lastingCredentialsOf, requireSecret} from '../cluster/credentials.ts';
+import {credentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 const defaultDays = 7;
@@ -24,7 +25,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	const nick = parseValue('NAME', nickType, name);
 	const context = await loadContext(flags);
 	const {cluster} = context;
-	const secret = await requireSecret(flags, 'invite');
+	const secret = await requireSecret(context.cluster, flags, 'invite');
 	const {expires: days = defaultDays, gateway, readOnly, recover} = flags;
 	if ([gateway, readOnly, recover].filter(Boolean).length > 1)
 		throw new UserError('--gateway, --read-only and --recover are mutually exclusive', 2);
@@ -81,7 +82,8 @@ export async function newInvitation(
 		validForMs,
 		...(access !== 'read' && {inviter: nickOf(flags, cluster)}),
 	};
-	await withClient(context, await lastingCredentialsOf(context), async (client, withTimeout) => {
+	keepFolder(context);
+	await withClient(context, await credentialsOf(context), async (client, withTimeout) => {
 		const first = await withTimeout(client.administer(change, nick));
 		const isRetired = first?.denial === 'nameRetired';
 		const failure = isRetired
@@ -100,7 +102,7 @@ export async function newInvitation(
 export async function revoke([name = '']: readonly string[], flags: Flags): Promise<number> {
 	const nick = parseValue('NAME', nickType, name);
 	const context = await loadContext(flags);
-	await requireSecret(flags, 'revoke');
+	await requireSecret(context.cluster, flags, 'revoke');
 	await administer(context, nick, {type: 'revoke'});
 	printLine(`${nick} is no longer a member, and any invitation for that name is void`);
 	return 0;

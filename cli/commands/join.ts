@@ -1,177 +1,187 @@
 import {existsSync, renameSync, rmSync} from 'node:fs';
 import {hostname} from 'node:os';
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
-import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
-import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
+import {helloOf} from '../../source/chat/client/credentials.ts';
+import {
+	type DecodedInvitation,
+	decodeInvitation,
+	identityOfInvitation,
+	inviteeConfig,
+} from '../../source/chat/client/invitation.ts';
+import {isNickOf} from '../../source/chat/client/names.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {isDerivedName, resolveChat} from '../../source/chat/directory/chat-folder.ts';
+import {optionalSecret} from '../../source/chat/directory/certificate.ts';
+import {
+	contextIn,
+	foldersOf,
+	isDerivedName,
+	isOpenedElsewhere,
+	isSameChat,
+	rememberedPath,
+	resolveChat,
+	separateMarkerPath,
+	unusedFolder,
+} from '../../source/chat/directory/chat-folder.ts';
 import {hasIdentity, readStoredIdentity, replaceIdentity} from '../../source/chat/directory/identity-file.ts';
+import {readKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import {describeDenial} from '../../source/chat/protocol/event-text.ts';
+import type {Profile} from '../../source/chat/protocol/events.ts';
 import {createIdentity, type Identity} from '../../source/chat/protocol/identity.ts';
 import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
-import {type ChatFolder, chatNamed, joinedChats, setDefaultChat} from '../../source/common/config-path.ts';
+import {
+	type ChatFolder,
+	chatFolders,
+	chatNamed,
+	chooseConfig,
+	defaultChat,
+	setDefaultChat,
+} from '../../source/common/config-path.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
-import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import {attempt} from '../../source/common/system-errors.ts';
-import {userDirectory} from '../../source/common/user-directory.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
-import {clusterFlags, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
+import {type Context, nickOf} from '../cluster/cluster-flags.ts';
 import {readLines} from '../line-mode/input-lines.ts';
-import {log, printLine} from '../output.ts';
+import {log, printLines} from '../output.ts';
 
 /**
- * `paxos-chat join`: redeems an invitation and adds its chat as the user's default. The invitation is
- * read from standard input, because command-line arguments are visible to other users.
+ * `paxos-chat join`: redeems an invitation, and adds its chat to this device. The invitation is read from standard
+ * input, because command-line arguments are visible to other users.
  */
 export async function join(_: readonly string[], flags: Flags): Promise<number> {
-	const {text, cluster, invitation} = await readInvitation();
-	const {folder, chat} = chooseFolder(cluster, flags.chat);
-	// The inviter knows the key that IRC derives from an invitation, so it must never replace another.
-	const enter = isTaken(folder) ? enterChat : addPerson;
-	const redeem = invitation.isLink ? addDevice : enter;
-	const {isReader, isUsedInIrc, nick} = await withStoredKey(folder, identity =>
-		redeem(cluster, invitation, {identity, invitation: invitation.word}, flags),
-	);
-	const {cluster: id, word} = invitation;
-	if (isUsedInIrc) replaceIdentity(folder.path, identityOfInvitation(word));
-	const config = {...JSON.parse(text), invitation: {cluster: id, word, nick}};
-	writeUserFile(folder.config, `${JSON.stringify(config, null, '\t')}\n`);
-	if (folder.path !== chat.path) renameSync(folder.path, chat.path);
-	setDefaultChat(chat.name);
-	const command = `${programName}${clusterFlags({...flags, config: chat.config, data: 'data'})}`;
-	printLine(
-		isReader
-			? `you can read the chat; to open it, run: ${command} --read-only`
-			: `${invitation.isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`}; to open it, run: ${command}`,
-	);
-	const others = joinedChats().flatMap(({name}) => (name === chat.name ? [] : [`--chat ${name}`]));
-	printLine(
-		`"${chat.name}" is now your default chat${others.length > 0 ? `; for another one, add ${others.join(' or ')}` : ''}`,
-	);
+	printLines(await acceptInvitation(await readInvitation(), flags));
 	return 0;
 }
 
-const isTaken = ({path, config}: ChatFolder): boolean => existsSync(path) || existsSync(config);
-
 /**
- * Returns the chat's present `folder`, and the `chat` that it becomes once joined. Throws a UserError if the wanted
- * name cannot be used.
+ * Joins a chat, and resolves with the lines to print. An invitation is hostile input: it never replaces a working
+ * key, renames a person, changes the default chat, or overrides the addresses of a chat that this device knows.
  */
-function chooseFolder(cluster: ClusterConfig, wanted?: string): Record<'folder' | 'chat', ChatFolder> {
-	const {folder} = resolveChat(cluster);
-	if (existsSync(folder.config)) {
-		if (wanted === undefined || wanted === folder.name) return {folder, chat: folder};
-		throw new UserError(`--chat: you have already joined this chat as "${folder.name}"; omit the flag`, 2);
-	}
+export async function acceptInvitation(invited: DecodedInvitation, flags: Flags): Promise<readonly string[]> {
+	const {cluster, invitation} = invited;
+	const atHand = [attempt(() => readConfig(flags.config))].find(each => each && isSameChat(each, cluster));
+	const hasSecret = (await optionalSecret(atHand ?? cluster, flags)) !== undefined;
+	const folder =
+		flags.chat === undefined ? resolveChat(cluster, {hasSecret}).folder : namedFolder(flags.chat, cluster);
+	const stored = attempt(() => readConfig(folder.config));
+	const known = stored ?? foldersOf(cluster)[0]?.stored ?? atHand;
+	const wasOpened = isOpenedElsewhere(cluster);
+	// The id belongs with the addresses, since another one tells that a restore has outdated them.
+	const token = {...invitation, cluster: (known?.invitation ?? invitation).cluster};
+	const context = {...contextIn(folder, {...cluster, invitation: token}), flags};
+	const isNew = !existsSync(folder.path) && (flags.chat !== undefined || !hasSecret);
+	const mayBeDefault = flags.chat === undefined || (chatFolders().length === 0 && !hasSecret);
 
-	if (wanted !== undefined) {
-		if (isDerivedName(wanted))
-			throw new UserError('--chat: names of 16 hex digits are reserved; choose another name', 2);
-		const chat = chatNamed(wanted);
-		if (!isTaken(chat)) return {folder, chat};
-		// Joining again repairs a damaged configuration.
-		if (!attempt(() => readConfig(chat.config))) return {folder: chat, chat};
-		throw new UserError(`--chat: "${wanted}" is another chat; choose a new name`, 2);
-	}
-
-	const {host} = cluster.replicas[0]!;
-	const name = isLoopback(host) ? 'local' : host.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
-	for (let count = 1; ; count++) {
-		const chat = chatNamed(count === 1 ? name : `${name}-${count}`);
-		if (!isTaken(chat) && !isDerivedName(chat.name)) return {folder, chat};
-	}
-}
-
-/**
- * Calls `redeem` with this device's key for the chat. A new chat gets a random key, as does one that has removed the
- * device. The key is stored first, so that an attempt with an unknown outcome can be repeated.
- */
-async function withStoredKey(
-	folder: ChatFolder,
-	redeem: (identity: Identity) => Promise<Entry>,
-): Promise<Entry> {
-	const isNew = !isTaken(folder);
-	try {
-		return await redeem(
-			await readStoredIdentity(isNew || hasIdentity(folder.path) ? folder.path : userDirectory('DATA')),
-		);
-	} catch (error) {
-		if (!(error instanceof UserError)) throw error;
+	const kept = isNew ? undefined : await usableKey(context, invited, stored);
+	const key = kept ?? (await newKey(invited));
+	// The key is stored first, so that an attempt with an unknown outcome can be repeated.
+	if (!kept) replaceIdentity(folder.path, key.identity);
+	if (isNew && flags.chat !== undefined) writeUserFile(separateMarkerPath(folder), '');
+	const {nick, outcome, isReader} = await redeem(context, invitation, key).catch((error: UserError) => {
 		// An unused key would hide the account's, which the chat may know through a cluster.json elsewhere.
-		if (isNew && error.exitCode !== unknownOutcomeCode) rmSync(folder.path, {recursive: true});
+		if (isNew && error.exitCode < unreachableCode) rmSync(folder.path, {recursive: true});
+		throw error;
+	});
+
+	// A person whom the chat already knew has a configuration, unless it is damaged or an earlier attempt was cut off.
+	const isIncomplete = !stored && (flags.chat !== undefined || hasIdentity(folder.path));
+	if (kept?.profile.nick && !isIncomplete) return [`you are already ${nick} in this chat`];
+	const addresses = known ?? (wasOpened ? asReported(context) : cluster);
+	const config = inviteeConfig(addresses, {cluster: token.cluster, word: token.word, nick});
+	writeUserFile(folder.config, `${JSON.stringify(config, null, '\t')}\n`);
+	const {name, path} = isDerivedName(folder.name) ? unusedFolder(addresses) : folder;
+	renameSync(folder.path, path);
+	if (!stored && mayBeDefault && !defaultChat()) setDefaultChat(name);
+	const isSelected = attempt(chooseConfig)?.config === chatNamed(name).config;
+	return [
+		`${outcome}; to open it, run: ${programName}${isSelected ? '' : ` --chat ${name}`}${isReader ? ' --read-only' : ''}`,
+		defaultChat()?.name === name
+			? `"${name}" is now your default chat`
+			: `to make it your default chat, run: ${programName} chats ${name}`,
+	];
+}
+
+/** Replaces the invitation's replicas with those that the cluster has reported, if it has. */
+function asReported(context: Context): ClusterConfig {
+	const {cluster} = context;
+	const path = rememberedPath(context);
+	const reported = path && readKnownReplicas(path);
+	if (!reported) return cluster;
+	const replicas = reported.places.flatMap(place =>
+		place.isLeaving ? [] : {...cluster.replicas[0]!, ...place},
+	);
+	return {...cluster, f: (replicas.length - 1) / 2, replicas};
+}
+
+/** Returns the folder that --chat names: a new one, one of this chat, or a damaged one, which joining repairs. */
+function namedFolder(name: string, cluster: ClusterConfig): ChatFolder {
+	if (isDerivedName(name))
+		throw new UserError('--chat: names of 16 hex digits are reserved; choose another', 2);
+	const folder = chatNamed(name);
+	if (isSameChat(attempt(() => readConfig(folder.config)) ?? cluster, cluster)) return folder;
+	throw new UserError(`--chat: "${name}" is another chat; choose a new name`, 2);
+}
+
+/** A key, and the person that the chat knows by it. */
+type CheckedKey = {readonly identity: Identity; readonly profile: Profile};
+
+/** Resolves with the folder's key, or with undefined if it is of no more use. */
+async function usableKey(
+	{identityDirectory}: Context,
+	invited: DecodedInvitation,
+	stored: ClusterConfig | undefined,
+): Promise<CheckedKey | undefined> {
+	const key = await checkKey(invited, await readStoredIdentity(identityDirectory)).catch((error: Error) => {
+		if (error.message === describeDenial('invitationUsed'))
+			throw new UserError(`${error.message}; if you have used it over IRC, ${separateAdvice}`);
 		if (error.message !== describeDenial('deviceRemoved')) throw error;
-		const identity = createIdentity();
-		replaceIdentity(folder.path, identity);
-		return redeem(identity);
-	}
+	});
+	if (!key || key.profile.person === '') return undefined;
+	// Whoever has seen an invitation knows the key that IRC derives from it, so no new person may get that key.
+	const isDerived =
+		stored?.invitation && identityOfInvitation(stored.invitation.word).word === key.identity.word;
+	return isDerived && key.profile.nick === null ? undefined : key;
 }
 
-type Entry = {readonly isReader: boolean; readonly nick: string; readonly isUsedInIrc?: true};
-
-/** Redeems an invitation for a new member or reader. Rejects with a UserError if it is refused. */
-async function addPerson(
-	cluster: ClusterConfig,
-	invitation: Invitation,
-	credentials: Credentials,
-	flags: Flags,
-): Promise<Entry> {
-	const enter = (credentials: Credentials) => enterChat(cluster, invitation, credentials, flags);
-	const entry = await enter(credentials).catch((error: UserError) => error);
-	if (!(entry instanceof Error)) return entry;
-	if (entry.exitCode === unreachableCode) throw entry;
-	// The user may already have redeemed the invitation over IRC, under an identity derived from it.
-	const earlier = await enter({identity: identityOfInvitation(invitation.word)}).catch(() => undefined);
-	if (!earlier) throw entry;
-	return {...earlier, isUsedInIrc: true};
+/** Resolves with a random key or, if the invitation was redeemed over IRC, with the one that is derived from it. */
+async function newKey(invited: DecodedInvitation): Promise<CheckedKey> {
+	const {isLink, word} = invited.invitation;
+	const key = await checkKey(invited, isLink ? createIdentity() : identityOfInvitation(word));
+	return key.profile.nick === null ? {...key, identity: createIdentity()} : key;
 }
 
-/** Redeems a link with this device's own key. Rejects with a UserError if it is refused. */
-async function addDevice(
-	cluster: ClusterConfig,
-	invitation: Invitation,
-	credentials: Credentials,
-	flags: Flags,
-): Promise<Entry> {
-	await checkInvitation(cluster, invitation, credentials, flags);
-	const nick = nickOf(flags, cluster);
+const separateAdvice = `run \`${programName} join --chat NAME\` with a new name`;
+
+/**
+ * Redeems an invitation, and saves the replicas that the cluster reports. Rejects with a UserError if it is refused.
+ * A person who has a nick asks for that one, which leaves an invitation for any other name unused.
+ */
+async function redeem(context: Context, {isLink, word}: Invitation, {identity, profile}: CheckedKey) {
+	const invitedNick = nickOf(context.flags, context.cluster);
+	const nick = profile.nick ?? invitedNick;
 	const name = hostname()
 		.replaceAll(/[^\w.-]/g, '')
 		.slice(0, maxDeviceNameLength);
-	const failure = await withClient({cluster, flags}, credentials, (client, withTimeout) =>
-		withTimeout(client.administer({type: 'addDevice', name}, nick)),
+	const failure = await withClient(context, {identity, invitation: word}, (client, withTimeout) =>
+		withTimeout(isLink ? client.administer({type: 'addDevice', name}, nick) : client.session(nick).open()),
 	);
-	if (failure) throw new UserError(failure.reason);
-	return {isReader: false, nick};
-}
-
-/**
- * Opens a session with the invitation. Rejects with a UserError if the user is not even allowed to read the
- * chat.
- */
-async function enterChat(
-	cluster: ClusterConfig,
-	invitation: Invitation,
-	credentials: Credentials,
-	flags: Flags,
-): Promise<Entry> {
-	await checkInvitation(cluster, invitation, credentials, flags);
-	return withClient({cluster, flags}, credentials, async (client, withTimeout) => {
-		const session = client.session(nickOf(flags, cluster));
-		const failure = await withTimeout(session.open());
-		const isReader = failure?.denial === 'readOnly';
-		if (failure !== undefined && !isReader) throw new UserError(failure.reason);
-		return {isReader, nick: session.nick};
-	});
+	if (profile.nick !== null && !isNickOf(profile, invitedNick))
+		throw new UserError(
+			`you are ${nick} in this chat, so the invitation for ${invitedNick} was not used: for a second person, such as a bot, ${separateAdvice}`,
+		);
+	const isReader = failure?.denial === 'readOnly';
+	if (failure && !isReader) throw new UserError(failure.reason);
+	const role = isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`;
+	return {nick, isReader, outcome: isReader ? 'you can read the chat' : role};
 }
 
 const maxLineBytes = 65_536;
 
-async function readInvitation() {
+async function readInvitation(): Promise<DecodedInvitation> {
 	const isTerminal = process.stdin.isTTY === true;
 	if (isTerminal) log('paste the invitation, then press Enter:');
 	let text = '';
@@ -189,37 +199,30 @@ async function readInvitation() {
 	return decodeInvitation(text);
 }
 
-/**
- * Checks that a replica accepts the invitation, without redeeming it. Rejects with a UserError if none does.
- */
-async function checkInvitation(
-	cluster: ClusterConfig,
-	invitation: Invitation,
-	credentials: Credentials,
-	flags: Flags,
-): Promise<void> {
-	const attempts = cluster.replicas.map(address => connectOnce(address, invitation, credentials));
-	await Promise.any(attempts).catch(({errors}: AggregateError) => {
+/** Presents a key with the invitation, without redeeming it. Rejects with a UserError if no replica accepts them. */
+function checkKey({cluster, invitation}: DecodedInvitation, identity: Identity): Promise<CheckedKey> {
+	const attempts = cluster.replicas.map(address => connectOnce(address, invitation, identity));
+	return Promise.any(attempts).catch(({errors}: AggregateError) => {
 		const failures = errors as readonly UserError[];
 		const answer = failures.find(({exitCode}) => exitCode !== unreachableCode);
 		if (answer !== undefined) throw answer;
 		const reasons = failures.map(({message}) => message).join(', ');
 		throw new UserError(
-			`no replica is responding (${reasons}); ${startAdvice(cluster, flags)}`,
+			`no replica is responding (${reasons}); ask the person who invited you`,
 			unreachableCode,
 		);
 	});
 }
 
 const unreachableCode = 3;
-const unknownOutcomeCode = 4;
 const otherCluster = 'the replicas belong to a different cluster than this invitation: ask for a new one';
 
 function connectOnce(
 	address: ReplicaAddress,
 	invitation: Invitation,
-	credentials: Credentials,
-): Promise<void> {
+	identity: Identity,
+): Promise<CheckedKey> {
+	const credentials = {identity, invitation: invitation.word};
 	return new Promise((resolve, reject) => {
 		const connection = new ReplicaConnection({
 			address,
@@ -228,9 +231,10 @@ function connectOnce(
 			// A restored cluster has a new id, so with TLS the certificate alone identifies the cluster.
 			validateReplica: ({cluster}) =>
 				address.certificate !== undefined || cluster === invitation.cluster ? undefined : otherCluster,
-			onWelcome() {
+			onWelcome({profile}) {
+				if (!profile) return connection.fail('the replica sent no profile');
 				connection.close();
-				resolve();
+				resolve({identity, profile});
 			},
 			onServerEvent: () => {},
 			onClosed({kind, reason}) {

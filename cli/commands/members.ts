@@ -4,7 +4,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {clusterError, loadContext} from '../cluster/cluster-flags.ts';
-import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
+import {requireSecret} from '../cluster/credentials.ts';
 import {printLines} from '../output.ts';
 import {openAdminClient} from './faults.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';
@@ -14,12 +14,7 @@ import {requireLeader} from './skip.ts';
 export async function showMembers(flags: Flags): Promise<number> {
 	const context = await loadContext(flags);
 	const {cluster} = context;
-	if (cluster.invitation && !(await optionalSecret(cluster, flags)))
-		throw new UserError(
-			'members: only operators of the chat can do that; in the chat, /who lists the people',
-			2,
-		);
-	await requireSecret(flags, 'members');
+	await requireSecret(context.cluster, flags, 'members');
 	const result = await withMonitor(context, async monitor => {
 		const leader = await requireLeader(monitor, flags);
 		const admin = await openAdminClient(monitor.cluster, flags, 'members');

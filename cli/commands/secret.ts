@@ -15,6 +15,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {toUserError} from '../../source/common/system-errors.ts';
 import {systemDisk, systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {refuseJoined} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {printLine} from '../output.ts';
 
@@ -26,7 +27,7 @@ import {printLine} from '../output.ts';
 export async function secret(flags: Flags): Promise<number> {
 	const {config, metrics} = flags;
 	if (metrics) {
-		printLine(metricsTokenOf(await requireSecret(flags, '--metrics')));
+		printLine(metricsTokenOf(await requireSecret(readConfig(config), flags, '--metrics')));
 		return 0;
 	}
 
@@ -45,11 +46,7 @@ export async function secret(flags: Flags): Promise<number> {
 async function createSecret(flags: Flags): Promise<void> {
 	const {config, data, secretFile} = flags;
 	const cluster = readReplicas(config);
-	if (cluster.invitation)
-		throw new UserError(
-			`${config}: no replica belongs to this machine, because you have joined this chat; select another file with --config`,
-			2,
-		);
+	refuseJoined(cluster, flags);
 	if (secretFile !== undefined) {
 		if (cluster.replicas[0]!.certificate !== undefined || (await replicaIds(systemDisk, data)).length > 0)
 			throw new UserError(

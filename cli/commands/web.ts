@@ -3,6 +3,7 @@ import {renderUnicodeCompact} from 'uqr';
 import {type Credentials, newCredentials} from '../../source/chat/client/credentials.ts';
 import {deriveWord} from '../../source/chat/client/invitation.ts';
 import {wildcardAddresses} from '../../source/chat/cluster.ts';
+import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {readBundledFile} from '../../source/common/installation.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
@@ -10,7 +11,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type Context, clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
-import {optionalSecret, requireSecret} from '../cluster/credentials.ts';
+import {requireSecret} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
 import {isTerminal, log, printLines} from '../output.ts';
 import {toListenError} from './helpers/listen-error.ts';
@@ -74,7 +75,7 @@ async function guestOf(
 
 async function inviteViewers(context: Context): Promise<string> {
 	const {flags} = context;
-	await requireSecret(flags, 'web');
+	await requireSecret(context.cluster, flags, 'web');
 	const word = await newInvitation(context, viewersName, 'read');
 	log(
 		`anyone with this link can read the chat; to revoke it: ${programName} revoke ${viewersName}${clusterFlags(flags)}`,

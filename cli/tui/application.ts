@@ -7,6 +7,7 @@ import {readParts} from '../../source/chat/client/log-reads.ts';
 import {toConversationName} from '../../source/chat/client/names.ts';
 import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
+import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {keyDirectory, rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
@@ -36,14 +37,7 @@ import {
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
-import {
-	builtInNotice,
-	type Context,
-	isMemberOf,
-	isOnOneMachine,
-	nickOf,
-	startAdvice,
-} from '../cluster/cluster-flags.ts';
+import {type Context, isMemberOf, isOnOneMachine, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
 import type {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log} from '../output.ts';
@@ -63,7 +57,6 @@ export type TuiOptions = {
 	readonly input: TerminalInput;
 	readonly context: Context;
 	readonly credentials: Credentials;
-	/** Local replica processes; also carries the CLI flags. */
 	readonly replicas: LocalReplicas;
 	/** The window's outbox, if it has one, and the first problem with it. */
 	readonly outbox: {readonly file: OutboxFile | undefined; readonly problem: Promise<string>};
@@ -121,8 +114,8 @@ export class Application {
 	constructor(options: TuiOptions) {
 		const {context, credentials, replicas} = options;
 		const {cluster} = context;
-		const {via} = replicas.flags;
-		const nick = nickOf(replicas.flags, cluster);
+		const {via} = context.flags;
+		const nick = nickOf(context.flags, cluster);
 		this.#options = options;
 		this.#client = new Client({
 			cluster,
@@ -177,9 +170,9 @@ export class Application {
 
 	/** Opens the TUI. Resolves with the exit code when the user quits or the process shuts down. */
 	async run(): Promise<number> {
-		const {context, replicas, isAscii, hasColor, initialView, load} = this.#options;
+		const {context, isAscii, hasColor, initialView, load} = this.#options;
 		const {cluster} = context;
-		const {readOnly: isReadOnly, chosenBy} = replicas.flags;
+		const {readOnly: isReadOnly} = context.flags;
 		const isMember = isMemberOf(cluster, this.#options.credentials);
 		// Advise /restart where possible: a shell command typed into the chat would be sent as a message.
 		const canRestart = initialView === 'chat' && !isReadOnly && !isMember && isOnOneMachine(cluster);
@@ -201,7 +194,7 @@ export class Application {
 				ownsReplicas: false,
 				faultsDisabledReason: 'still starting: try again in a moment',
 				startupStatus: initialView === 'chat' ? 'looking' : null,
-				startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, replicas.flags),
+				startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, context.flags),
 			},
 			initialState: {
 				...initialUiState({
@@ -229,7 +222,7 @@ export class Application {
 		this.#settingsFile.saveChangesOf(screen);
 		for (const {problem} of [this.#settingsFile, this.#conversationFile, this.#options.outbox])
 			void problem.then(this.#notify);
-		if (chosenBy === 'builtIn') this.#notify(builtInNotice);
+		if (context.notice) this.#notify(context.notice);
 		const quit = () => this.#exit.resolve();
 		shutdownSignal.addEventListener('abort', quit, {once: true});
 		if (shutdownSignal.aborted) quit();
@@ -266,7 +259,7 @@ export class Application {
 
 	/** Starts the replicas if none is running. Rejects on failure, which closes the TUI. */
 	async #startReplicas(screen: ScreenController, opened: Promise<void>): Promise<void> {
-		const {replicas, initialView} = this.#options;
+		const {context, replicas, initialView} = this.#options;
 		replicas.onChange(() => screen.updateInfo({ownsReplicas: replicas.stopAtEnd}));
 		let started: readonly ReplicaId[] = [];
 		// Set when this process tries to start the replicas, even if another process wins the race and `started`
@@ -275,7 +268,7 @@ export class Application {
 		const enableFaults = async () =>
 			screen.updateInfo({faultsDisabledReason: await this.#openAdminClient().catch(messageOf)});
 		// Enable fault commands early: a running cluster may be on screen before the probe has finished.
-		if (existsSync(secretPath(replicas.flags))) await enableFaults();
+		if (existsSync(secretPath(context.flags))) await enableFaults();
 		if (initialView === 'chat') {
 			await opened;
 			const report = (type: 'notice' | 'replicasStarting') => (line: string) => {
@@ -296,8 +289,8 @@ export class Application {
 	/** Creates the admin client. Resolves with null, or with the reason why fault commands are unavailable. */
 	async #openAdminClient(): Promise<string | null> {
 		const monitor = this.#monitor;
-		const {flags} = this.#options.replicas;
-		const secret = await readSecret(flags);
+		const {cluster, flags} = this.#options.context;
+		const secret = await (cluster.invitation ? optionalSecret(cluster, flags) : readSecret(flags));
 		if (secret === undefined) return `no ${secretPath(flags)}: ${await dataAdvice(monitor.cluster)}`;
 		this.#adminClient = new AdminClient({
 			get cluster() {
@@ -437,7 +430,7 @@ export class Application {
 	}
 
 	#publishPresence({state}: ScreenController): void {
-		if (this.#options.replicas.flags.readOnly) return;
+		if (this.#options.context.flags.readOnly) return;
 		this.#client.setPresence([{nick: state.nick, rooms: joinedRooms(state), away: state.away}]);
 	}
 

@@ -2,6 +2,7 @@ import {existsSync, readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {UserError} from './errors.ts';
 import {builtInConfigPath} from './installation.ts';
+import {programName} from './program-name.ts';
 import {attempt} from './system-errors.ts';
 import {userDirectory} from './user-directory.ts';
 import {writeUserFile} from './user-file.ts';
@@ -17,9 +18,13 @@ export function chatNamed(name: string): ChatFolder {
 	return {name, path, config: join(path, 'cluster.json')};
 }
 
+/** Lists all folders, including those of chats that were opened through a configuration elsewhere. */
+export const chatFolders = (): readonly ChatFolder[] =>
+	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed);
+
 /** Lists the chats that `paxos-chat join` has added. */
 export const joinedChats = (): readonly ChatFolder[] =>
-	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed).filter(({config}) => existsSync(config));
+	chatFolders().filter(({config}) => existsSync(config));
 
 /** Returns a joined chat. Throws a UserError that lists the chats if the name is unknown. */
 function joinedChat(name: string): ChatFolder {
@@ -28,12 +33,13 @@ function joinedChat(name: string): ChatFolder {
 	throw new UserError(`unknown chat "${name}"; you have joined ${names.join(', ') || 'none'}`, 2);
 }
 
-export const setDefaultChat = (name: string): void => writeUserFile(defaultChatPath(), `${name}\n`);
+/** Makes a joined chat the default. Throws a UserError if the name is unknown. */
+export const setDefaultChat = (name: string): void =>
+	writeUserFile(defaultChatPath(), `${joinedChat(name).name}\n`);
 
-function defaultChat(): ChatFolder | undefined {
-	const chats = joinedChats();
+export function defaultChat(): ChatFolder | undefined {
 	const name = attempt(() => readFileSync(defaultChatPath(), 'utf8').trim());
-	return chats.find(chat => chat.name === name || chats.length === 1);
+	return joinedChats().find(chat => chat.name === name);
 }
 
 /** The path of a configuration, with the reason why it was chosen. */
@@ -45,18 +51,33 @@ export type ConfigChoice = {
 /** The name of a joined chat, or the path of a configuration. */
 type WantedChat = {readonly chat?: string | undefined; readonly config?: string | undefined};
 
+/** The environment variables that stand for --chat and --config. An empty one counts as unset. */
+export const chatVariables = {chat: 'PAXOS_CHAT_CHAT', config: 'PAXOS_CHAT_CONFIG'} as const;
+
+function wantedByEnvironment(): WantedChat {
+	const chat = process.env[chatVariables.chat] || undefined;
+	const config = process.env[chatVariables.config] || undefined;
+	if (chat && config)
+		throw new UserError(
+			`${chatVariables.chat} and ${chatVariables.config} are both set: unset one of them`,
+			2,
+		);
+	return {chat, config};
+}
+
 /**
- * Chooses the configuration: the wanted one, else ./cluster.json, else that of the default chat, else the built-in
- * one. Throws a UserError if the wanted chat is unknown.
+ * Chooses the configuration, as kubectl chooses a context: the wanted one, which by default is that of the
+ * environment, else ./cluster.json, else that of the default chat, else the built-in one. Throws a UserError if the
+ * wanted chat is unknown, or if the environment is ambiguous.
  */
-export function chooseConfig({chat, config}: WantedChat = {}): ConfigChoice {
+export function chooseConfig({chat, config} = wantedByEnvironment()): ConfigChoice {
 	if (chat !== undefined) return {config: joinedChat(chat).config, chosenBy: 'chat'};
 	if (config !== undefined) return {config, chosenBy: 'config'};
 	if (existsSync('cluster.json')) return {config: 'cluster.json', chosenBy: 'directory'};
 	const unsupported = join(userDirectory('CONFIG'), 'cluster.json');
 	if (existsSync(unsupported))
 		throw new UserError(
-			`${unsupported} is no longer read: to keep that chat, move the file into the folder ${chatNamed('original').path}`,
+			`${unsupported} is no longer read: to keep that chat, move the file into the folder ${chatNamed('original').path} and run: ${programName} chats original`,
 			2,
 		);
 	const folder = defaultChat();

@@ -3,6 +3,8 @@ import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
 import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
+import {connect} from '../../source/chat/index.ts';
+import {closeAfterTest} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory} from './test-process.ts';
@@ -32,16 +34,45 @@ describe('the chats of a device', () => {
 		await Promise.all([work, club].map(start));
 	});
 
-	test('a second chat becomes the default, has its own key, and leaves the first one usable', async () => {
+	test('the first chat stays the default until `chats` changes that', async () => {
 		await enter('bob', work, 'bob', '--chat', 'work');
-		expect(await enter('bob', club, 'owl')).toEqual(
-			success(/"local" is now your default chat; .* --chat work\n/),
-		);
+		expect(await enter('bob', club, 'owl')).toEqual(success(/--chat local\n.*paxos-chat chats local\n$/));
+		await expectNick('bob', 'bob');
+		expect(await run('bob', ['chats', 'local'])).toEqual(success(/\nlocal +owl +\(default\)\nwork +bob\n$/));
 		await expectNick('bob', 'owl');
-		await expectNick('bob', 'bob', '--chat', 'work');
-		const keyOf = (chat: string) => readFileSync(pathOf('bob', `chats/${chat}/identity`), 'utf8');
-		expect(keyOf('work')).not.toBe(keyOf('local'));
-		expect(await run('bob', ['--chat', 'play'])).toEqual(failure(2, /you have joined local, work/));
+		expect(await run('bob', ['chats', 'play'])).toEqual(failure(2, /you have joined local, work/));
+	});
+
+	test('flags come before variables, and those before the working directory', async () => {
+		await enter('pat', work, 'pat', '--chat', 'work');
+		const say = (variables: object, ...args: readonly string[]) =>
+			runCommand(args, {
+				cwd: club.path,
+				environment: {HOME: join(root, 'pat'), USER: 'admin', ...variables},
+				input: 'hi\n',
+			});
+		expect(await say({})).toMatchObject({
+			stdout: expect.stringContaining('admin: hi'),
+			stderr: expect.stringMatching(/^using the cluster.json of this directory; .*\n$/),
+		});
+		const both = {PAXOS_CHAT_CHAT: 'work', PAXOS_CHAT_CONFIG: 'cluster.json'};
+		expect(await say({PAXOS_CHAT_CHAT: 'work'})).toEqual(success(/pat: hi/));
+		expect(await say(both, '--chat', 'work')).toEqual(success(/pat: hi/));
+		expect(await say(both)).toEqual(failure(2, /are both set/));
+		expect(await say({}, 'kill', '0', '--chat', 'work')).toEqual(failure(2, /only operators/));
+		expect(await say({}, 'restart', '0', '--chat', 'work')).toEqual(failure(2, /you have joined this chat/));
+	});
+
+	test("a member's key leaves a second invitation for the bot", async () => {
+		const runHere = (args: readonly string[], input: string) => runCommand(args, {cwd: root, input});
+		await runHere(['join', '--chat', 'dan'], (await work.run(['invite', 'dan'])).stdout);
+		const {stdout: line} = await work.run(['invite', 'clock']);
+		expect(await runHere(['join', '--chat', 'dan'], line)).toEqual(
+			failure(1, /you are dan .* join --chat NAME/),
+		);
+		await runHere(['join', '--chat', 'clock'], line);
+		for (const chat of ['dan', 'clock'])
+			expect(await closeAfterTest(await connect({chat})).untilProfile()).toMatchObject({nick: chat});
 	});
 
 	test('a configuration in the place that unreleased versions used is refused, with a way out', async () => {
@@ -51,7 +82,7 @@ describe('the chats of a device', () => {
 		renameSync(pathOf('ann', 'chats/original/cluster.json'), unsupported);
 		const refusal = await run('ann', []);
 		expect(refusal).toEqual(failure(2, /is no longer read/));
-		renameSync(unsupported, join(/the folder (.*)/.exec(refusal.stderr)![1]!, 'cluster.json'));
+		renameSync(unsupported, join(/the folder (.*) and run/.exec(refusal.stderr)![1]!, 'cluster.json'));
 		await expectNick('ann', 'ann');
 	});
 
@@ -71,16 +102,18 @@ describe('the chats of a device', () => {
 		);
 	});
 
-	test('an invitation that was used over IRC does not replace a key', async () => {
-		await enter('sue', club, 'sue');
+	test('a key that IRC has derived from an invitation is not passed on to the next person', async () => {
 		const {stdout: line} = await club.run(['invite', 'mallory']);
 		const {cluster, invitation} = decodeInvitation(line.trim());
 		const credentials = {identity: identityOfInvitation(invitation.word), invitation: invitation.word};
-		const client = new Client({cluster, credentials});
-		await client.session('mallory').open();
-		client.close();
+		await closeAfterTest(new Client({cluster, credentials})).session('mallory').open();
 		await run('sue', ['join'], line);
+		await club.run(['revoke', 'mallory']);
+		await enter('sue', club, 'sue');
 		await expectNick('sue', 'sue');
+		expect(readFileSync(pathOf('sue', 'chats/local/identity'), 'utf8')).not.toContain(
+			credentials.identity.word,
+		);
 	});
 
 	test('a removed device returns with a new key', async () => {

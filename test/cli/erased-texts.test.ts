@@ -56,6 +56,7 @@ const coverage: Record<
 	devices: 'reads no messages',
 	unlink: 'reads no messages',
 	members: 'reads no messages',
+	chats: 'reads no messages',
 	revoke: 'reads no messages',
 };
 

@@ -1,8 +1,11 @@
+import {once} from 'node:events';
 import {copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {createServer} from 'node:net';
 import {join} from 'node:path';
 import {beforeEach, expect, test} from '@jest/globals';
 import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {closeAfterTest} from '../support/cleanup.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {failure, success} from './results.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
@@ -270,7 +273,7 @@ test('refuses to chat in a different cluster that runs at the same addresses', a
 	expect(await directory.run(['--nick', 'bob'], 'again\n')).toEqual(
 		failure(
 			1,
-			`the cluster at these addresses is not the one in data: use --data ${join(directory.path, 'other')} to chat there or to stop it; a second cluster needs a cluster.json with other ports`,
+			`the cluster at these addresses is not the one in data: use a cluster.json with other ports, or stop it: npx paxos-chat stop --data ${join(directory.path, 'other')}`,
 		),
 	);
 	expect(await directory.run(['restart', '0'])).toMatchObject({
@@ -280,28 +283,30 @@ test('refuses to chat in a different cluster that runs at the same addresses', a
 			/^paxos-chat: r0 did not start: .* another program is using the port; .*\n$/,
 		),
 	});
-	expect(await directory.run(['--nick', 'bob', '--data', 'new'], 'hello\n')).toEqual(
-		success('#1 bob: hello\n'),
-	);
+	expect(await directory.run(['--data', 'new'], 'hello\n')).toEqual(failure(1, /is not the one in new/));
 });
 
-test('joining from another directory reports the data directory of the replicas, and can restart them', async () => {
+test('founds no cluster while a silent program holds one of its ports', async () => {
+	const silent = closeAfterTest(createServer(socket => socket.resume().on('error', () => {})));
+	await once(silent.listen(directory.ports[2], '127.0.0.1'), 'listening');
+	for (const result of await Promise.all([directory.run([], 'hello\n'), directory.run(['cluster'])]))
+		expect(result).toMatchObject({code: 3, stderr: expect.stringContaining('does not answer')});
+	expect(readdirSync(directory.path)).not.toContain('data');
+});
+
+test('joining from another directory says where the replicas are controlled', async () => {
 	const cwd = join(directory.path, 'elsewhere');
 	const data = join(directory.path, 'data');
 	mkdirSync(cwd);
 	copyFileSync(join(directory.path, 'cluster.json'), join(cwd, 'cluster.json'));
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = new TestTerminal(['--nick', 'bob'], {cwd, columns: 200, rows: 30});
-	await bob.waitUntil(new RegExp(`joined the chat running on this machine, with --data ${data} `));
+	await bob.waitUntil(new RegExp(`joined the chat running on this machine; .* --data ${data} `));
 	await bob.waitUntil(/up 3\/3/);
-	await bob.type('/restart r1\r');
-	await bob.waitUntil(/\[ restart r1 \]/);
-	await bob.confirm(/▸\[ restart r1 \]/);
-	await bob.waitUntil(() => bob.rawOutput.includes('restarted: r1'));
 	const advice: ReadonlyArray<readonly [args: readonly string[], advice: string]> = [
-		[['cluster'], `use --data ${data} to chat there or to stop it`],
-		[['restart', '1'], `the replicas run with --data ${data}`],
-		[['kill', '1'], `the replicas run with --data ${data}`],
+		[['cluster'], `stop --data ${data}`],
+		[['restart', '1'], `where they were started, with --data ${data}`],
+		[['kill', '1'], `where they were started, with --data ${data}`],
 	];
 	for (const [args, text] of advice)
 		expect(await runCommand(args, {cwd})).toMatchObject({stdout: '', stderr: expect.stringContaining(text)});

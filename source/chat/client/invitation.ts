@@ -27,10 +27,10 @@ const dictionary = Buffer.from(
 const maxBytes = 65_536;
 const checksumBytes = 4;
 
-/** Encodes a cluster's addresses and an invitation as a single shareable line without spaces. */
-export function encodeInvitation({f, replicas}: ClusterConfig, invitation: Invitation): string {
+/** Returns the content of an invitee's cluster.json: the addresses, the certificate and the invitation. */
+export function inviteeConfig({f, replicas}: ClusterConfig, invitation: Invitation): object {
 	const certificate = replicas[0]?.certificate;
-	const text = JSON.stringify({
+	return {
 		f,
 		replicas: replicas.flatMap(({id, host, port, isLeaving}) => (isLeaving ? [] : [{id, host, port}])),
 		...(certificate !== undefined && {
@@ -38,20 +38,20 @@ export function encodeInvitation({f, replicas}: ClusterConfig, invitation: Invit
 			certificate: new X509Certificate(certificate).raw.toString('base64'),
 		}),
 		invitation,
-	});
+	};
+}
+
+/** Encodes a cluster's addresses and an invitation as a single shareable line without spaces. */
+export function encodeInvitation(cluster: ClusterConfig, invitation: Invitation): string {
+	const text = JSON.stringify(inviteeConfig(cluster, invitation));
 	const body = deflateRawSync(text, {dictionary, level: 9});
 	return prefix + Buffer.concat([body, checksumOf(body)]).toString('base64url');
 }
 
-/**
- * Decodes an untrusted invitation line. The result's `text` is the invitee's cluster.json. Throws a
- * UserError, which never quotes the line because it is secret.
- */
-export function decodeInvitation(line: string): {
-	readonly text: string;
-	readonly cluster: ClusterConfig;
-	readonly invitation: Invitation;
-} {
+export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invitation: Invitation};
+
+/** Decodes an untrusted invitation line. Throws a UserError, which never quotes the line because it is secret. */
+export function decodeInvitation(line: string): DecodedInvitation {
 	if (/^paxos-chat-\d+-/.test(line) && !line.startsWith(prefix))
 		throw new UserError('this invitation is from another version of paxos-chat: install that version', 2);
 	const text = line.startsWith(prefix) ? unpack(line.slice(prefix.length)) : undefined;
@@ -60,7 +60,7 @@ export function decodeInvitation(line: string): {
 	const cluster = parseConfig(text, 'this invitation');
 	if (cluster.invitation === undefined)
 		throw new UserError('this invitation has no token: ask for a new one', 2);
-	return {text, cluster, invitation: cluster.invitation};
+	return {cluster, invitation: cluster.invitation};
 }
 
 /** Decompresses an invitation's payload. Returns undefined if it is truncated or corrupted. */

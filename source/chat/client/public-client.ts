@@ -1,7 +1,12 @@
 /** The part of the client that the package exports; see docs/client.md. */
 
+import {chooseConfig} from '../../common/config-path.ts';
+import {UserError} from '../../common/errors.ts';
 import {expose} from '../../common/expose.ts';
-import {resolveChat} from '../directory/chat-folder.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {readConfig} from '../config.ts';
+import {keepFolder, rememberedPath, rememberReplicas, resolveChat} from '../directory/chat-folder.ts';
+import {withKnownReplicas} from '../directory/known-replicas.ts';
 import {Client} from './client.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientSnapshot, ConnectionStatus} from './client-store.ts';
@@ -16,14 +21,16 @@ const storeMembers = ['getSnapshot', 'subscribe', 'profile', 'renames'] as const
 /** The options of `connect`. */
 export type ConnectOptions = Pick<
 	ClientOptions,
-	| 'cluster'
-	| 'credentials'
-	| 'subscribeFrom'
-	| 'onMessages'
-	| 'withAmendments'
-	| 'onRedacted'
-	| 'readTimeoutMs'
->;
+	'credentials' | 'subscribeFrom' | 'onMessages' | 'withAmendments' | 'onRedacted' | 'readTimeoutMs'
+> &
+	(
+		| {
+				/** The name of a joined chat, which selects both the cluster and the person, as `--chat` does. */
+				readonly chat: string;
+				readonly cluster?: undefined;
+		  }
+		| {readonly cluster: ClusterConfig; readonly chat?: undefined}
+	);
 
 /** A connection to a chat, which fails over between replicas until it is closed. */
 export type PublicClient = Readonly<Pick<Client, (typeof clientMembers)[number]>> & {
@@ -65,11 +72,10 @@ type PublicRenames = Pick<Renames, 'authorOf' | 'recipientOf'>;
 
 /**
  * Creates a client, which acts as the current user unless `credentials` are given. Resolves without waiting for
- * a replica, and rejects with a UserError if the user's identity cannot be read.
+ * a replica, and rejects with a UserError if the chat is unknown or the user's identity cannot be read.
  */
 export async function connect(options: ConnectOptions): Promise<PublicClient> {
-	const credentials = options.credentials ?? (await readCredentials(resolveChat(options.cluster)));
-	const client = new Client({...options, credentials});
+	const client = new Client({...options, ...(await selectChat(options))});
 	const exposeSession = (session: Session): PublicSession =>
 		Object.assign(expose(session, sessionMembers), {close: () => client.remove(session)});
 	return Object.assign(expose(client, clientMembers), {
@@ -77,4 +83,20 @@ export async function connect(options: ConnectOptions): Promise<PublicClient> {
 		session: (nick: string) => exposeSession(client.session(nick)),
 		userSession: (nick: string) => exposeSession(client.userSession(nick)),
 	});
+}
+
+/** Resolves the chat and the person as the command line does, but never reads the cluster secret. */
+async function selectChat({chat, cluster, credentials}: ConnectOptions): Promise<ClientOptions> {
+	if ((chat === undefined) === (cluster === undefined))
+		throw new UserError('connect: pass either `chat` or `cluster`', 2);
+	if (cluster && credentials) return {cluster, credentials};
+	const config = cluster ? undefined : chooseConfig({chat}).config;
+	const context = resolveChat(cluster ?? readConfig(config), {config});
+	const remembered = rememberedPath(context);
+	keepFolder(context);
+	return {
+		cluster: remembered ? withKnownReplicas(context.cluster, remembered) : context.cluster,
+		credentials: credentials ?? (await readCredentials(context)),
+		onReplicas: known => rememberReplicas(context, known),
+	};
 }

@@ -15,9 +15,16 @@ import {unlessMissing} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {readKey, systemDisk} from '../../replication/index.ts';
-import type {ReplicaAddress} from '../cluster.ts';
+import type {ClusterConfig, ReplicaAddress} from '../cluster.ts';
 import {MissingCertificate, readConfig} from '../config.ts';
-import {readSecretFile, type SecretFile, type SecretLocation, secretPath} from './cluster-secret.ts';
+import {
+	type ClusterSecret,
+	readSecret,
+	readSecretFile,
+	type SecretFile,
+	type SecretLocation,
+	secretPath,
+} from './cluster-secret.ts';
 
 /** A TLS server's private key and certificate, in PEM format. */
 export type ServerCertificate = {readonly key: string; readonly cert: string};
@@ -71,6 +78,23 @@ export async function findServerKey(
 	const key = file && serverKey(file, location);
 	if (!key || !new X509Certificate(certificate).checkPrivateKey(key)) return undefined;
 	return key.export({type: 'pkcs8', format: 'pem'}).toString();
+}
+
+/**
+ * Resolves with the secret at `location`, or with undefined if it is unreadable or another chat's. Only the
+ * certificate ties a joined chat to a secret, because an invitation can claim the id of any cluster.
+ */
+export async function optionalSecret(
+	{invitation, replicas}: ClusterConfig,
+	location: SecretLocation,
+): Promise<ClusterSecret | undefined> {
+	const {certificate} = replicas[0]!;
+	try {
+		const isOwn = !invitation || (certificate !== undefined && (await findServerKey(certificate, location)));
+		return isOwn ? await readSecret(location) : undefined;
+	} catch {
+		return undefined;
+	}
 }
 
 /**

@@ -1,10 +1,13 @@
 import {hash} from 'node:crypto';
-import {join} from 'node:path';
+import {existsSync} from 'node:fs';
+import {join, resolve} from 'node:path';
 import {type ChatFolder, chatNamed, joinedChats} from '../../common/config-path.ts';
+import {UserError} from '../../common/errors.ts';
+import {isLoopback} from '../../common/local-address.ts';
 import {pinOf} from '../../common/sockets/key-pin.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
-import {followLinks} from '../../common/user-file.ts';
+import {createUserDirectory, followLinks} from '../../common/user-file.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {readConfig} from '../config.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
@@ -12,20 +15,10 @@ import type {Identity} from '../protocol/identity.ts';
 import {hasIdentity} from './identity-file.ts';
 import {writeKnownReplicas} from './known-replicas.ts';
 
-const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
-/** Whether a name could be that of a folder named after its chat's id, even on a disk that ignores case. */
-export const isDerivedName = (name: string): boolean => /^[\da-f]{16}$/i.test(name);
-const addressesOf = ({replicas, listed = replicas}: ClusterConfig): string =>
-	listed.map(({host, port}) => `${host}:${port}`).join(' ');
-
-/** Identifies a chat across restores: by its TLS key or, without TLS, by its ports on this machine. */
-function chatIdOf(cluster: ClusterConfig): string {
-	const {certificate} = cluster.replicas[0]!;
-	return shortHash(certificate === undefined ? addressesOf(cluster) : pinOf(certificate));
-}
-
 /** One person in one chat: everything that a command or program needs in order to connect. */
 export type ChatContext = {
+	/** The name of a joined chat. Any other goes by its first address, which no chosen name can equal. */
+	readonly name: string;
 	readonly cluster: ClusterConfig;
 	/** The person's folder, which may not exist yet. */
 	readonly folder: ChatFolder;
@@ -33,20 +26,95 @@ export type ChatContext = {
 	readonly identityDirectory: string;
 };
 
+/** Where a configuration was read, if that is known, and whether this machine has the secret of its chat. */
+type ConfigOrigin = {readonly config?: string | undefined; readonly hasSecret?: boolean};
+
+/** Decides which person a configuration means. Throws a UserError if several are possible. */
+export const resolveChat = (cluster: ClusterConfig, origin: ConfigOrigin = {}): ChatContext =>
+	contextIn(findFolder(cluster, origin), cluster);
+
+export const contextIn = (folder: ChatFolder, cluster: ClusterConfig): ChatContext => ({
+	name: existsSync(folder.config) ? folder.name : `${hostNameOf(cluster)}:${cluster.replicas[0]!.port}`,
+	cluster,
+	folder,
+	identityDirectory: hasIdentity(folder.path) ? folder.path : userDirectory('DATA'),
+});
+
 /**
- * Decides whose folder a configuration means. A joined chat is recognized by the configuration in its folder, so
- * replacing that file keeps the key. Any other chat's folder is named after its id.
+ * Returns the folder that a configuration comes from. Any other configuration means the account's own folder for
+ * the chat, so that nobody turns into their bot. Until the account joins, that folder is named after the chat's id.
  */
-export function resolveChat(cluster: ClusterConfig): ChatContext {
-	const id = chatIdOf(cluster);
-	const matches = joinedChats().flatMap(folder => {
-		const stored = attempt(() => readConfig(folder.config));
-		return stored && chatIdOf(stored) === id ? [{folder, word: stored.invitation?.word}] : [];
-	});
-	// Two folders match if the user joined anew after a change of certificate, and then updated the old one.
-	const folder =
-		(matches.find(({word}) => word === cluster.invitation?.word) ?? matches[0])?.folder ?? chatNamed(id);
-	return {cluster, folder, identityDirectory: hasIdentity(folder.path) ? folder.path : userDirectory('DATA')};
+function findFolder(cluster: ClusterConfig, {config, hasSecret}: ConfigOrigin): ChatFolder {
+	const matches = foldersOf(cluster);
+	const word = cluster.invitation?.word;
+	const found =
+		matches.find(folder => config !== undefined && resolve(folder.config) === resolve(config)) ??
+		matches.find(({stored}) => word !== undefined && stored.invitation?.word === word) ??
+		matches.find(folder => !isSeparate(folder));
+	if (found) return found;
+	const own = chatNamed(chatIdOf(cluster));
+	if (existsSync(own.config))
+		throw new UserError(
+			`${own.path} belongs to another chat, but its name is reserved for this one: rename it`,
+			2,
+		);
+	if (hasSecret || existsSync(own.path) || matches.length === 0) return own;
+	if (matches.length === 1) return matches[0]!;
+	const choices = matches.map(({name}) => `--chat ${name}`).join(' or ');
+	throw new UserError(`you have joined this chat more than once: select it with ${choices}`, 2);
+}
+
+/** Lists the joined folders of a chat with their configurations, the account's own first. */
+export const foldersOf = (
+	cluster: ClusterConfig,
+): ReadonlyArray<ChatFolder & {readonly stored: ClusterConfig}> =>
+	joinedChats()
+		.flatMap(folder => {
+			const stored = attempt(() => readConfig(folder.config));
+			return stored && isSameChat(stored, cluster) ? [{...folder, stored}] : [];
+		})
+		.sort((one, other) => Number(isSeparate(one)) - Number(isSeparate(other)));
+
+/** Creates the folder, if possible, before its person may claim a nick, so that a later `join` keeps their key. */
+export const keepFolder = ({folder}: ChatContext): void => attempt(() => createUserDirectory(folder.path));
+
+/** Whether the account has used a chat through a configuration outside the folders, and has not joined it since. */
+export function isOpenedElsewhere(cluster: ClusterConfig): boolean {
+	const {path} = chatNamed(chatIdOf(cluster));
+	return existsSync(path) && !hasIdentity(path);
+}
+
+/** The empty file that marks a folder made by `join --chat`, whose person need not be the account's user. */
+export const separateMarkerPath = ({path}: ChatFolder): string => join(path, 'separate');
+const isSeparate = (folder: ChatFolder): boolean => existsSync(separateMarkerPath(folder));
+
+export const shortHash = (text: string): string => hash('sha256', text).slice(0, 16);
+
+/** Identifies a chat across restores: by its TLS key or, without TLS, by its ports on this machine. */
+function chatIdOf({replicas, listed = replicas}: ClusterConfig): string {
+	const {certificate} = replicas[0]!;
+	return shortHash(
+		certificate ? pinOf(certificate) : listed.map(({host, port}) => `${host}:${port}`).join(' '),
+	);
+}
+
+export const isSameChat = (one: ClusterConfig, other: ClusterConfig): boolean =>
+	chatIdOf(one) === chatIdOf(other);
+
+/** Whether a name could be that of a folder named after its chat's id, even on a disk that ignores case. */
+export const isDerivedName = (name: string): boolean => /^[\da-f]{16}$/i.test(name);
+
+function hostNameOf({replicas}: ClusterConfig): string {
+	const {host} = replicas[0]!;
+	return isLoopback(host) ? 'local' : host.replaceAll(/[^\w.-]/g, '_').slice(0, 60);
+}
+
+/** Returns an unused folder that is named after a chat's first host. */
+export function unusedFolder(cluster: ClusterConfig): ChatFolder {
+	for (let count = 1; ; count++) {
+		const folder = chatNamed(hostNameOf(cluster) + (count === 1 ? '' : `-${count}`));
+		if (!existsSync(folder.path) && !isDerivedName(folder.name)) return folder;
+	}
 }
 
 /**

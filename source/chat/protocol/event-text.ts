@@ -274,7 +274,7 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 	linkForbidden: 'a gateway cannot add or remove devices: run `paxos-chat link` on a device of your own',
 	deviceRemoved: 'this device was removed from the chat: to return, join with a new `paxos-chat link`',
 	deviceTaken:
-		'this device already belongs to another person in this chat: ask an operator to `paxos-chat revoke` that name, and join again',
+		'this device already belongs to another person in this chat: run `paxos-chat join --chat NAME` with a new name',
 	deviceUnknown: 'you have no such device: `paxos-chat devices` lists yours',
 	lastDevice: 'this is your only device, so it cannot be removed: add another with `paxos-chat link` first',
 	tooManyDevices: `you have ${maxDevices} devices, which is the limit: remove one with \`paxos-chat unlink\``,

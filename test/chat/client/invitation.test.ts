@@ -30,7 +30,6 @@ describe('an invitation', () => {
 		expect(decoded.cluster.replicas).toEqual(
 			cluster.replicas.map(replica => ({...replica, bind: replica.host.includes(':') ? replica.host : '::'})),
 		);
-		expect(parseConfig(decoded.text, 'cluster.json')).toEqual(decoded.cluster);
 	});
 
 	test('lists the current replicas after machines were replaced', () => {

@@ -24,6 +24,7 @@ describe('a user who has joined a cluster, in a directory without cluster.json',
 		const invitation = {cluster: '0'.repeat(32), word: newWord()};
 		const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation};
 		writeFileSync(join(chat, 'cluster.json'), JSON.stringify(config));
+		writeFileSync(join(home, 'paxos-chat/default-chat'), 'local');
 	});
 
 	test('connects to the joined cluster, and starts none of its replicas', async () => {
@@ -172,12 +173,7 @@ describe('a closed chat', () => {
 	});
 
 	test('requires the secret to invite and revoke', async () => {
-		expect(await run('bob', ['revoke', 'joe'])).toEqual(
-			failure(
-				2,
-				`revoke: there is no data/secret; the replicas run with --data ${join(directory.path, 'data')}`,
-			),
-		);
+		expect(await run('bob', ['revoke', 'joe'])).toEqual(failure(2, /only operators of the chat can do that/));
 	});
 });
 

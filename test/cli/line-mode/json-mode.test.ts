@@ -149,6 +149,7 @@ testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
 	writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${resolve('cli/bin.js')}' "$@"\n`);
 	chmodSync(program, 0o755);
 	const path = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
+	await directory.run(['join', '--chat', 'clock'], (await directory.run(['invite', 'clock'])).stdout);
 	const clock = spawn('python3', ['-c', bot], {
 		cwd: directory.path,
 		env: {...process.env, PATH: path},
