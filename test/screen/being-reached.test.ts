@@ -133,6 +133,25 @@ describe('a mention', () => {
 	});
 });
 
+describe.each(['#main', '#ops'])('after a reconnect, a mention in %s', room => {
+	const seen = inRoom(room, 2, '@alice seen at the desk');
+	const urgent = inRoom('#dev', 4, '@alice urgent');
+	const onlyUrgent = [[{type: 'bell', message: urgent}], '(1) paxos-chat'];
+
+	test('that was answered on another device gives way to an unread one', () => {
+		const {state, effects} = receive(alice, [seen, inRoom(room, 3, 'answered', 'alice'), urgent]);
+		expect([effects, titleOf(state)]).toEqual(onlyUrgent);
+	});
+
+	test.each(['before', 'with'])('whose read mark arrives %s it gives way to an unread one', order => {
+		const client = {readMarks: [[room, 2]]} as const;
+		const before = order === 'before' ? receive(alice, [], client).state : alice;
+		const {state, effects} = receive(before, [seen, urgent], client);
+		expect([effects, titleOf(state)]).toEqual(onlyUrgent);
+		expect(state.conversations.map(({unreadCount}) => unreadCount)).toEqual([0, 0, 1]);
+	});
+});
+
 describe('a mention that arrives while the messages are covered', () => {
 	const logo = inRoom('#ops', 2, 'the new logo');
 	const before = applyEvents(alice, [news, focus(true)], inputOf([logo])).state;

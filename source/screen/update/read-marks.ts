@@ -5,6 +5,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser} from '../conversations.ts';
 import {joinedRooms, newConversation, type UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
+import {readPositionsOf} from './unread.ts';
 
 /**
  * Returns the last read position per conversation, and the rooms that the user is in. Messages that arrived
@@ -59,12 +60,7 @@ export function withReadElsewhere(before: UiState, input: ScreenInput): UiState 
 	const {messages, readMarks} = input.client;
 	if (readMarks === before.readMarks) return before;
 	const state = withRoomsOf(readMarks, before);
-	const marks = new Map<string, number>();
-	for (const [room, position] of readMarks) {
-		const name = state.renames.conversationOf(room);
-		marks.set(name, Math.max(position, marks.get(name) ?? 0));
-	}
-
+	const marks = readPositionsOf(state, input);
 	const conversations = state.conversations.map(each => {
 		const position = marks.get(each.name) ?? 0;
 		const mentions = each.mentions.filter(({since}) => since > position);

@@ -20,6 +20,30 @@ type Arrivals = {
 	readonly isWatching?: boolean;
 };
 
+/** Returns the position up to which the user's devices have reported each conversation as read. */
+export function readPositionsOf({renames}: UiState, {client}: ScreenInput): Map<string | null, number> {
+	const positions = new Map<string | null, number>();
+	for (const [room, position] of client.readMarks) {
+		const name = renames.conversationOf(room);
+		positions.set(name, Math.max(position, positions.get(name) ?? 0));
+	}
+
+	return positions;
+}
+
+/** Returns the arrivals from other people that the user has neither read nor answered in another client. */
+function unreadAmong({messages, edited = []}: Arrivals, state: UiState, input: ScreenInput): ChatMessage[] {
+	const positions = readPositionsOf(state, input);
+	const readUpTo = (message: ChatMessage) => positions.get(conversationOf(message, state)) ?? 0;
+	for (const message of messages)
+		if (isByUser(message, state, input) && message.client !== input.info.client)
+			positions.set(conversationOf(message, state), Math.max(message.position, readUpTo(message)));
+	return [
+		...edited.filter(each => each.lastEdit! > readUpTo(each)),
+		...messages.filter(each => each.position > readUpTo(each) && !isByUser(each, state, input)),
+	];
+}
+
 /**
  * Updates the unread counts of background conversations, and the unread mentions of all. A private message or
  * an explicit mention opens its conversation, and a message that the user sent from another client marks
@@ -27,6 +51,7 @@ type Arrivals = {
  */
 export function withUnread(state: UiState, {messages, edited = []}: Arrivals, input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
+	const unread = new Set(unreadAmong({messages, edited}, state, input));
 	const count = (message: ChatMessage, since: number): void => {
 		const name = conversationOf(message, state);
 		if (name === null || message.target?.isTopic || message.isDeleted) return;
@@ -37,7 +62,8 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 			if (name === state.conversation) open.set(name, {...before, mentions: []});
 			else if (message.position >= (before.firstUnread ?? 0))
 				open.set(name, {...before, unreadCount: 0, mentions: [], firstUnread: null, isJoined});
-		} else if (name !== state.conversation)
+		} else if (!unread.has(message)) open.set(name, before);
+		else if (name !== state.conversation)
 			open.set(name, withMention(withMessage(before, message, since), message, since, state));
 		else open.set(name, withMention(before, message, since, state));
 	};
@@ -110,20 +136,16 @@ export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: S
  */
 export function findNotification(
 	state: UiState,
-	{messages, edited = [], isWatching}: Arrivals,
+	arrivals: Arrivals,
 	input: ScreenInput,
 ): ChatMessage | undefined {
 	const levels = new Map<string | null, string>(
 		state.conversations.map(each => [each.name, notifyLevelOf(each.name, state)]),
 	);
-	if (isWatching) levels.delete(state.conversation);
+	if (arrivals.isWatching) levels.delete(state.conversation);
 	const levelOf = (message: ChatMessage) => levels.get(conversationOf(message, state)) ?? 'never';
-	const candidates = [...edited, ...messages].filter(
-		message =>
-			levelOf(message) !== 'never' &&
-			message.text !== '' &&
-			!message.target?.isTopic &&
-			!isByUser(message, state, input),
+	const candidates = unreadAmong(arrivals, state, input).filter(
+		message => levelOf(message) !== 'never' && message.text !== '' && !message.target?.isTopic,
 	);
 	return candidates.find(each => isForUser(each, state)) ?? candidates.find(each => levelOf(each) === 'all');
 }
