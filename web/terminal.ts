@@ -10,7 +10,7 @@ import {createElement, find} from './element.ts';
  * find.
  */
 const terminalShortcuts =
-	/^(?:ctrl\+(?:[cg]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
+	/^(?:ctrl\+(?:[cegy]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
 /** Browser key names that map to the TUI's by dropping the `Arrow` prefix and converting to lower case. */
 const namedKeys =

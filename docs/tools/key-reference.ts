@@ -9,6 +9,7 @@ import {overlayBindings} from '../../source/screen/update/overlay-keys.ts';
 const titles: Readonly<Record<KeyScope, string | null>> = {
 	line: 'Input line',
 	message: 'While a message is selected',
+	reaction: 'Choosing a reaction',
 	popup: null,
 	panes: 'Outside the chat',
 	monitor: 'Monitor',

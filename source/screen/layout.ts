@@ -143,5 +143,5 @@ export function overviewSizes({width, height}: Size, replicaCount: number, wants
 export function keyScopesOf({mode, view}: UiState): readonly KeyScope[] {
 	if (mode.type === 'normal') return showsChat(view) ? ['line', 'anywhere'] : [view, 'panes', 'anywhere'];
 	if (mode.type === 'popup') return ['popup', 'line', 'anywhere'];
-	return mode.type === 'message' ? ['message', 'anywhere'] : [mode.type];
+	return mode.type === 'message' ? [mode.isReacting ? 'reaction' : 'message', 'anywhere'] : [mode.type];
 }

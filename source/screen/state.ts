@@ -132,8 +132,8 @@ export type SearchState = {
 type Mode =
 	| {readonly type: 'normal'}
 	| (Completions & {readonly type: 'popup'; readonly index: number})
-	/** A message is selected. */
-	| {readonly type: 'message'; readonly position: number}
+	/** A message is selected. While `isReacting`, a digit chooses a reaction to it. */
+	| {readonly type: 'message'; readonly position: number; readonly isReacting?: true}
 	/** The command menu, or a search of the input history. */
 	| {readonly type: 'menu' | 'history'; readonly query: string; readonly index: number}
 	| DialogState

@@ -156,7 +156,7 @@ describe('the columns under time and nick', () => {
 test('quotes a code block without its fences', () => {
 	const reference = {kind: 'reply', position: 1, nick: 'bob'} as const;
 	const input = inputOf([{text: '```js\nlet a;\nlet b;\n```'}, {text: 'why?', target: {reference}}]);
-	const text = pictureOf(press(chat, 'shift+up up r', input).state, input);
+	const text = pictureOf(press(chat, 'shift+up up enter', input).state, input);
 	expect(text).toContain('↱ bob: let a; let b; ');
 	expect(text).toContain('replying to bob: let a; let b; ─');
 });

@@ -67,6 +67,7 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	anywhere: {...fullState, isMouseOn: true},
 	line: fullState,
 	message: {...fullState, mode: {type: 'message', position: 12}},
+	reaction: {...fullState, mode: {type: 'message', position: 12, isReacting: true}},
 	popup: stateAfter(uiStateOf(), "'/s'"),
 	panes: {...fullState, view: 'monitor'},
 	monitor: {...fullState, view: 'monitor'},

@@ -134,7 +134,7 @@ describe('the text of a message', () => {
 	});
 });
 
-test.each(['1', 'y', "' '", 'up e'])(
+test.each(['right 1', 'ctrl+y', 'alt+m', 'up ctrl+e'])(
 	'text arrives as typed after the action %s on a selected message',
 	keys => {
 		const {state} = press(start, `shift+up ${keys}`, input);

@@ -247,7 +247,7 @@ const bytes = weighted([5, oneOf(0)], [1, fc.integer({min: maxTextBytes, max: 3 
 const meanwhile = fc.array(incoming, {maxLength: 2});
 const start = weighted<string>(
 	[3, oneOf('')],
-	[3, oneOf('shift+up r', 'shift+up up r', "'/edit' enter")],
+	[3, oneOf('shift+up enter', 'shift+up up enter', "'/edit' enter")],
 	[3, oneOf("'/me '", "'/topic '", "'/msg carol '", "' /me '", "ctrl+g 'me '")],
 	[2, fc.tuple(oneOf('reply', 'edit'), position).map(([name, number]) => `'/${name} ${number} '`)],
 );
@@ -276,7 +276,7 @@ const scripts = fc
 
 /** Scripts that once leaked, or whose leak no other test would notice. */
 const counterexamples: ReadonlyArray<readonly Step[]> = [
-	['shift+up r', {type: 'paste', bytes: 2 * maxTextBytes}, 'enter'],
+	['shift+up enter', {type: 'paste', bytes: 2 * maxTextBytes}, 'enter'],
 	["'%' enter alt+1 up enter"],
 	["'%' enter alt+1 ctrl+r enter enter"],
 	["'%' ctrl+u alt+1 ctrl+y enter"],

@@ -53,9 +53,12 @@ const sayOf = (text: string, reference: object) => [{type: 'say', text, target: 
 describe('a selected message', () => {
 	test('shows only the actions that apply to it', () => {
 		const member = inputWith(messages, {isMember: true, isAscii: true});
-		expect(hintsAfter('shift+up up', member)).toMatch(/^r reply {2}e edit {2}d delete {2}1 \+1 {2}2 -1 /);
-		expect(hintsAfter('shift+up', member)).toMatch(/^r reply {2}1 \+1 /);
-		expect(hintsAfter('shift+up')).toMatch(/^r reply {2}d redact {2}1 👍 .* Esc back/);
+		expect(hintsAfter('shift+up up', member)).toMatch(
+			/^Enter reply {2}Ctrl\+E edit {2}Del delete {2}. react /,
+		);
+		expect(hintsAfter('shift+up', member)).toMatch(/^Enter reply {2}. react /);
+		expect(hintsAfter('shift+up right', member)).toMatch(/^1 \+1 {2}2 -1 .* Esc back/);
+		expect(hintsAfter('shift+up')).toMatch(/^Enter reply {2}Del redact {2}→ react {2}Esc back/);
 	});
 
 	test('with the maximum number of reactions offers only those that the user can take back', () => {
@@ -65,28 +68,41 @@ describe('a selected message', () => {
 				: ({position: 2 + index, nick: `p${index}`, emoji: '+1'} as const),
 		);
 		const screen = inputWith([chatMessageOf(1, {reactions})], {isMember: true, isAscii: true});
-		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}4 joy {2}Esc back/);
+		expect(hintsAfter('shift+up right', screen)).toMatch(/^4 joy {2}Esc back/);
 	});
 
 	test('with the maximum number of edits can still be deleted, but not edited', () => {
 		const editedTimes = (editCount: number) =>
 			inputWith([chatMessageOf(1, {nick: 'alice', lastEdit: 1 + editCount, editCount})], {isMember: true});
-		expect(hintsAfter('shift+up', editedTimes(49))).toMatch(/^r reply {2}e edit {2}d delete /);
-		expect(hintsAfter('shift+up', editedTimes(50))).toMatch(/^r reply {2}d delete /);
-		for (const script of ['shift+up e', "'/edit' enter", "'/edit 1 again' enter"]) {
+		expect(hintsAfter('shift+up', editedTimes(49))).toMatch(/^Enter reply {2}Ctrl\+E edit {2}Del delete /);
+		expect(hintsAfter('shift+up', editedTimes(50))).toMatch(/^Enter reply {2}Del delete /);
+		for (const script of ['shift+up ctrl+e', "'/edit' enter", "'/edit 1 again' enter"]) {
 			const result = press(start, script, editedTimes(50));
 			expect([sent(result), current(result.state).line.reference]).toEqual([[], null]);
 			expect(result.state.toast?.text).toMatch(/edited 50 times/);
 		}
 	});
 
+	test('takes no character for a shortcut', () => {
+		const {state} = press(start, 'shift+up up', input);
+		for (const text of ['everyone ok', 'done', 'really?', '10 is fine', 'yes', 'ok', ' indented']) {
+			const typed = press(state, `'${text}'`, input);
+			expect([typed.effects, current(typed.state).line]).toMatchObject([[], {text, reference: null}]);
+		}
+	});
+
+	test('is not edited by Esc and a letter, which a terminal may report as one key', () => {
+		const {state} = press(start, "shift+up up alt+e 'veryone'", input);
+		expect(current(state).line).toMatchObject({text: 'everyone', reference: null});
+	});
+
 	test('gets a reply that starts with the draft', () => {
-		const result = press(start, "'sure' shift+up r '!' enter", input);
+		const result = press(start, "'sure' shift+up enter '!' enter", input);
 		expect(sent(result)).toEqual(sayOf('sure!', {kind: 'reply', position: 3}));
 	});
 
 	test('is edited in the input line, and the draft is kept in the history', () => {
-		const {state} = press(start, "'draft' shift+up up e", input);
+		const {state} = press(start, "'draft' shift+up up ctrl+e", input);
 		expect(shownIn(state)).toMatchObject({line: {text: 'at nono'}, inputHistory: ['draft']});
 		const result = press(state, "backspace backspace 'on' enter", input);
 		expect(sent(result)).toEqual(sayOf('at noon', {kind: 'edit', position: 2}));
@@ -94,10 +110,10 @@ describe('a selected message', () => {
 	});
 
 	test('is named above the input line, and Esc cancels the edit or the reply', () => {
-		const editing = press(start, 'shift+up up e', input).state;
+		const editing = press(start, 'shift+up up ctrl+e', input).state;
 		expect(pictureOf(editing, input)).toMatch(/editing alice: at nono[\s\S]*Esc cancel/);
 		expect(current(press(editing, 'escape', input).state).line.text).toBe('');
-		const replying = press(start, "shift+up r 'fine'", input).state;
+		const replying = press(start, "shift+up enter 'fine'", input).state;
 		expect(pictureOf(replying, input)).toContain('replying to bob: ok');
 		expect(current(press(replying, 'escape', input).state).line.text).toBe('fine');
 	});
@@ -109,15 +125,15 @@ describe('a selected message', () => {
 	});
 
 	test('is deleted only after a confirmation', () => {
-		expect(sent(press(start, 'shift+up up d enter', input))).toEqual([]);
-		expect(sent(press(start, 'shift+up up d right enter', input))).toEqual(
+		expect(sent(press(start, 'shift+up up delete enter', input))).toEqual([]);
+		expect(sent(press(start, 'shift+up up delete right enter', input))).toEqual(
 			sayOf('', {kind: 'delete', position: 2}),
 		);
 	});
 
 	test('of another person can be redacted with the secret, and is otherwise left alone', () => {
-		expect(sent(press(start, 'shift+up d right enter', input))).toEqual([{type: 'redact', position: 3}]);
-		for (const key of ['d', 'e']) {
+		expect(sent(press(start, 'shift+up delete right enter', input))).toEqual([{type: 'redact', position: 3}]);
+		for (const key of ['delete', 'ctrl+e']) {
 			const {state} = press(start, `shift+up ${key}`, inputWith(messages, {isMember: true}));
 			expect(state).toMatchObject({
 				mode: normalMode,
@@ -142,8 +158,8 @@ describe('a selected message', () => {
 
 	test('under a name that the user no longer has can be edited and deleted', () => {
 		const screen = inputOf(personOf('alice'), chatMessageOf(1, {nick: 'bot', author: personOf('alice')}));
-		expect(hintsAfter('shift+up', screen)).toMatch(/^r reply {2}e edit {2}d delete /);
-		expect(sent(press(start, 'shift+up d right enter', screen))).toEqual(
+		expect(hintsAfter('shift+up', screen)).toMatch(/^Enter reply {2}Ctrl\+E edit {2}Del delete /);
+		expect(sent(press(start, 'shift+up delete right enter', screen))).toEqual(
 			sayOf('', {kind: 'delete', position: 1}),
 		);
 	});
@@ -151,11 +167,11 @@ describe('a selected message', () => {
 	test('offers a removed device nothing that writes', () => {
 		const screen = inputOf('', chatMessageOf(1, {nick: 'alice'}));
 		expect(hintsAfter('shift+up', screen)).toMatch(/^Esc back/);
-		expect(press(start, 'shift+up r', screen).state.toast?.text).toContain('this device was removed');
+		expect(press(start, 'shift+up enter', screen).state.toast?.text).toContain('this device was removed');
 	});
 
-	test('gets a reaction with a digit, and leads to the original of a reply', () => {
-		expect(sent(press(start, 'shift+up o 5', input))).toEqual(
+	test('gets a reaction with → and a digit, and leads to the original of a reply', () => {
+		expect(sent(press(start, 'shift+up left right 5', input))).toEqual(
 			sayOf('', {kind: 'react', position: 1, emoji: 'tada'}),
 		);
 	});

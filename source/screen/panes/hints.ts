@@ -30,7 +30,7 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 	const isUnread =
 		state.conversations.some(({unreadCount}) => unreadCount > 0) ||
 		(!showsChat(state.view) && current(state).firstUnread !== null);
-	if (active.includes('anywhere') && !active.includes('message') && isUnread)
+	if (active.includes('anywhere') && state.mode.type !== 'message' && isUnread)
 		row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
 	const shown = new Set<string>();
 	const acting = scopes.flatMap(here => bindings.filter(({scope}) => scope === here));

@@ -8,14 +8,15 @@ import type {Completion, UiState, UpdateResult} from '../state.ts';
 
 /**
  * The context in which a key binding applies. `line` covers views with an input line, where letters are typed
- * as text; `message` replaces it while a message is selected; `panes` covers all other views, where letters
- * are shortcuts. `held`, `dialog`, `menu`, `search` and `history` are modal; otherwise the most specific
- * scope wins.
+ * as text; `message` or `reaction` replaces it while a message is selected; `panes` covers all other views,
+ * where letters are shortcuts. `held`, `dialog`, `menu`, `search` and `history` are modal; otherwise the most
+ * specific scope wins.
  */
 export type KeyScope =
 	| 'anywhere'
 	| 'line'
 	| 'panes'
+	| 'reaction'
 	| Exclude<UiState['view'], 'chat' | 'split'>
 	| Exclude<UiState['mode']['type'], 'normal'>;
 

@@ -15,9 +15,10 @@ export type Binding = {
 type Rows<State> = ReadonlyArray<
 	readonly [keys: readonly string[], description: string, run: KeyHandler<State>, hint?: Hint<State>]
 >;
+type StateIn<Scope> = Scope extends UiState['mode']['type'] ? InMode<Scope> : UiState;
 /** Key bindings by scope. The keys of a mode run only in that mode; see `keyScopesOf`. */
 export type KeyTable = {
-	readonly [Scope in KeyScope]?: Rows<Scope extends UiState['mode']['type'] ? InMode<Scope> : UiState>;
+	readonly [Scope in KeyScope]?: Rows<StateIn<Scope extends 'reaction' ? 'message' : Scope>>;
 };
 
 export const toBindings = (table: KeyTable): readonly Binding[] =>

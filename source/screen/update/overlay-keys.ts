@@ -12,7 +12,7 @@ import {type Binding, type KeyHandler, type KeyTable, toBindings} from './key-ta
 import {commandBindings, plainBindings} from './keys.ts';
 import {showError, withEffects, withToast} from './results.ts';
 import {editQuery, repeatSearch, selectResult, showResult} from './search.ts';
-import {selectionKeys} from './selection.ts';
+import {reactionKeys, selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
 const close = (state: UiState): UpdateResult => withEffects(leaveMode(state));
@@ -21,6 +21,7 @@ const deleteCharacter = (state: UiState) => editQuery(state, text => graphemesOf
 /** Key bindings of the modes: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
 	message: selectionKeys,
+	reaction: reactionKeys,
 	held: heldKeys,
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],

@@ -112,16 +112,37 @@ function showOriginal({message, state, input}: Selection): UpdateResult {
 		: find(state, input, {type: 'position', position}, -1);
 }
 
-/** Key bindings for the selected message, in hint bar order. */
+const reactionsOf = (selection: Selection) => emojiNames.filter(emoji => canReact(selection, emoji));
+const offerReactions: Action = ({message: {position}, state}) =>
+	withEffects({...state, mode: {type: 'message', position, isReacting: true}});
+const back = [['escape', 'ctrl+c'], 'back to the input line', endSelection, 'back'] as const;
+
+/**
+ * Key bindings for the selected message, in hint bar order. None is a character, because the user may start
+ * typing without noticing the selection. Nothing that writes uses Alt, which looks like Esc before a character.
+ */
 export const selectionKeys: NonNullable<KeyTable['message']> = [
-	action(['r', 'enter'], 'reply', run('reply'), each => canRefer(each) && 'reply'),
-	action(['e'], 'edit your own message', run('edit'), each => canEdit(each) && 'edit'),
+	action(['enter'], 'reply', run('reply'), each => canRefer(each) && 'reply'),
+	action(['ctrl+e'], 'edit your own message', run('edit'), each => canEdit(each) && 'edit'),
 	action(
-		['d', 'delete'],
+		['delete', 'ctrl+d'],
 		"delete your own message; with the cluster secret, redact another person's",
 		each => run(removalOf(each) || 'delete')(each),
 		removalOf,
 	),
+	action(['right'], 'choose a reaction', offerReactions, each => reactionsOf(each).length > 0 && 'react'),
+	back,
+	action(['left'], 'select the original of a reply', showOriginal, each => isReply(each) && 'original'),
+	action(['ctrl+y'], 'copy the text', copy, () => 'copy'),
+	action(['alt+m'], 'unfold or fold a long message', ({message: {position}, state, input}) =>
+		withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),
+	),
+	[['up', 'shift+up', 'ctrl+up'], 'previous message', move(-1), '↓ move'],
+	[['down', 'shift+down', 'ctrl+down'], 'next message', move(1)],
+];
+
+/** Key bindings once the user has asked to react to the selected message. */
+export const reactionKeys: NonNullable<KeyTable['reaction']> = [
 	...emojiNames.map((emoji, index) =>
 		action(
 			[`${index + 1}`],
@@ -130,12 +151,5 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 			each => canReact(each, emoji) && (each.input.info.isAscii ? emoji : emojiByName[emoji]),
 		),
 	),
-	[['escape', 'ctrl+c'], 'back to the input line', endSelection, 'back'],
-	action(['o'], 'select the original of a reply', showOriginal, each => isReply(each) && 'original'),
-	action(['y'], 'copy the text', copy, () => 'copy'),
-	action([' ', 'alt+m'], 'unfold or fold a long message', ({message: {position}, state, input}) =>
-		withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),
-	),
-	[['up', 'shift+up', 'ctrl+up'], 'previous message', move(-1), '↓ move'],
-	[['down', 'shift+down', 'ctrl+down'], 'next message', move(1)],
+	back,
 ];

@@ -13,8 +13,8 @@ import {showError, withEffects, withLine, withToast} from './results.ts';
 import {editQuery} from './search.ts';
 
 /**
- * Whether a character goes into the input line. It does not if it is a shortcut for the selected message; in
- * views without an input line, every character is a shortcut.
+ * Whether a character goes into the input line. It does not if it chooses a reaction; in views
+ * without an input line, every character is a shortcut.
  */
 export const isForInputLine = (state: UiState, character: string): boolean =>
 	['normal', 'popup', 'message'].includes(state.mode.type) &&

@@ -81,10 +81,10 @@ testInTmux(
 		for (const screen of [ann, bob, cyd]) await screen.waitUntil(/cyd [^\n]*hunter2 *(?:│|decided|#2)/);
 
 		await replicas[0]!.stop('SIGKILL');
-		ann.sendKeys('S-Up', 'Up', 'e', 'C-w', 'noon?', 'Enter');
-		bob.sendKeys('S-Up', 'Up', '1', 'S-Up', 'Up', 'r', 'count me in', 'Enter');
+		ann.sendKeys('S-Up', 'Up', 'C-e', 'C-w', 'noon?', 'Enter');
+		bob.sendKeys('S-Up', 'Up', 'Right', '1', 'S-Up', 'Up', 'Enter', 'count me in', 'Enter');
 		cyd.sendKeys('S-Up');
-		await cyd.waitUntil(/r reply/);
+		await cyd.waitUntil(/Enter reply/);
 		cyd.sendKeys('Escape');
 		await cyd.waitUntil(/Enter send/);
 		cyd.sendKeys('/delete 2!', 'Enter', '/join ops', 'Enter', '@dan welcome', 'Enter', 'M-1');

@@ -114,7 +114,7 @@ test('splitting or joining reads never changes who gets which text', () => {
 				weight: 2,
 				arbitrary: fc.constantFrom(up, right, left, home, selectKey, escapeKey, '\u001b1', '\u001b\r'),
 			},
-			{weight: 1, arbitrary: fc.constantFrom(...'\t\n\u007f\u0015\u0013\u0012\u001f')},
+			{weight: 1, arbitrary: fc.constantFrom(...'\t\n\u007f\u0005\u0015\u0013\u0012\u001f')},
 			{weight: 1, arbitrary: fc.constantFrom(pasteOf('/quit\rnow'), pasteOf('a\rb'), '\u001b[I')},
 		),
 		{minLength: 5, maxLength: 40, size: 'max'},
@@ -148,8 +148,8 @@ test('splitting or joining reads never changes who gets which text', () => {
 			numRuns: 500,
 			examples: [
 				[['ok', ' ', '\u001f', '\r'], []],
-				// Editing another person's message is refused; the reply that follows is not.
-				[[selectKey, up, 'e', 'r', 'ok', '\r'], []],
+				// Editing another person's message is refused; the text that follows is not.
+				[[selectKey, up, '\u0005', 'r', 'ok', '\r'], []],
 			],
 		},
 	);
