@@ -19,6 +19,7 @@ export const slowFiles: readonly string[] = [
 	'cli/tui/screen.e2e.test.ts',
 	'cli/commands/machines.test.ts',
 	'cli/erased-texts.test.ts',
+	'cli/joining.test.ts',
 	'irc/real-clients.test.ts',
 	'node/linearizability.test.ts',
 	'node/upgrading.test.ts',
