@@ -63,6 +63,7 @@ const latestMessages = 10;
 class LineMode {
 	/** Settles before the input ends: with false on shutdown, or with an error such as a timeout. */
 	readonly earlyExit = Promise.withResolvers<boolean>();
+	readonly #chatName: string;
 	readonly #cluster: ClusterConfig;
 	readonly #flags: Flags;
 	/** True if input and output are JSON objects, one per line. See docs/json.md. */
@@ -98,6 +99,7 @@ class LineMode {
 		const {cluster, flags} = context;
 		const {json, via} = flags;
 		const nick = nickOf(flags, cluster);
+		this.#chatName = safeLine(context.name);
 		this.#cluster = cluster;
 		this.#flags = flags;
 		this.#isJson = json;
@@ -273,7 +275,7 @@ class LineMode {
 		if (!this.#isInteractive) return {message: {text}};
 		const {runLine} = await import('./line-commands.ts');
 		const client = this.#client.store.getSnapshot();
-		const connection = connectionTextFor(client.connection, this.#isMember);
+		const connection = `chat ${this.#chatName}: ${connectionTextFor(client.connection, this.#isMember)}`;
 		const result = runLine(text, 1 + Math.max(...this.#cluster.replicas.map(({id}) => id)), {
 			state: this.#state,
 			client,

@@ -184,6 +184,7 @@ export class Application {
 			now: steadyTime,
 			setBackMs,
 			info: {
+				chatName: context.name,
 				replicaCount: cluster.replicas.length,
 				client: this.#session.id,
 				isMember,

@@ -7,6 +7,8 @@ import {isCutOff} from '../chat/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 
 export type SessionInfo = {
+	/** The name of the chat on this machine. Demonstrations and web pages have none. */
+	readonly chatName?: string;
 	readonly replicaCount: number;
 	/** Session id of this TUI's session, used to recognise the user's own messages. */
 	readonly client: string;

@@ -1,3 +1,4 @@
+import {safeLine} from '../common/safe-text.ts';
 import {divergenceText, type ScreenInput} from './cluster-view.ts';
 import {notifyLevelOf} from './conversations.ts';
 import {layoutOf, type PaneSizes} from './layout.ts';
@@ -42,7 +43,7 @@ export type ScreenContent = {
 export const emptyScreen = (state: UiState, {columns, rows, info}: ScreenInput): ScreenContent => ({
 	columns,
 	rows,
-	title: windowTitleOf(state),
+	title: windowTitleOf(state, info),
 	theme: state.theme === 'auto' ? state.background : state.theme,
 	isAscii: info.isAscii,
 	header: null,
@@ -53,13 +54,14 @@ export const emptyScreen = (state: UiState, {columns, rows, info}: ScreenInput):
 	cursor: null,
 });
 
-/** Returns the program's name, after the number of unread mentions in the conversations that may notify. */
-function windowTitleOf(state: UiState): string {
+/** Names the chat and the program, after the number of unread mentions in conversations that may notify. */
+function windowTitleOf(state: UiState, {chatName}: ScreenInput['info']): string {
+	const name = chatName === undefined ? 'paxos-chat' : `${safeLine(chatName)} - paxos-chat`;
 	const count = state.conversations
 		.filter(each => notifyLevelOf(each.name, state) !== 'never')
 		.reduce((sum, {mentions}) => sum + mentions.length, 0);
-	if (count === 0) return 'paxos-chat';
-	return `(${count < maxUnreadMentions ? count : `${maxUnreadMentions - 1}+`}) paxos-chat`;
+	if (count === 0) return name;
+	return `(${count < maxUnreadMentions ? count : `${maxUnreadMentions - 1}+`}) ${name}`;
 }
 
 export function drawScreen(state: UiState, live: ScreenInput): ScreenContent {

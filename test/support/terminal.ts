@@ -60,7 +60,7 @@ export class TestTerminal {
 		for (const code of [0, 1, 2, 4, 7, 8, 9, 10, 11, 12, 52, 104, 133, 777, 1337])
 			parser.registerOscHandler(code, data => this.controlSequences.push(`OSC ${code} ${data}`) > 0);
 		// The TUI's own titles, and the empty one that it leaves behind.
-		parser.registerOscHandler(2, data => /^(?:(?:\(\d+\+?\) )?paxos-chat)?$/.test(data));
+		parser.registerOscHandler(2, data => /^(?:(?:\(\d+\+?\) )?(?:[\w.:-]+ - )?paxos-chat)?$/.test(data));
 		// The TUI asks once, when it opens. Any further query is recorded by the handler above.
 		const backgroundQuery = parser.registerOscHandler(11, data => {
 			if (data !== '?') return false;

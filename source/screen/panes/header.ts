@@ -69,7 +69,7 @@ function loadSpans(load: LoadState | null): Row {
 	return [span(`  load ${Math.floor((load.metrics.acknowledged / load.messages) * 100)}%`, 'accent')];
 }
 
-/** The header row: tabs on the left, cluster status and nick on the right. */
+/** The header row: the chat's name and the tabs on the left, cluster status and nick on the right. */
 export type HeaderContent = {readonly left: Row; readonly right: Row};
 
 const tabs = [
@@ -81,7 +81,13 @@ const tabs = [
 ] as const;
 
 /** The order in which parts of the header are dropped until it fits. */
-const dropOrder = ['time', 'product', 'load', 'via', 'otherTabs', 'up', 'view', 'leader', 'nick'];
+const dropOrder = ['time', 'product', 'otherTabs', 'load', 'via', 'up', 'view', 'leader', 'nick'];
+
+/** The columns that the chat's name keeps, with its margins, even if warnings fill the header. */
+const minNameWidth = 8;
+
+const nameSpans = ({info: {chatName}}: ScreenInput, width: number): Row =>
+	chatName === undefined ? [] : [span(` ${truncate(safeLine(chatName), width - 2)} `, 'bold')];
 
 export function header(state: UiState, input: ScreenInput): HeaderContent {
 	const {info, columns, now} = input;
@@ -107,15 +113,18 @@ export function header(state: UiState, input: ScreenInput): HeaderContent {
 	]);
 	const without = (dropped: readonly string[]): HeaderContent => ({
 		left: [
-			...(dropped.includes('product') ? [] : [span(' paxos-chat ', 'bold')]),
+			...(dropped.includes('product') || info.chatName !== undefined ? [] : [span(' paxos-chat ', 'bold')]),
 			...(isQuiet ? [] : tabSpans(state, input, !dropped.includes('otherTabs'))),
 		],
 		right: [...[...parts].flatMap(([name, row]) => (dropped.includes(name) ? [] : row)), span(' ')],
 	});
 	const candidates = dropOrder.map((_, count) => without(dropOrder.slice(0, count)));
-	const {left, right} =
-		candidates.find(each => rowWidth([...each.left, ...each.right]) < columns) ?? without(dropOrder);
-	return {left, right: sliceRow(right, 0, columns - rowWidth(left)).row};
+	const spareWidth = ({left, right}: HeaderContent) => columns - rowWidth([...left, ...right]) - 1;
+	// The chat's name is never dropped. It may claim a third of the row, and gets whatever else is left.
+	const claimed = rowWidth(nameSpans(input, Math.floor(columns / 3)));
+	const rest = candidates.find(each => spareWidth(each) >= claimed) ?? without(dropOrder);
+	const left = [...nameSpans(input, Math.max(minNameWidth, spareWidth(rest))), ...rest.left];
+	return {left, right: sliceRow(rest.right, 0, columns - rowWidth(left)).row};
 }
 
 function tabSpans(state: UiState, {info}: ScreenInput, hasOthers: boolean): Row {

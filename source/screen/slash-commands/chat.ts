@@ -1,6 +1,7 @@
 import {nick as nickType} from '../../chat/argument-types.ts';
 import {maxAwayLength} from '../../chat/protocol/limits.ts';
 import {programName} from '../../common/program-name.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import {connectionText, isUp} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {foldKey} from '../message-text/render-text.ts';
@@ -109,12 +110,13 @@ export const chatCommands = {
 		},
 	},
 	status: {
-		description: 'the connection, and whether the servers agree',
+		description: 'the name of the chat, the connection, and whether the servers agree',
 		run: ({state, input}) => {
 			const servers = input.info.isMember
 				? `${programName} monitor shows the servers`
 				: input.monitor.agreement.description;
-			return showNotice(state, `${connectionText(input)}; ${servers}`, input);
+			const chat = input.info.chatName === undefined ? '' : `chat ${safeLine(input.info.chatName)}: `;
+			return showNotice(state, `${chat}${connectionText(input)}; ${servers}`, input);
 		},
 		runInLineMode: ({statusText}) => ({lines: [statusText]}),
 	},

@@ -201,9 +201,9 @@ describe('TUI on a running cluster', () => {
 		const next = first === '2' ? 1 : 2;
 		await screen.waitUntil(/up 3\/3/);
 		await screen.type(`/connect r${next}\r`);
-		await screen.waitUntil(new RegExp(`^ paxos-chat .*online via r${next}`));
+		await screen.waitUntil(new RegExp(`^ local:.*online via r${next}`));
 		await replicas.kill(next);
-		await screen.waitUntil(new RegExp(`^ paxos-chat .*online via r(?!${next})`));
+		await screen.waitUntil(new RegExp(`^ local:.*online via r(?!${next})`));
 		await screen.waitUntil(new RegExp(`r${next} +✗ down`));
 		await Promise.all([0, 1, 2].filter(id => id !== next).map(id => replicas.kill(id)));
 		await screen.waitUntil(/✗ offline/);
@@ -312,7 +312,7 @@ describe('TUI on a running cluster', () => {
 			/you are alice, in #main; \/help lists the commands[\s\S]*#\d+ alice: hello from a screen reader/,
 		);
 		screen.write('/status\r');
-		await screen.waitUntil(/online via r\d/);
+		await screen.waitUntil(/chat local:\d+: online via r\d/);
 		await runLoad({cluster, messages: 200, clients: 10, messageBytes: 40, nick: 'load', timeoutMs: 20_000});
 		screen.write('/join ops\rin ops\r/part\r/msg alice to myself\r');
 		await screen.waitUntil(/showing #main #ops[\s\S]*#\d+ #ops alice: in ops/);

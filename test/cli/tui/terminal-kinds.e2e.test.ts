@@ -102,7 +102,7 @@ testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text 
 	const isWhole = (text: string) => {
 		const rows = text.split('\n');
 		return (
-			rows[0]!.startsWith(' paxos-chat') &&
+			rows[0]!.startsWith(' local:') &&
 			rows.slice(1, 35).every(row => /^[│╭╰].*[│╮╯]$/.test(row)) &&
 			rows[35]!.startsWith(' Enter send')
 		);
@@ -194,10 +194,11 @@ testInTmux(
 		tmux.sendKeys('/set notifier ./notify', 'Enter');
 		await tmux.waitUntil(/notifier: \.\/notify/);
 		say('@ann look');
-		await untilShown('#{pane_title}', '(1) paxos-chat');
+		const title = `local:${cluster.replicas[0]!.port} - paxos-chat`;
+		await untilShown('#{pane_title}', `(1) ${title}`);
 		await untilShown('#{buffer_sample}', 'Message from bob in #main: @ann look');
 		tmux.sendKeys('Left');
-		await untilShown('#{pane_title}', 'paxos-chat');
+		await untilShown('#{pane_title}', title);
 		tmux.sendKeys('/quit', 'Enter');
 		await untilShown('#{pane_title}', 'my shell');
 	},

@@ -43,7 +43,7 @@ function publishAll(): void {
 /** Fails if the output contains control sequences other than the TUI's own. */
 function expectNoInjection(screen: TestTerminal): void {
 	expect(screen.controlSequences).toEqual([]);
-	const ownCommands = /\u001b\](?:2;(?:\(\d+\) )?paxos-chat\u001b\\|11;\?\u0007)/g;
+	const ownCommands = /\u001b\](?:2;(?:\(\d+\) )?local:\d+ - paxos-chat\u001b\\|11;\?\u0007)/g;
 	const output = screen.rawOutput.replace(ownCommands, '');
 	expect(output).not.toMatch(/\u001b(?:[\]PX^_c]|\((?!B))/);
 	expect(output).not.toMatch(/[\u0007\u0080-\u009f]/);
