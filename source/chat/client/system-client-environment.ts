@@ -1,7 +1,7 @@
 import {randomBytes} from 'node:crypto';
 import type {Duplex} from 'node:stream';
 import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
-import {type ConnectStep, withProxyProblem} from '../../common/sockets/connect-steps.ts';
+import {type ConnectStep, withProxyNote} from '../../common/sockets/connect-steps.ts';
 import {causeOf, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames} from '../../common/sockets/frame-filter.ts';
 import {connectWithProxy} from '../../common/sockets/proxy.ts';
@@ -25,10 +25,10 @@ export const systemClientEnvironment: ClientEnvironment = {
 	random: () => Math.random(),
 	randomBytes,
 	dial(address, query, {onProgress, onBytes, onEvent, onClosed}) {
-		let proxyProblem: string | undefined;
+		let proxyNote: string | undefined;
 		const onStep = (step: ConnectStep) => {
-			proxyProblem = step.proxyProblem;
-			onProgress(step);
+			proxyNote = step.proxyNote ?? proxyNote;
+			onProgress({...step, proxyNote});
 		};
 		const socket = dial(address, {
 			path: paths.clients,
@@ -41,7 +41,7 @@ export const systemClientEnvironment: ClientEnvironment = {
 		filterFrames(socket, () => onClosed({kind: 'other', reason: 'sent an invalid frame'}));
 		socket.on('connect_error', error => {
 			const {kind, reason} = dialFailureOf(error);
-			onClosed({kind, reason: withProxyProblem(reason, proxyProblem)});
+			onClosed({kind, reason: withProxyNote(reason, proxyNote)});
 		});
 		socket.on('disconnect', () => onClosed({kind: 'other', reason: 'connection lost'}));
 		socket.onAny(onEvent);

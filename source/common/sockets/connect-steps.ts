@@ -3,8 +3,8 @@ import {noAnswer} from './address.ts';
 /** A step of opening a connection. Each has its own timeout, so that latency alone causes no failure. */
 export type ConnectStep = {
 	readonly name: keyof typeof stalls;
-	/** Why the connection bypasses the configured proxy, if it does. */
-	readonly proxyProblem?: string | undefined;
+	/** Says that this and all later steps go through the configured proxy, or why they bypass it. */
+	readonly proxyNote?: string | undefined;
 };
 
 const stalls = {
@@ -19,9 +19,9 @@ const stalls = {
 export const lookupTimeoutMs = 30_000;
 
 /** Describes a step that has timed out, phrased to follow the replica's name. */
-export const describeStall = ({name, proxyProblem}: ConnectStep): string =>
-	withProxyProblem(`${noAnswer} ${stalls[name]}`, proxyProblem);
+export const describeStall = ({name, proxyNote}: ConnectStep): string =>
+	withProxyNote(`${noAnswer} ${stalls[name]}`, proxyNote);
 
-/** Adds the proxy's failure, if any, to that of the direct connection. */
-export const withProxyProblem = (reason: string, proxyProblem: string | undefined): string =>
-	proxyProblem === undefined ? reason : `${reason} (${proxyProblem})`;
+/** Adds a step's `proxyNote`, if any, to the reason for a failure. */
+export const withProxyNote = (reason: string, proxyNote: string | undefined): string =>
+	proxyNote === undefined ? reason : `${reason} (${proxyNote})`;

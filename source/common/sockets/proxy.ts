@@ -1,17 +1,19 @@
 import {once} from 'node:events';
-import {request} from 'node:http';
+import {type RequestOptions, request} from 'node:http';
 import type {Socket} from 'node:net';
 import {urlToHttpOptions} from 'node:url';
 import {getProxyForUrl} from 'proxy-from-env';
 import {messageOf} from '../errors.ts';
 import {isLoopback} from '../local-address.ts';
-import {codeOf} from '../system-errors.ts';
+import {attempt, codeOf} from '../system-errors.ts';
 import {type Address, formatAddress} from './address.ts';
 import {type ConnectControl, connectDirectly, firstToConnect, startTls} from './connect.ts';
 import type {ConnectStep} from './connect-steps.ts';
 
 /** The proxy's head start over a direct connection. */
 const directDelayMs = 500;
+/** The variables that name a proxy, in the order in which `getProxyForUrl` consults them. */
+const proxyVariables = ['https_proxy', 'HTTPS_PROXY', 'all_proxy', 'ALL_PROXY'];
 
 /**
  * Connects through the proxy that `HTTPS_PROXY` and `NO_PROXY` select, if any. If the proxy refuses or is slow,
@@ -21,20 +23,25 @@ const directDelayMs = 500;
 export async function connectWithProxy(address: Address, control: ConnectControl): Promise<Socket> {
 	const proxy = proxyFor(address);
 	if (!proxy) return connectDirectly(address, control);
-	let proxyProblem: string | undefined;
+	let proxyNote: string | undefined;
 	let directStep: ConnectStep | undefined;
 	// The steps of the direct connection count only once the proxy has failed.
 	const onDirectStep = (step: ConnectStep) => {
 		directStep = step;
-		if (proxyProblem !== undefined) control.onStep({...step, proxyProblem});
+		if (proxyNote !== undefined) control.onStep({...step, proxyNote});
 	};
 	const onProxyStep = ({name}: ConnectStep) => control.onStep({name: name === 'lookup' ? name : 'proxy'});
-	const viaProxy = (signal: AbortSignal) =>
-		openTunnel(proxy, address, {signal, onStep: onProxyStep}).catch((error: unknown) => {
-			proxyProblem = `proxy: ${codeOf(error) ?? messageOf(error)}`;
+	const viaProxy = async (signal: AbortSignal) => {
+		try {
+			const socket = await openTunnel(parseProxyUrl(proxy.url), address, {signal, onStep: onProxyStep});
+			if (!signal.aborted) control.onStep({name: 'proxy', proxyNote: `through ${proxy.variable}`});
+			return socket;
+		} catch (error) {
+			proxyNote = `${proxy.variable}: ${codeOf(error) ?? messageOf(error)}`;
 			if (directStep && !signal.aborted) onDirectStep(directStep);
 			throw error;
-		});
+		}
+	};
 	const direct = (signal: AbortSignal) => connectDirectly(address, {signal, onStep: onDirectStep});
 	return firstToConnect([viaProxy, direct], directDelayMs, control.signal).catch(
 		({errors}: AggregateError) => {
@@ -43,17 +50,27 @@ export async function connectWithProxy(address: Address, control: ConnectControl
 	);
 }
 
-function proxyFor(address: Address): URL | null {
-	if (isLoopback(address.host)) return null;
-	const proxy = getProxyForUrl(`https://${formatAddress(address)}`);
+function proxyFor(address: Address): {readonly variable: string; readonly url: string} | undefined {
+	if (isLoopback(address.host) || !getProxyForUrl(`https://${formatAddress(address)}`)) return undefined;
+	const variable = proxyVariables.find(name => process.env[name])!;
+	const value = process.env[variable]!;
 	// The library adds https:// to a value without a scheme, but other programs take that to mean http://.
-	const hasScheme = Object.values(process.env).includes(proxy);
-	return URL.parse(hasScheme ? proxy : proxy.replace('https:', 'http:'));
+	return {variable, url: value.includes('://') ? value : `http://${value}`};
+}
+
+/** Throws an error that does not quote the URL, because it may contain a password. */
+function parseProxyUrl(text: string): RequestOptions {
+	const url = URL.parse(text);
+	// An unescaped \, /, ? or # in the login ends the host early, so that the user's name would be dialed.
+	const isIntact = url && !`${url.pathname}${url.search}${url.hash}`.includes('@');
+	const options = isIntact && attempt(() => urlToHttpOptions(url));
+	if (!options) throw new Error('invalid URL; percent-encode any login, with %5C for \\ and %25 for %');
+	return options;
 }
 
 /** Asks a proxy for a tunnel with CONNECT (RFC 9110, section 9.3.6). */
-async function openTunnel(proxy: URL, target: Address, control: ConnectControl): Promise<Socket> {
-	const {protocol, hostname, port, auth} = urlToHttpOptions(proxy);
+async function openTunnel(proxy: RequestOptions, target: Address, control: ConnectControl): Promise<Socket> {
+	const {protocol, hostname, port, auth} = proxy;
 	const isEncrypted = protocol === 'https:';
 	if (!isEncrypted && protocol !== 'http:') throw new Error('only http and https are supported');
 	const address = {host: hostname!, port: Number(port ?? (isEncrypted ? 443 : 80))};

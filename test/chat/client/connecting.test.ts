@@ -127,6 +127,7 @@ describe('HTTPS_PROXY', () => {
 	test.each([
 		['http://', 'none'],
 		['', 'none'],
+		['http://CORP%5Cbob:100%25@', `Basic ${btoa('CORP\\bob:100%')}`],
 		['http://ann:p%40ss@', `Basic ${btoa('ann:p@ss')}`],
 	])('a client connects through the proxy at %shost:port', async (prefix, credentials) => {
 		replaceResolver(() => failLookup('ENOTFOUND'));
@@ -157,9 +158,29 @@ describe('HTTPS_PROXY', () => {
 	test('a failure of both routes names both problems', async () => {
 		replaceResolver(() => failLookup('ENOTFOUND'));
 		await startProxy(407);
-		expect(await attempt()).toBe('no such host (proxy: status 407)');
+		expect(await attempt()).toBe('no such host (HTTPS_PROXY: status 407)');
 		setVariable('HTTPS_PROXY', `http://127.0.0.1:${await freePorts(1)}`);
-		expect(await attempt()).toBe('no such host (proxy: ECONNREFUSED)');
+		expect(await attempt()).toBe('no such host (HTTPS_PROXY: ECONNREFUSED)');
+	});
+
+	test.each(['CORP\\bob:pw', 'bob:100%', 'bob:p#w', 'bob:12/3', 'bob:?'])(
+		'the login %s is reported as needing percent-encoding, without being shown',
+		async login => {
+			replaceResolver(() => failLookup('ENOTFOUND'));
+			setVariable('all_proxy', `http://${login}@127.0.0.1:1`);
+			expect(await attempt()).toBe(
+				'no such host (all_proxy: invalid URL; percent-encode any login, with %5C for \\ and %25 for %)',
+			);
+		},
+	);
+
+	test('a failure inside the tunnel names the proxy', async () => {
+		replaceResolver(() => new Promise(() => {}));
+		await startProxy(200);
+		const port = await listen(createServer(socket => socket.end()));
+		expect(await attempt({port})).toBe('connection lost (through HTTPS_PROXY)');
+		const silent = {port: await listen(createServer())};
+		expect(await attempt(silent, 1000)).toBe('no answer to the handshake (through HTTPS_PROXY)');
 	});
 
 	test('replicas, loopback and hosts in NO_PROXY bypass the proxy', async () => {
