@@ -146,7 +146,7 @@ export class ChatReplica {
 		this.uptimeMs = () => environment.clock.now() - startedAtMs;
 		this.replica = replica;
 		this.state = replica.machine.state;
-		this.voters = new ChatVoters(replica, log);
+		this.voters = new ChatVoters(replica, log, this.uptimeMs);
 		this.commands = new OperatorCommands(replica, environment.clock);
 		this.lookups = new ReferenceLookups({
 			state: this.state,

@@ -13,6 +13,9 @@ type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'co
 	readonly machine: Pick<ChatMachine, 'replicaSet'>;
 };
 
+/** How long a replica hears no peer before it suggests that the cluster may have moved. */
+const aloneMs = 10_000;
+
 /**
  * Decides whether a new cluster has enough voters to accept messages, and advises the operator.
  * Changing the voters is left to the library's `VoterPolicy`.
@@ -20,11 +23,24 @@ type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'co
 export class ChatVoters {
 	readonly #replica: VotingReplica;
 	readonly #log: Logger;
+	readonly #now: () => number;
 	#lastNotice: string | undefined;
+	/** When `check` first found all peers silent; undefined while one is heard. */
+	#aloneSinceMs: number | undefined;
 
-	constructor(replica: VotingReplica, log: Logger) {
+	/** Warns if cluster.json lowers f. `now` returns monotonic time in milliseconds. */
+	constructor(replica: VotingReplica, log: Logger, now: () => number) {
 		this.#replica = replica;
 		this.#log = log;
+		this.#now = now;
+		const {f, listed} = this.#cluster;
+		const previousF = Math.floor(replica.core.voters.ids.length / 2);
+		// `listed` is set once another list supersedes that of cluster.json.
+		if (!listed && f < previousF)
+			log(
+				`has a cluster.json that lowers f from ${previousF} to ${f}, so the replicas that it omits will lose their votes; if that is a mistake, restore the file and restart`,
+				'warn',
+			);
 	}
 
 	get hasQuorum(): boolean {
@@ -77,6 +93,8 @@ export class ChatVoters {
 
 	/** Logs advice for the operator. Call periodically. */
 	check(): void {
+		const isAlone = this.#cluster.replicas.length > 1 && this.#replica.voters.livePeers.size === 0;
+		this.#aloneSinceMs = isAlone ? (this.#aloneSinceMs ?? this.#now()) : undefined;
 		const notice = this.#notice;
 		if (notice !== undefined && notice !== this.#lastNotice) this.#log(notice, 'warn');
 		this.#lastNotice = notice;
@@ -101,6 +119,9 @@ export class ChatVoters {
 	get #notice(): string | undefined {
 		const {voters, proposer, leader, learner, options} = this.#replica.core;
 		const {missing} = this.#replica.voters;
+		// The new replicas dial every replica that is still listed, but nobody is left to tell a released one.
+		if (this.#isFounded && this.#aloneSinceMs !== undefined && this.#now() - this.#aloneSinceMs >= aloneMs)
+			return `hears no other replica; if the cluster has moved, run \`paxos-chat monitor --once\` on one of its new machines: if that does not list r${options.id}, this replica was removed and may be switched off`;
 		if (addressOf(this.#cluster, options.id)?.isLeaving)
 			return 'is leaving the cluster: keep it running until it reports that it may be switched off';
 		if (this.replicasToStart) return this.refusalReason;

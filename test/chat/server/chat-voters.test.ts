@@ -40,7 +40,7 @@ function coreOf(names: string, own = '0a'): Core {
 			configuration,
 			ids,
 			isVoting: names.includes(own),
-			majority: Math.floor(ids.length / 2) + 1,
+			majority: ids.length === 0 ? Number.POSITIVE_INFINITY : Math.floor(ids.length / 2) + 1,
 			has: other => ids.includes(other),
 		},
 	};
@@ -136,8 +136,10 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 				storageIdOf: peer => storages[peer],
 				changeVoters: next => proposed.push(next),
 			});
-			return new ChatVoters({core: current, voters: policy, machine: {replicaSet}}, line =>
-				logged.push(line),
+			return new ChatVoters(
+				{core: current, voters: policy, machine: {replicaSet}},
+				line => logged.push(line),
+				() => now,
 			);
 		};
 		changes = create(1);
@@ -224,6 +226,28 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect(policy.replace([2])).not.toHaveProperty('absent');
 		policy.onHeartbeat(1, 1000);
 		expect(policy.replace([1, 2])).toEqual({ok: false, reason: 'r2 does not answer', absent: [2]});
+	});
+
+	test('warns at startup if cluster.json lowers f', () => {
+		core = coreOf('');
+		create(1);
+		core = coreOf('0a 1a 2a 3a 4a');
+		create(2);
+		create(3);
+		expect(logged).toEqual([]);
+		create(1);
+		expect(logged).toEqual([expect.stringContaining('lowers f from 2 to 1')]);
+	});
+
+	test('says how to recognize a missed move after hearing no peer for a while', () => {
+		core = coreOf('0a 1a 2a');
+		changes.check();
+		now = 10_000;
+		policy.onHeartbeat(1, 1000);
+		for (now of [10_000, 20_000, 29_000]) changes.check();
+		expect(logged).toEqual([]);
+		for (now of [30_000, 40_000]) changes.check();
+		expect(logged).toEqual([expect.stringMatching(/`paxos-chat monitor --once` .* does not list r0/)]);
 	});
 
 	test('advises founding only once every replica has reported an empty log', () => {
