@@ -98,12 +98,16 @@ export class Reader {
 const patternOf = (line: string): RegExp =>
 	new RegExp(`^${line.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.*')}$`);
 
+/** Succeeds only if every replica accepts fault commands, which the monitor's keys send. */
+const acceptFaults = 'client$ paxos-chat heal';
+
 /** Follows the whole page, and checks the logs after each case. The hole of case 4 lasts at least `pauseMs`. */
 export async function followPage(where: 'one machine' | 'five machines', pauseMs = 0): Promise<void> {
 	const reader = new Reader(shell => (where === 'one machine' ? 0 : shell));
 	await reader.follow('With plain commands', `Set up ${where}`);
 	await reader.follow('Start the replicas', 'Case 1: normal operation');
 	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5000);
+	await reader.type(acceptFaults);
 	await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
 	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5000);
 
@@ -121,7 +125,9 @@ paxos-chat: nothing was acknowledged for 2 s (waiting: slot 12 is a hole)…`);
 	expect(log.filter(({slot}) => slot === 12)).toEqual([{position: expect.any(Number), slot: 12, noOp: true}]);
 	expect(log.flatMap(({text}) => text ?? [])).toEqual(Array.from({length: 20}, (_, index) => `${index + 1}`));
 
-	await reader.follow('Bonus: recovery', 'Stop the replicas');
+	await reader.follow('Bonus: recovery');
+	await reader.type(acceptFaults);
+	await reader.follow('Stop the replicas');
 	const recovered = await reader.commonLog(ids);
 	expect(recovered.slice(0, log.length)).toEqual(log);
 	const texts = recovered.flatMap(({text}) => text ?? []);
