@@ -21,10 +21,14 @@ const pollMs = 500;
 export function untilAdded(context: Context, ids: readonly ReplicaId[]): Promise<ClusterConfig> {
 	return withMonitor(context, async monitor => {
 		const findMissing = () => ids.find(id => !addressOf(monitor.cluster, id));
-		await monitor.once();
+		const {replicas} = await monitor.once();
 		if (findMissing() !== undefined)
 			log(
 				`waiting to be added; run this on a cluster machine: ${programName} add ${hostname()}:${context.cluster.replicas[0]!.port}`,
+			);
+		if (!monitor.refusal && replicas.every(({state}) => state === 'down'))
+			log(
+				`no replica answers; if the cluster has moved, copy DATA/replicas from one of its new machines to ${knownReplicasPath(context.flags.data)}, and restart this command`,
 			);
 		for (let id = findMissing(); id !== undefined; id = findMissing()) {
 			const {nextId} = monitor.known;

@@ -116,6 +116,11 @@ test('behind NAT, an id or existing storage determines which replica a machine r
 	await succeed('bee', 'backup monday');
 });
 
+test('a new machine that reaches no replica says how to find a cluster that has moved', async () => {
+	await createSecret();
+	await start('bee', 'cluster 3').waitForLog(/no replica answers; .* to data\/replicas/);
+});
+
 test('a wrong address is refused, and a forced one can be cancelled', async () => {
 	await startCluster();
 	const {addresses} = network!;
