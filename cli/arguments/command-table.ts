@@ -480,7 +480,7 @@ export const commands = {
 		flags: ['via', 'timeout'],
 		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is retired']],
 		notes: ['Requires DATA/secret.'],
-		run: async (args, flags) => (await import('../commands/invite.ts')).revoke(args, flags),
+		run: async (args, flags) => (await import('../commands/revoke.ts')).revoke(args, flags),
 	},
 	redact: {
 		group: 'Members',

@@ -10,7 +10,7 @@ import {UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {shortPasswordOf} from '../../source/irc/login.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {administer, withClient} from '../cluster/cluster-access.ts';
+import {withClient} from '../cluster/cluster-access.ts';
 import {type Context, loadContext, nickOf} from '../cluster/cluster-flags.ts';
 import {credentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
@@ -96,14 +96,4 @@ export async function newInvitation(
 			);
 	});
 	return word;
-}
-
-/** `paxos-chat revoke NAME`: removes the member with this name, and retires their names. */
-export async function revoke([name = '']: readonly string[], flags: Flags): Promise<number> {
-	const nick = parseValue('NAME', nickType, name);
-	const context = await loadContext(flags);
-	await requireSecret(context.cluster, flags, 'revoke');
-	await administer(context, nick, {type: 'revoke'});
-	printLine(`${nick} is no longer a member, and any invitation for that name is void`);
-	return 0;
 }

@@ -123,7 +123,7 @@ describe('a closed chat', () => {
 	test('denies access to a revoked member', async () => {
 		await run('joe', ['join'], await invite('joe'));
 		expect(await directory.run(['revoke', 'joe'])).toEqual(
-			success('joe is no longer a member, and any invitation for that name is void\n'),
+			success('joe is no longer a member, and any invitation for joe is void\n'),
 		);
 		for (const args of [[], ['--batch', '5']])
 			expect(await run('joe', args, 'hello\n')).toMatchObject({

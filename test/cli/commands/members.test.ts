@@ -1,7 +1,11 @@
 import {mkdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {Client} from '../../../source/chat/client/client.ts';
+import {decodeInvitation} from '../../../source/chat/client/invitation.ts';
 import type {MemberList} from '../../../source/chat/protocol/events.ts';
+import {credentialsOfPassword} from '../../../source/irc/login.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
 import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 
@@ -40,7 +44,7 @@ describe('paxos-chat members', () => {
 	});
 
 	test('shows a revocation and a recovery at once, with --json', async () => {
-		await directory.run(['revoke', 'Emil']);
+		expect(await directory.run(['revoke', 'Emil'])).toEqual(success(/^no member was named Emil; /));
 		await invite('bob', '--recover');
 		const {members, invitations} = await list();
 		expect(members).toContainEqual({person: expect.any(String), nick: 'bob', isGateway: false, devices: []});
@@ -48,6 +52,17 @@ describe('paxos-chat members', () => {
 			{name: 'guests', kind: 'read', expiresAt: expect.any(Number)},
 			{name: 'bob', kind: 'recovery', expiresAt: expect.any(Number)},
 		]);
+	});
+
+	test('`revoke` names the member whom a look-alike of a former nick removes', async () => {
+		const {cluster, invitation} = decodeInvitation((await invite('alf')).trim());
+		const credentials = credentialsOfPassword(`invitation-${invitation.word}`)!;
+		const session = closeAfterTest(new Client({cluster, credentials})).session('alf');
+		await session.open();
+		await session.rename('fred');
+		expect(await directory.run(['revoke', 'aIf', '--via', '1'])).toEqual(
+			success('fred (formerly alf) is no longer a member, and any invitation for aIf is void\n'),
+		);
 	});
 
 	test('prints no list without a majority', async () => {
