@@ -56,7 +56,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
  */
 export function explainJoining({replicas}: ClusterConfig): void {
 	log(
-		'to use it, run `paxos-chat join` in a terminal and paste the line; after that, `paxos-chat` opens the chat',
+		'to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat',
 	);
 	log(
 		'for a machine without paxos-chat, also send the single executable for its system, which `npm run executable` builds in a checkout; it needs nothing else, and runs from its folder as `./paxos-chat`',

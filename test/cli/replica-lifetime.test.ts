@@ -301,7 +301,7 @@ test('joining from another directory says where the replicas are controlled', as
 	copyFileSync(join(directory.path, 'cluster.json'), join(cwd, 'cluster.json'));
 	const alice = await openScreen(['--nick', 'alice']);
 	const bob = new TestTerminal(['--nick', 'bob'], {cwd, columns: 200, rows: 30});
-	await bob.waitUntil(new RegExp(`joined the chat running on this machine; .* --data ${data} `));
+	await bob.waitUntil(new RegExp(`joined the chat running on this machine; .* --data ${data} `, 's'));
 	await bob.waitUntil(/up 3\/3/);
 	const advice: ReadonlyArray<readonly [args: readonly string[], advice: string]> = [
 		[['cluster'], `stop --data ${data}`],
