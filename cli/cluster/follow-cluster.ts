@@ -1,7 +1,6 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
-import {UserError} from '../../source/common/errors.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {type Context, startAdvice} from './cluster-flags.ts';
@@ -26,9 +25,7 @@ export function followCluster(
 			credentials,
 			...(flags.via !== undefined && {via: flags.via}),
 			onReplicas: known => rememberReplicas(context, known),
-			onConnectionStatus: ({description, isDenied}) => {
-				if (isDenied) reject(new UserError(description));
-			},
+			onDenied: reject,
 		},
 		onLine,
 	);

@@ -3,6 +3,7 @@ import type {ClusterConfig} from '../cluster.ts';
 import type {KnownReplicas, Profile, Redactions} from '../protocol/events.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
+import type {ClientError} from './client-error.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
 import type {LogReadsOptions} from './log-reads.ts';
@@ -38,6 +39,11 @@ export type ClientOptions = LogReadsOptions & {
 	readonly onRedacted?: (redactions: Redactions) => void;
 	/** Called when the connection's state or description changes. */
 	readonly onConnectionStatus?: (connection: ConnectionStatus) => void;
+	/**
+	 * Called when the replicas turn the client away, and again if their reason changes. Calls fail with the same
+	 * code. The client keeps dialing until it is closed.
+	 */
+	readonly onDenied?: (error: ClientError) => void;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */
 	readonly requestTimeoutMs?: number;
 	/**

@@ -340,9 +340,9 @@ export class Client {
 
 	#tick(): 'idle' | 'busy' {
 		this.#failover.tick();
-		const {backlogMs, connection, status} = this.#failover;
+		const {backlogMs, connection, denial} = this.#failover;
 		// New calls fail at the next tick rather than at once, so that a caller's retry loop cannot spin.
-		if (status?.isDenied) this.#fail(new ClientError('denied', status.description));
+		if (denial) this.#fail(denial);
 		if (connection !== null) {
 			this.#requests.retryBusyRequests();
 			for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#ticker.now);

@@ -3,6 +3,7 @@ import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../protocol/events.ts';
 import {maxBacklogMs, minBytesPerMs} from '../protocol/slow-links.ts';
 import type {ClientEnvironment} from './client-environment.ts';
+import {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientStore, ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
@@ -17,7 +18,10 @@ const probeIntervalMs = 1000;
 /** How long a hole, a lag or a missing leader must persist before it is reported. */
 const minReportedMs = 300;
 
-type FailoverOptions = Pick<ClientOptions, 'cluster' | 'via' | 'onReplicas' | 'onConnectionStatus'> & {
+type FailoverOptions = Pick<
+	ClientOptions,
+	'cluster' | 'via' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
+> & {
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
 	readonly credentials: Credentials;
@@ -92,6 +96,11 @@ export class Failover {
 	/** The state of the connection, or null before `start`. */
 	get status(): ConnectionStatus | null {
 		return this.#status;
+	}
+
+	/** Why the replicas turn the client away, or null if they do not. */
+	get denial(): ClientError | null {
+		return this.#status?.isDenied ? new ClientError('denied', this.#status.description) : null;
 	}
 
 	/** The position of the last message that the connected replica has reported. */
@@ -277,6 +286,9 @@ export class Failover {
 		if (isSame && details.every(key => connection[key] === last[key])) return;
 		this.#status = connection;
 		this.#options.store.setConnection(connection);
-		if (!isSame) this.#options.onConnectionStatus?.(connection);
+		if (isSame) return;
+		this.#options.onConnectionStatus?.(connection);
+		const {denial} = this;
+		if (denial) this.#options.onDenied?.(denial);
 	}
 }

@@ -21,7 +21,13 @@ const storeMembers = ['getSnapshot', 'subscribe', 'profile', 'renames'] as const
 /** The options of `connect`. */
 export type ConnectOptions = Pick<
 	ClientOptions,
-	'credentials' | 'subscribeFrom' | 'onMessages' | 'withAmendments' | 'onRedacted' | 'readTimeoutMs'
+	| 'credentials'
+	| 'subscribeFrom'
+	| 'onMessages'
+	| 'withAmendments'
+	| 'onRedacted'
+	| 'onDenied'
+	| 'readTimeoutMs'
 > &
 	(
 		| {
