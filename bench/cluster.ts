@@ -13,7 +13,7 @@ export class BenchCluster extends TestDirectory {
 
 	/**
 	 * Starts a cluster. `settings` are keys of cluster.json, where `f` defaults to 1. `writeLog` writes the
-	 * initial chat.log, and `checkout` is the directory of the version to run.
+	 * initial chat.jsonl, and `checkout` is the directory of the version to run.
 	 */
 	static async launch(
 		{f = 1, ...settings}: {readonly f?: number; readonly [key: string]: unknown} = {},
@@ -23,7 +23,7 @@ export class BenchCluster extends TestDirectory {
 		await bench.writeConfig(f, settings);
 		const program = resolve(checkout, 'cli/bin.js');
 		if (writeLog) {
-			const path = join(bench.path, 'chat.log');
+			const path = join(bench.path, 'chat.jsonl');
 			writeLog(path);
 			await bench.run(['restore', path]);
 			rmSync(path);

@@ -386,7 +386,7 @@ export const commands = {
 			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
 			[
-				'paxos-chat restore chat.log --data new',
+				'paxos-chat restore chat.jsonl --data new',
 				'from a single file, without the messages that only a journal has',
 			],
 		],

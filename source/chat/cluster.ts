@@ -68,7 +68,7 @@ export const constants = {
 	backlogBytes: 16_777_216,
 	/** The size of a journal segment, large enough to last until the next checkpoint. */
 	segmentBytes: 10_485_760,
-	/** A checkpoint starts a new journal when `chat.log` or the journal has grown by this much. */
+	/** A checkpoint starts a new journal when `chat.jsonl` or the journal has grown by this much. */
 	checkpointBytes: 8_388_608,
 	/** The interval at which the scrubber verifies the next chunk of the stored files; 0 disables it. */
 	scrubMs: 4000,

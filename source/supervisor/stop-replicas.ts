@@ -1,7 +1,6 @@
 import {statSync} from 'node:fs';
-import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {replicaPath} from '../chat/directory/paths.ts';
+import {findChatLog, replicaPath} from '../chat/directory/paths.ts';
 import type {LocalReplica} from '../chat/directory/process-file.ts';
 import {ownerOf, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
@@ -81,15 +80,19 @@ async function untilLogsAreEqual(
 	const end = performance.now() + timeoutMs;
 	let before: number | undefined;
 	for (let stable = 0; stable < stablePolls && performance.now() < end; await sleep(pollMs)) {
-		const sizes = running.map(
-			({id}) => statSync(join(replicaPath(data, id), 'chat.log'), {throwIfNoEntry: false})?.size,
-		);
+		const sizes = await Promise.all(running.map(({id}) => chatLogSize(data, id)));
 		const [size] = sizes;
 		const isSame = sizes.every(each => each === size);
 		stable = isSame && size === before ? stable + 1 : 0;
 		before = isSame ? size : undefined;
 	}
 }
+
+/** Returns undefined if the log is missing or ambiguous, which must not keep a replica from being stopped. */
+const chatLogSize = (data: string, id: ReplicaId): Promise<number | undefined> =>
+	findChatLog(replicaPath(data, id))
+		.then(path => statSync(path).size)
+		.catch(() => undefined);
 
 function signal({id, pid}: LocalReplica, name: NodeJS.Signals): void {
 	try {

@@ -12,7 +12,7 @@ import {failure, success} from './results.ts';
 import {isListening, runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';
 
 const logOf = (directory: TestDirectory, id: number) =>
-	readFileSync(join(directory.path, `data/replica-${id}/chat.log`), 'utf8');
+	readFileSync(join(directory.path, `data/replica-${id}/chat.jsonl`), 'utf8');
 const messagesOf = (directory: TestDirectory) => logOf(directory, 0).match(/"text":/g)!.length;
 
 describe('line mode', () => {
@@ -152,11 +152,11 @@ describe('paxos-chat cluster', () => {
 		const copy = await directory.run(['backup', 'copy']);
 		expect(copy).toMatchObject({code: 0, stderr: ''});
 		expect(copy.stdout).toMatch(/^copy contains the chat from data up to message \d+\n/);
-		expect(globSync('copy/*/chat.log', {cwd: directory.path})).toHaveLength(1);
+		expect(globSync('copy/*/chat.jsonl', {cwd: directory.path})).toHaveLength(1);
 		const shorter = await directory.run(['restore', 'copy', '--last', '1', '--data', 'shorter']);
 		expect(shorter).toMatchObject({code: 0, stderr: ''});
 		expect(shorter.stdout).toMatch(/^shorter is a new cluster with the last 1 message of copy, up to /);
-		const log = readFileSync(join(directory.path, 'shorter/replica-0/chat.log'), 'utf8');
+		const log = readFileSync(join(directory.path, 'shorter/replica-0/chat.jsonl'), 'utf8');
 		expect(log.match(/"text":/g)).toHaveLength(1);
 		cpSync(join(directory.path, 'copy/replica-0'), join(directory.path, 'behind/replica-0'), {
 			recursive: true,

@@ -208,7 +208,7 @@ describe('a deleted or redacted text', () => {
 	test('is not in a copy of killed replicas that still hold it', async () => {
 		const position = await postAndEdit('#main');
 		// A replica that is killed before the deletion is certain to keep the text, however fast the others are.
-		await waitUntil(() => leaks('data').includes('data/replica-0/chat.log'), 'the text in the log');
+		await waitUntil(() => leaks('data').includes('data/replica-0/chat.jsonl'), 'the text in the log');
 		await stop(replicas.slice(0, 1), 'SIGKILL');
 		await send({delete: position});
 		await stop(replicas, 'SIGKILL');

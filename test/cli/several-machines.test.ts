@@ -203,9 +203,9 @@ test('a cluster with no reconfigurations can be restored from its log alone, and
 	await startCluster();
 	await succeed('ant', '', 'one\n');
 	for (const machine of founders) await succeed(machine, 'stop');
-	cpSync(pathOn('ant', 'data/replica-0/chat.log'), pathOn('ant', 'chat.log'));
+	cpSync(pathOn('ant', 'data/replica-0/chat.jsonl'), pathOn('ant', 'chat.jsonl'));
 	for (const machine of founders) rmSync(pathOn(machine, 'data'), {recursive: true});
-	expect(await succeed('ant', 'restore chat.log')).toContain('delete "certificate" from cluster.json');
+	expect(await succeed('ant', 'restore chat.jsonl')).toContain('delete "certificate" from cluster.json');
 	const {certificate: _, ...config} = JSON.parse(readFileSync(pathOn('ant', 'cluster.json'), 'utf8'));
 	writeFileSync(pathOn('ant', 'cluster.json'), JSON.stringify(config));
 	await succeed('ant', 'secret');

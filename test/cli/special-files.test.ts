@@ -55,7 +55,7 @@ describe('a special file in the data directory', () => {
 			'secret',
 			'lock',
 			'replicas',
-			...ofReplica('meta', 'chat.log', 'journal/*', 'lock', 'process', 'lease', 'snapshot', 'read-marks'),
+			...ofReplica('meta', 'chat.jsonl', 'journal/*', 'lock', 'process', 'lease', 'snapshot', 'read-marks'),
 		),
 	)('stops a replica with a one-line error: %s as %s', async (kind, name) => {
 		const problem = plant(name, kind);
@@ -74,7 +74,7 @@ describe('a special file in the data directory', () => {
 		},
 	);
 
-	test.each(withEachKind(...ofReplica('meta', 'chat.log', 'journal/*')))(
+	test.each(withEachKind(...ofReplica('meta', 'chat.jsonl', 'journal/*')))(
 		'is reported by verify, backup and restore: %s as %s',
 		async (kind, name) => {
 			const problem = plant(name, kind);
@@ -87,7 +87,7 @@ describe('a special file in the data directory', () => {
 });
 
 test('restore follows a symbolic link given as its source', async () => {
-	renameSync(join(directory.path, 'data/replica-0/chat.log'), target);
+	renameSync(join(directory.path, 'data/replica-0/chat.jsonl'), target);
 	symlinkSync(target, join(directory.path, 'latest.log'));
 	expect(await run('restore', 'latest.log', '--data', 'copy')).toMatchObject({code: 0});
 });

@@ -69,7 +69,7 @@ export class Reader {
 	/** Waits until the chat logs of these replicas are byte-identical, and resolves with the parsed lines. */
 	async commonLog(replicas: readonly number[]): Promise<ReadonlyArray<Record<string, unknown>>> {
 		const logOf = (id: number) =>
-			readFileSync(join(this.#homeOf(id), `assignment/data/replica-${id}/chat.log`), 'utf8');
+			readFileSync(join(this.#homeOf(id), `assignment/data/replica-${id}/chat.jsonl`), 'utf8');
 		await waitUntil(() => new Set(replicas.map(logOf)).size === 1, 'identical logs');
 		return logOf(replicas[0]!)
 			.trimEnd()

@@ -87,7 +87,7 @@ testWithTools(['ip'], machines ? undefined : 'this user is not allowed to create
 		for (const server of [servers[1]!, servers[2]!, spare]) await server.stop('SIGTERM');
 		const logs = [...ids, spareMachine].map(machine => {
 			const replica = machine === spareMachine ? 3 : machine;
-			const bytes = readFileSync(join(directory, `machine-${machine}/replica-${replica}/chat.log`));
+			const bytes = readFileSync(join(directory, `machine-${machine}/replica-${replica}/chat.jsonl`));
 			return {replica, bytes: bytes.subarray(0, bytes.lastIndexOf('\n') + 1)};
 		});
 		expect(checkHistories([readOperations(history)], logs).violations).toEqual([]);

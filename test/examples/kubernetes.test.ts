@@ -211,7 +211,7 @@ testWithTools(['ip'], network ? undefined : 'this user is not allowed to create 
 			const data = environmentOf(pod).PAXOS_CHAT_DATA!;
 			expect(readdirSync(data).filter(name => /^replica-\d+$/.test(name))).toEqual([`replica-${pod}`]);
 			const texts = () =>
-				readFileSync(join(data, `replica-${pod}/chat.log`), 'utf8').match(/(?<="text":")\w+/g);
+				readFileSync(join(data, `replica-${pod}/chat.jsonl`), 'utf8').match(/(?<="text":")\w+/g);
 			await waitUntil(() => texts()?.join() === 'one,two,three', `the chat on pod ${pod}`);
 		}
 	},

@@ -230,7 +230,7 @@ testWithClients('catgirl', 'tmux')(
 		await screen.waitUntil(/zoe.* hello cat/);
 		screen.sendKeys('hello zoe', 'Enter');
 		await waitUntil(
-			() => contentOf('data', 'replica-0', 'chat.log').includes('hello zoe'),
+			() => contentOf('data', 'replica-0', 'chat.jsonl').includes('hello zoe'),
 			'the line of catgirl',
 		);
 		screen.sendKeys('/quit', 'Enter');

@@ -21,7 +21,7 @@ beforeEach(async () => {
 });
 
 const ids = [0, 1, 2];
-const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.log`));
+const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.jsonl`));
 const thisRelease = resolve('cli/bin.js');
 const nextVersion = latestLogVersion + 1;
 
@@ -86,7 +86,7 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	expect(ids.filter(isRaised)).toEqual([]);
 	await move(2, nextRelease);
 	await waitUntil(() => isRaised(2), 'the new version of the log');
-	// After a checkpoint only chat.log and the snapshot, not the journal, tell the old release to stop.
+	// After a checkpoint only chat.jsonl and the snapshot, not the journal, tell the old release to stop.
 	const snapshot = join(directory.path, 'data/replica-2/snapshot');
 	const isInSnapshot = () => readFileSync(snapshot, 'utf8').includes(`"version":${nextVersion}`);
 	await waitUntil(() => existsSync(snapshot) && isInSnapshot(), 'a checkpoint');
@@ -98,7 +98,7 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	expect(await downgraded.exited).toMatchObject({
 		code: 1,
 		stderr: expect.stringMatching(
-			new RegExp(`^.*chat.log needs protocol ${nextVersion}, .* update paxos-chat.*\n$`),
+			new RegExp(`^.*chat.jsonl needs protocol ${nextVersion}, .* update paxos-chat.*\n$`),
 		),
 	});
 	const newStorage = join(directory.path, 'new-storage');

@@ -3,7 +3,7 @@ import type {ReplicaMachine} from './replica-machine.ts';
 import type {Simulation} from './simulation.ts';
 import {msPerUnit} from './time-units.ts';
 
-const neededFiles = /\/(meta|chat\.log|redactions|\d+\.segment)$/;
+const neededFiles = /\/(meta|chat\.jsonl|redactions|\d+\.segment)$/;
 const repairMs = 30_000;
 
 /** Deletes or replaces some files of running replicas, and waits until they have been written back. */

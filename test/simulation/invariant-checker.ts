@@ -797,7 +797,7 @@ export class InvariantChecker {
 		if (withoutErased(log) !== withoutErased(this.#log.slice(0, this.#logEnds[slot])))
 			throw new InvariantViolation(
 				'identical logs',
-				`the chat.log of r${id} does not match slots 1 to ${slot}`,
+				`the chat.jsonl of r${id} does not match slots 1 to ${slot}`,
 			);
 	}
 }

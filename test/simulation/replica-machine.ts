@@ -1,4 +1,9 @@
-import {type ReplicaPaths, replicaPath, replicaPaths} from '../../source/chat/directory/paths.ts';
+import {
+	newChatLogPath,
+	type ReplicaPaths,
+	replicaPath,
+	replicaPaths,
+} from '../../source/chat/directory/paths.ts';
 import type {Request} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Replica, ReplicaId, Slot} from '../../source/consensus/index.ts';
@@ -43,7 +48,8 @@ export class ReplicaMachine extends SimulatedMachine {
 	constructor(simulation: Simulation, id: ReplicaId) {
 		super(simulation, id, initialFiles(id, simulation.founders));
 		this.#simulation = simulation;
-		this.paths = replicaPaths(replicaPath(dataDirectory, id));
+		const directory = replicaPath(dataDirectory, id);
+		this.paths = {...replicaPaths(directory), chatLog: newChatLogPath(directory)};
 		this.#storage = this.#newStorage();
 	}
 

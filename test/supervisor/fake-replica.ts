@@ -21,7 +21,7 @@ const directory = replicaPath(data!, Number(id));
 mkdirSync(directory, {recursive: true});
 if (!(await lockDirectory(directory))) throw new Error('is locked');
 await writeProcessFile(directory, {acceptsFaults: has('--faults')});
-const logPath = join(directory, 'chat.log');
+const logPath = join(directory, 'chat.jsonl');
 appendFileSync(logPath, has('slow') ? '12' : '12345');
 process.on('SIGURG', async () => {
 	for (let length = 3; has('slow') && !has('stuck') && length <= 5; length++) {

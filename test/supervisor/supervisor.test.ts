@@ -38,7 +38,7 @@ function createSupervisor(options: Partial<SupervisorOptions> = {}): Supervisor 
 }
 
 const runningIds = async () => (await runningReplicas(data)).map(({id}) => id);
-const logOf = (id: number) => readFileSync(join(replicaPath(data, id), 'chat.log'), 'utf8');
+const logOf = (id: number) => readFileSync(join(replicaPath(data, id), 'chat.jsonl'), 'utf8');
 
 describe('Supervisor', () => {
 	test('starts a process per replica, and waits until it listens', async () => {

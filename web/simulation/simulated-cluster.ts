@@ -1,7 +1,7 @@
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
 import {createCluster} from '../../source/chat/directory/create-cluster.ts';
-import {replicaPath, replicaPaths} from '../../source/chat/directory/paths.ts';
+import {newChatLogPath, replicaPath} from '../../source/chat/directory/paths.ts';
 import {compareLogs} from '../../source/chat/monitor/log-comparison.ts';
 import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
@@ -89,7 +89,7 @@ export class SimulatedCluster {
 	}
 
 	chatLog(id: ReplicaId): string {
-		const {chatLog} = replicaPaths(replicaPath(dataDirectory, id));
+		const chatLog = newChatLogPath(replicaPath(dataDirectory, id));
 		return this.#machines[id]!.disk.contentOf(chatLog).toString();
 	}
 

@@ -19,7 +19,7 @@ import {
 	verdictPath,
 	withReusedBuffer,
 } from '../../replication/index.ts';
-import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
+import {findChatLog, replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {refuseOtherFormat} from '../directory/replica-directory.ts';
 import {addMark} from '../log/chat-log.ts';
 import {logProgress, walkFile, walkPath} from '../log/log-file.ts';
@@ -36,10 +36,10 @@ import {JournalValues} from './journal-values.ts';
 
 type CopyOptions = {
 	/**
-	 * A chat.log, a replica directory, or a data directory with several replicas. The replicas may be running.
+	 * A chat.jsonl, a replica directory, or a data directory with several replicas. The replicas may be running.
 	 */
 	readonly source: string;
-	/** Path of the chat.log to write. */
+	/** Path of the chat.jsonl to write. */
 	readonly to: string;
 	readonly sessions: number;
 	readonly log: (line: string) => void;
@@ -151,19 +151,20 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 	}
 }
 
-/** Returns the path of each replica's chat.log in the source. The file itself may be missing. */
+/** Returns the path of each replica's chat.jsonl in the source. The file itself may be missing. */
 async function findChatLogs(source: string): Promise<readonly string[]> {
 	const status = await unlessMissing(stat(source));
 	if (!status) throw new UserError(`${source}: no such file or directory`, 2);
 	// Follow a symlink that the user passed explicitly. Symlinks found inside a directory are not followed.
 	if (!status.isDirectory()) return [await realpath(source)];
-	const paths = [source, ...(await replicaIds(systemDisk, source)).map(id => replicaPath(source, id))]
-		.map(replicaPaths)
-		.filter(({chatLog, journal}) => existsSync(chatLog) || existsSync(journal))
-		.map(({chatLog}) => chatLog);
+	const directories = [source, ...(await replicaIds(systemDisk, source)).map(id => replicaPath(source, id))];
+	const candidates = await Promise.all(directories.map(each => findChatLog(each)));
+	const paths = candidates.filter(
+		each => existsSync(each) || existsSync(replicaPaths(dirname(each)).journal),
+	);
 	if (paths.length === 0)
 		throw new UserError(
-			`${source} has no chat.log: specify the DATA directory of a cluster, or a chat.log`,
+			`${source} has no chat.jsonl: specify the DATA directory of a cluster, or a chat.jsonl`,
 			2,
 		);
 	return paths;
@@ -178,7 +179,7 @@ async function refuseEarlierVersion(source: string, chatLogs: readonly string[])
 		throw new StorageError('otherVersion', `${source} was written by an earlier version of this program`);
 }
 
-/** Returns the first log version that a chat.log names, or 0 if it names none. */
+/** Returns the first log version that a chat.jsonl names, or 0 if it names none. */
 async function readFirstVersion(chatLog: string): Promise<number> {
 	for await (const slots of walkPath(new LogWalk(logStart), chatLog))
 		for (const {lines} of slots) {
@@ -430,7 +431,7 @@ class Output {
 	}
 }
 
-/** Yields the slots of a chat.log and logs progress. A missing file yields nothing. */
+/** Yields the slots of a chat.jsonl and logs progress. A missing file yields nothing. */
 async function* readLog(path: string, walk: LogWalk, log: CopyOptions['log'], toByte?: number) {
 	const size = (await unlessMissing(stat(path)))?.size ?? 0;
 	const onProgress = logProgress(`copying ${path}`, log);

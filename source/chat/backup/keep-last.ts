@@ -10,7 +10,7 @@ import {LogWalk} from '../state/log-walk.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 
 /**
- * Rewrites a chat.log to hold only its last `count` messages, preceded by a line with the state before them.
+ * Rewrites a chat.jsonl to hold only its last `count` messages, preceded by a line with the state before them.
  * Resolves with the log's new end and marks. The file is not fsynced.
  */
 export async function keepLast(count: number, path: string, end: LogPoint, sessions: number) {

@@ -1,6 +1,6 @@
 import {constants, existsSync} from 'node:fs';
 import {copyFile, rename} from 'node:fs/promises';
-import {join, resolve} from 'node:path';
+import {resolve} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {isLoopback} from '../../common/local-address.ts';
 import {openRegular} from '../../common/regular-file.ts';
@@ -13,7 +13,7 @@ import {findServerKey} from '../directory/certificate.ts';
 import {secretPath} from '../directory/cluster-secret.ts';
 import {createCluster} from '../directory/create-cluster.ts';
 import {knownReplicasPath, readKnownReplicas, writeKnownReplicas} from '../directory/known-replicas.ts';
-import {replicaPath, replicaPaths} from '../directory/paths.ts';
+import {newChatLogPath, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {refuseOtherVersion} from '../directory/replica-directory.ts';
 import {addMark} from '../log/chat-log.ts';
 import {type StateCache, writeStateCache} from '../log/state-cache.ts';
@@ -31,7 +31,7 @@ const longCopyBytes = 100_000_000;
 
 export type RestoreOptions = {
 	/**
-	 * A chat.log, a replica directory, or a data directory with several replicas. The replicas may be running.
+	 * A chat.jsonl, a replica directory, or a data directory with several replicas. The replicas may be running.
 	 */
 	readonly source: string;
 	/** The new cluster's data directory. Must be empty or not exist. */
@@ -87,7 +87,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCh
 async function restoreInto(data: string, options: RestoreOptions): Promise<RestoredChat> {
 	const {source, cluster, last = Number.POSITIVE_INFINITY, log} = options;
 	const {sessions} = cluster;
-	const to = join(data, 'chat.log');
+	const to = newChatLogPath(data);
 	if (options.isBackup) await refuseOtherVersion(source);
 	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
 	const {end} = state;
@@ -161,7 +161,7 @@ function directoryUsed(dataDirectory: string, source: string): UserError {
 }
 
 /**
- * Appends a state line to a copied chat.log that ends all sessions, so that requests meant for the old
+ * Appends a state line to a copied chat.jsonl that ends all sessions, so that requests meant for the old
  * cluster are not applied by the new one. Resolves with the snapshot of the resulting log.
  */
 async function appendState(path: string, {state, marks}: StateCache, sessions: number): Promise<StateCache> {
@@ -216,18 +216,18 @@ async function createReplicas(
 	await createCluster(systemHost, data, ids, {start, privateKey});
 	for (const id of ids) {
 		const path = replicaPath(data, id);
-		const paths = replicaPaths(path);
-		if (id === ids.at(-1)) await rename(copied, paths.chatLog);
+		const chatLog = newChatLogPath(path);
+		if (id === ids.at(-1)) await rename(copied, chatLog);
 		else {
 			if (start.bytes > longCopyBytes) log(`writing the log of r${id}`);
-			await copyFile(copied, paths.chatLog, constants.COPYFILE_FICLONE);
-			const file = await openRegular(paths.chatLog, 'update');
+			await copyFile(copied, chatLog, constants.COPYFILE_FICLONE);
+			const file = await openRegular(chatLog, 'update');
 			await systemDisk.fsync(file.fd);
 			await file.close();
 		}
 
 		// This also fsyncs the directory, which makes the log's directory entry durable.
-		await writeStateCache(paths.snapshot, snapshot, systemDisk);
+		await writeStateCache(replicaPaths(path).snapshot, snapshot, systemDisk);
 	}
 }
 

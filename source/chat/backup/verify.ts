@@ -23,7 +23,7 @@ import {
 import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
 import {readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
-import {replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
+import {findChatLog, replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {refuseOtherVersion} from '../directory/replica-directory.ts';
 import {linesOf, readSlots, walkFile, walkPath, withRedactions} from '../log/log-file.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
@@ -177,8 +177,9 @@ async function readReplica(
 		const found = await read(reader, chatValues, join(path, 'journal'), values.add, journalLengths?.own);
 		return {...found, values};
 	});
-	const chatLog = join(path, 'chat.log');
-	const log = await collectProblem(problems, path, () => readChatLog(chatLog, journal, sessions, problems));
+	const log = await collectProblem(problems, path, async () =>
+		readChatLog(await findChatLog(path), journal, sessions, problems),
+	);
 	const verification = {
 		id,
 		ok: problems.length === 0,
@@ -220,7 +221,7 @@ const journalSummary = ({
 });
 
 /**
- * Replays a chat.log as a replica without a snapshot would, and compares it with the journal's decisions.
+ * Replays a chat.jsonl as a replica without a snapshot would, and compares it with the journal's decisions.
  * Either may be ahead of the other: the chat log is not fsynced after every slot, and decisions are journaled
  * lazily.
  */
@@ -298,12 +299,12 @@ async function findDivergence(
 ): Promise<Divergence | null> {
 	const logs = replicas.flatMap(({id, log}) => (log && log.bytes > 0 ? [{id, bytes: log.bytes}] : []));
 	const longest = logs.reduce((a, b) => (b.bytes > a.bytes ? b : a), logs[0] ?? {id: 0, bytes: 0});
-	const walk = (id: ReplicaId, bytes: number) =>
-		walkPath(new LogWalk(logStart), replicaPaths(replicaPath(data, id)).chatLog, bytes);
+	const walk = async (id: ReplicaId, bytes: number) =>
+		walkPath(new LogWalk(logStart), await findChatLog(replicaPath(data, id)), bytes);
 	let first: Divergence | null = null;
 	for (const {id, bytes} of logs) {
 		if (id === longest.id) continue;
-		const position = await firstDifference(walk(longest.id, bytes), walk(id, bytes));
+		const position = await firstDifference(await walk(longest.id, bytes), await walk(id, bytes));
 		if (position !== undefined && (first === null || position < first.position))
 			first = {position, replicas: [longest.id, id]};
 	}

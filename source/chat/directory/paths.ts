@@ -1,8 +1,9 @@
 import {basename, join} from 'node:path';
+import {UserError} from '../../common/errors.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
-import {journalPaths} from '../../replication/index.ts';
+import {journalPaths, systemDisk} from '../../replication/index.ts';
 
 /** Returns the path of a replica's storage directory within the data directory. */
 export const replicaPath = (data: string, id: ReplicaId): string => join(data, `replica-${id}`);
@@ -20,10 +21,28 @@ export async function replicaIds(disk: Disk, data: string, suffix = ''): Promise
  */
 export const markerPath = (data: string, id: ReplicaId): string => `${replicaPath(data, id)}.used`;
 
-export const replicaPaths = (directory: string): ReplicaPaths => ({
+/** Returns the path of the chat log in a directory that this release creates. For any other, use `findChatLog`. */
+export const newChatLogPath = (directory: string): string => join(directory, 'chat.jsonl');
+
+/**
+ * Returns the path of a replica directory's chat log, which may not exist yet. A chat.log keeps its name, so
+ * that the release that created it can still start. Rejects with a UserError if both names exist.
+ */
+export async function findChatLog(directory: string, disk: Disk = systemDisk): Promise<string> {
+	const path = newChatLogPath(directory);
+	const formerPath = join(directory, 'chat.log');
+	if (!(await disk.exists(formerPath))) return path;
+	if (!(await disk.exists(path))) return formerPath;
+	throw new UserError(
+		`${directory} has both chat.jsonl and chat.log, and only one can be its chat log: with the replica stopped, move the smaller one elsewhere (chat.jsonl if they are equal)`,
+		2,
+	);
+}
+
+/** Returns the paths of the files whose names are the same in every replica directory. */
+export const replicaPaths = (directory: string): Omit<ReplicaPaths, 'chatLog'> => ({
 	...journalPaths(directory),
 	snapshot: join(directory, 'snapshot'),
-	chatLog: join(directory, 'chat.log'),
 	redactions: join(directory, 'redactions'),
 	readMarks: join(directory, 'read-marks'),
 });

@@ -16,7 +16,7 @@ import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
 import type {ReplicaPaths} from './paths.ts';
-import {markerPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
+import {findChatLog, markerPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
 
 /** A replica's storage directory (DATA/replica-ID), locked by this process. */
 export type ReplicaDirectory = {
@@ -70,7 +70,7 @@ export async function openReplicaDirectory(
 		try {
 			const identity = await readReplicaIdentity(path, disk);
 			checkReplicaIdentity(path, identity, expected);
-			const paths = replicaPaths(path);
+			const paths = {...replicaPaths(path), chatLog: await findChatLog(path, disk)};
 			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is missing`);
 			// An earlier start may have crashed before the data directory was fsynced.
 			if (await disk.exists(marker)) await disk.syncDirectory(dataDirectory);

@@ -54,7 +54,7 @@ export type LogPart = {
 export type LogSection = {readonly after: number; readonly end: number; readonly bytes: Buffer};
 
 /**
- * A replica's chat.log file; see `LogLine` for the format. Appends are not fsynced, because after a crash the
+ * A replica's chat.jsonl file; see `LogLine` for the format. Appends are not fsynced, because after a crash the
  * lines are rewritten from the journal.
  */
 export class ChatLog {

@@ -37,7 +37,7 @@ export async function readAt(
 	return buffer.subarray(0, bytesRead);
 }
 
-/** Overwrites the redacted texts in a chat.log with spaces, up to `toByte`, and syncs the file. */
+/** Overwrites the redacted texts in a chat.jsonl with spaces, up to `toByte`, and syncs the file. */
 export async function overwriteTexts(file: LogFile, redacted: RedactedSlots, toByte: number): Promise<void> {
 	const texts = [...redacted.values()].flatMap(slot => slot.texts).filter(([, end]) => end <= toByte);
 	for (const [start, end] of texts) writeAt(file, Buffer.alloc(end - start, ' '), start);
@@ -45,7 +45,7 @@ export async function overwriteTexts(file: LogFile, redacted: RedactedSlots, toB
 }
 
 /**
- * Reads a chat.log up to `toByte` in chunks, so that other work can run in between. Yields batches of slots
+ * Reads a chat.jsonl up to `toByte` in chunks, so that other work can run in between. Yields batches of slots
  * whose buffers are valid only until the next batch. `walk` tracks the progress and any damage.
  */
 export async function* walkFile(
@@ -69,7 +69,7 @@ export async function* walkFile(
 }
 
 /**
- * Wraps the chat.log at `path` for a reader outside its replica, which may be overwriting texts. The replica
+ * Wraps the chat.jsonl at `path` for a reader outside its replica, which may be overwriting texts. The replica
  * records a redaction first, so `redacted`, which is refreshed after each read, covers all bytes read so far.
  */
 export function withRedactions(
@@ -138,7 +138,7 @@ export async function* readSlots(
 		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: hash mismatch`);
 }
 
-/** Decodes a slot read from a chat.log. Throws a UserError if it is damaged or needs a newer release. */
+/** Decodes a slot read from a chat.jsonl. Throws a UserError if it is damaged or needs a newer release. */
 export function linesOf(path: string, {lines, end}: LogSlot) {
 	const text = lines.toString();
 	const decoded = decodeLogLines(text);
@@ -157,5 +157,5 @@ export function linesOf(path: string, {lines, end}: LogSlot) {
 export const chatLogDamaged = (path: string, where: string): UserError =>
 	new UserError(`${path} is damaged ${where}`, storageLostCode, {
 		advice:
-			'this replica is stopping; copy the file from another replica, along with its redactions file if there is one, and start again',
+			'this replica is stopping; overwrite the file with the chat log of another replica, copy its redactions file too if there is one, and start again',
 	});

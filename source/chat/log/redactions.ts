@@ -1,5 +1,5 @@
 /**
- * The `redactions` file, which holds the records needed to verify chat.log's hash chain across erased texts.
+ * The `redactions` file, which holds the records needed to verify chat.jsonl's hash chain across erased texts.
  * Each checkpoint appends one checksummed line with its new records. A later record of a slot replaces an
  * earlier one.
  */
@@ -34,7 +34,7 @@ export async function appendRedactions(
 
 /**
  * Reads the records. Returns none if the file is missing (the usual case), and skips a torn or damaged line;
- * if its texts have been erased, chat.log then fails verification.
+ * if its texts have been erased, chat.jsonl then fails verification.
  */
 export const readRedactions = async (path: string, disk: Disk): Promise<RedactedSlots> =>
 	decodeRedactions((await unlessMissing(disk.read(path))) ?? Buffer.alloc(0));

@@ -21,7 +21,7 @@ const declinedSchema = v.object({
 });
 
 /**
- * A line of chat.log. The lines record every input to the replicated state, so the state can be rebuilt from
+ * A line of chat.jsonl. The lines record every input to the replicated state, so the state can be rebuilt from
  * the log alone.
  */
 export type LogLine =

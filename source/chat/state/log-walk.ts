@@ -7,7 +7,7 @@ import {type RedactedSlots, withoutTexts} from './redaction.ts';
 export type LogSlot = {readonly end: LogPoint; readonly lines: Buffer};
 
 /**
- * Splits the bytes of a chat.log into slots and computes the hash chain. Only the start of each line is
+ * Splits the bytes of a chat.jsonl into slots and computes the hash chain. Only the start of each line is
  * parsed, since the hash covers every byte. Recovery, catch-up and `verify` all read logs through this class.
  * A log whose first line is a full state may start at any slot and position.
  */

@@ -6,7 +6,7 @@ import {decodeTarget} from './requests.ts';
 import {type ChatMessage, emojiNames, type Reference, type Revisions, type Target} from './types.ts';
 
 /**
- * Encodes a message as a line of chat.log, including its newline. The bytes are hashed, so they must be
+ * Encodes a message as a line of chat.jsonl, including its newline. The bytes are hashed, so they must be
  * identical on every replica and Node version; escaping therefore uses a fixed table instead of Unicode
  * properties. This is also faster than JSON.stringify.
  */
@@ -39,7 +39,7 @@ const encodeReference = (reference: Reference): string =>
 
 const messageKeys = new Set(['position', 'slot', 'client', 'sequence', 'author', 'nick', 'text', 'at']);
 
-/** Validates a parsed message line of chat.log. Returns undefined if it is invalid. */
+/** Validates a parsed message line of chat.jsonl. Returns undefined if it is invalid. */
 export function decodeChatMessage(line: Readonly<Record<string, unknown>>): ChatMessage | undefined {
 	const {position, slot, client, sequence, author, nick, text, at} = line;
 	const row = [position, slot, client, sequence, author, nick, text, at];

@@ -55,7 +55,7 @@ export function createEditTest({author, room, text}: ResolvedFilter): MessageTes
 }
 
 /**
- * Builds a prefilter for lines of chat.log: it matches every line that may pass the filter. Returns undefined
+ * Builds a prefilter for lines of chat.jsonl: it matches every line that may pass the filter. Returns undefined
  * if all lines pass. Decoding every line instead would be ten times slower.
  */
 export function createPattern({author, from, room, text}: ResolvedFilter): RegExp | undefined {

@@ -1,4 +1,4 @@
-/** The part of some lines of chat.log that a reader may see. */
+/** The part of some lines of chat.jsonl that a reader may see. */
 export type ReadableLines = {
 	readonly bytes: Buffer;
 	/** The positions of the messages that were left out. */

@@ -3,13 +3,13 @@ import type {Slot} from '../../consensus/index.ts';
 import type {ChatMessage} from './types.ts';
 
 /**
- * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.log before
+ * The record needed to verify a slot with redacted texts. A replica computes it from its own chat.jsonl before
  * erasing the texts, or receives it from a peer along with the lines.
  */
 export type RedactedSlot = {
 	readonly slot: Slot;
 	/**
-	 * The byte range of each erased text in chat.log, with an exclusive end. The ranges are filled with spaces.
+	 * The byte range of each erased text in chat.jsonl, with an exclusive end. The ranges are filled with spaces.
 	 */
 	readonly texts: ReadonlyArray<readonly [start: number, end: number]>;
 	/** The original log hash after the slot, from which the hash chain continues. */
@@ -59,7 +59,7 @@ export function findText(
 }
 
 /**
- * Returns a copy of chat.log bytes that start at offset `start`, with the redacted texts replaced by spaces.
+ * Returns a copy of chat.jsonl bytes that start at offset `start`, with the redacted texts replaced by spaces.
  */
 export function withoutTexts(bytes: Buffer, start: number, {texts}: Pick<RedactedSlot, 'texts'>): Buffer {
 	const blank = Buffer.from(bytes);

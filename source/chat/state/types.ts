@@ -310,7 +310,7 @@ export type ChatJournalEntry = core.JournalEntry<Request>;
 export type ChatInput = core.Input<Request>;
 export type ChatDecision = core.Decision<Request>;
 
-/** An applied message. Its line in chat.log has the keys in this order. */
+/** An applied message. Its line in chat.jsonl has the keys in this order. */
 export type ChatMessage = Revisions & {
 	/** The message's position in the chat, counting from 1 without gaps. */
 	readonly position: number;

@@ -100,7 +100,7 @@ export class ClusterFiles {
 	}
 
 	chatLogPath(id: ReplicaId): string {
-		return join(this.replicaDirectory(id), 'chat.log');
+		return join(this.replicaDirectory(id), 'chat.jsonl');
 	}
 
 	/**

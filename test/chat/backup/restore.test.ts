@@ -60,7 +60,7 @@ const cluster = {...defaults, segmentBytes: 4096, open: true, replicas};
 const options = {cluster, log: (line: string) => logged.push(line)};
 const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['check']) =>
 	restoreBackup({...options, source, dataDirectory, ...(check && {check})});
-const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.log`), 'utf8');
+const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.jsonl`), 'utf8');
 /** Returns the copied part of a restored log, without the state line appended to it. */
 const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
 
@@ -89,7 +89,7 @@ test('reads the messages of a restored log without reading its long state line',
 	await restoreFrom(source);
 	await expectSnapshot(target);
 	await startStorage(target, 0, async ({chatLog}) => {
-		writeFileSync(join(target, 'replica-0/chat.log'), copyOf(target));
+		writeFileSync(join(target, 'replica-0/chat.jsonl'), copyOf(target));
 		expect((await chatLog.read(0, 100)).messages).toHaveLength(chat.position);
 	});
 });
@@ -331,10 +331,10 @@ test('treats stale storage as absent, and rejects a source with several clusters
 	await expect(restoreFrom(source, join(parent, 'both'))).rejects.toThrow('replicas of several clusters');
 });
 
-test('recovers the messages of a damaged chat.log from another log or from the journal', async () => {
+test('recovers the messages of a damaged chat.jsonl from another log or from the journal', async () => {
 	await createSampleReplica(source, 0, 30, [10, 20]);
 	await createSampleReplica(source, 1, 25, [10, 20]);
-	const path = (id: number) => join(source, `replica-${id}/chat.log`);
+	const path = (id: number) => join(source, `replica-${id}/chat.jsonl`);
 	const text = logOf(source, 0);
 	const damage = (id: number, position: number) => {
 		const log = readFileSync(path(id));
@@ -367,7 +367,7 @@ test('recovers the messages of a damaged chat.log from another log or from the j
 
 test('reports unrecoverable messages, and lets the caller abort', async () => {
 	await createSampleReplica(source, 0, 30, [10, 20]);
-	const path = join(source, 'replica-0/chat.log');
+	const path = join(source, 'replica-0/chat.jsonl');
 	const text = logOf(source, 0);
 	writeFileSync(path, text.replace(/.*"message 6 .*\n/, ''));
 	const refuse = ({gaps}: {gaps: readonly string[]}) => {
@@ -392,10 +392,10 @@ test('reports unrecoverable messages, and lets the caller abort', async () => {
 	expect(await restoreFrom(source, join(parent, 'replayed'))).toMatchObject({...damaged, messages: 44, gaps});
 });
 
-test('restores from a chat.log alone, ignoring a torn last line', async () => {
+test('restores from a chat.jsonl alone, ignoring a torn last line', async () => {
 	const {chat} = await createSampleReplica(source, 0, 5, [], false, {decide});
 	const text = logOf(source, 0);
-	const path = join(parent, 'chat.log');
+	const path = join(parent, 'chat.jsonl');
 	writeFileSync(path, `${text}{"position":`);
 	expect(await restoreFrom(path)).toMatchObject({...whole, messages: 3});
 	expect(copyOf(target)).toBe(text);
@@ -408,7 +408,7 @@ test('restores from a chat.log alone, ignoring a torn last line', async () => {
 
 	// The log alone is enough if the journal has an unknown format.
 	writeFileSync(join(source, 'replica-0/meta'), '{"format":99}');
-	writeFileSync(join(source, 'replica-0/chat.log'), `{"position":0,"slot":1,"logVersion":19}\n${text}`);
+	writeFileSync(join(source, 'replica-0/chat.jsonl'), `{"position":0,"slot":1,"logVersion":19}\n${text}`);
 	expect(await restoreFrom(source, join(parent, 'other'))).toMatchObject({messages: 3, gaps: []});
 	expect((await start(0, join(parent, 'other'))).rooms.state()).toEqual(rooms);
 	expect(logged).toEqual([
@@ -470,8 +470,8 @@ test('restores through a symlink to an empty directory', async () => {
 test('a replica that loses its restored storage has no vote', async () => {
 	await createSampleReplica(source, 0, 5);
 	await restoreFrom(source);
-	writeFileSync(join(target, 'replica-0/chat.log'), '');
-	await expect(start(0)).rejects.toThrow('chat.log is damaged after byte 0');
+	writeFileSync(join(target, 'replica-0/chat.jsonl'), '');
+	await expect(start(0)).rejects.toThrow('chat.jsonl is damaged after byte 0');
 	// Simulate another machine that has only the secret.
 	const {entries} = await recoverJournal(systemDisk, chatValues, join(target, 'replica-1/journal'));
 	const voters = entries.flatMap(entry => ('value' in entry ? (entry.value?.next?.voters ?? []) : []));

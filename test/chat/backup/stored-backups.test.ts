@@ -7,6 +7,7 @@ import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
 import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
+import {findChatLog} from '../../../source/chat/directory/paths.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {readStateCache} from '../../../source/chat/log/state-cache.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
@@ -77,7 +78,7 @@ describe.each([19, 20])('a backup of log version %i', version => {
 	test('has requests whose replay gives the members in its snapshot', async () => {
 		const replica = join(copyBackup(`backup-${version}`), 'replica-0');
 		const {state} = (await readStateCache(join(replica, 'snapshot'), systemDisk))!;
-		const lines = decodeLogLines(readFileSync(join(replica, 'chat.log'), 'utf8'))!;
+		const lines = decodeLogLines(readFileSync(await findChatLog(replica), 'utf8'))!;
 		const withoutState = lines.filter(line => !('state' in line));
 		const replayed = new ReplicatedState(defaults);
 		replayed.replay(withoutState, state.end);

@@ -72,7 +72,7 @@ describe('verifyStorage', () => {
 	test('does not modify any file', async () => {
 		const {path, journal} = await createReplica(0, 20, 12);
 		const contents = () =>
-			[...readdirSync(journal).map(name => join('journal', name)), 'chat.log', 'snapshot', 'meta'].map(
+			[...readdirSync(journal).map(name => join('journal', name)), 'chat.jsonl', 'snapshot', 'meta'].map(
 				name => [name, readFileSync(join(path, name), 'hex')],
 			);
 		rmSync(join(path, 'lock'), {force: true});
@@ -156,7 +156,7 @@ describe('verifyStorage with damaged files', () => {
 		const end = buffer.lastIndexOf(0xff);
 		buffer.fill(0, end + 10);
 		writeFileSync(last, buffer);
-		appendFileSync(join(path, 'chat.log'), '{"position":99,');
+		appendFileSync(join(path, 'chat.jsonl'), '{"position":99,');
 		const report = await verifyStorage(dataDirectory);
 		expect(report.ok).toBe(true);
 		expect(report.replicas[0]?.journal?.tornAt).toEqual({path: last, offset: end});
@@ -231,7 +231,9 @@ describe('verifyStorage with damaged files', () => {
 
 		writeFileSync(chatLog, text);
 		truncateSync(chatLog, 300);
-		expect(await problemsOf()).toEqual([expect.stringMatching(/chat\.log is damaged after byte \d+, where/)]);
+		expect(await problemsOf()).toEqual([
+			expect.stringMatching(/chat\.jsonl is damaged after byte \d+, where/),
+		]);
 		rmSync(chatLog);
 		expect(await problemsOf()).toEqual([expect.stringContaining('ENOENT')]);
 	});
@@ -245,7 +247,7 @@ describe('verifyStorage with damaged files', () => {
 			flipped[at]! ^= 1;
 			writeFileSync(chatLog, flipped);
 			const problems = await problemsOf();
-			expect(problems).toEqual([expect.stringMatching(/chat\.log: damaged after .*; it will be rebuilt/)]);
+			expect(problems).toEqual([expect.stringMatching(/chat\.jsonl: damaged after .*; it will be rebuilt/)]);
 			const [, from] = /after byte (\d+)/.exec(problems[0]!)!;
 			expect(Number(from)).toBeLessThanOrEqual(at);
 			expect(Number(from)).toBeGreaterThan(at - 600);
@@ -272,7 +274,7 @@ describe('verifyStorage with damaged files', () => {
 		const lines = readFileSync(directory.chatLog, 'utf8');
 		appendFileSync(
 			directory.chatLog,
-			readFileSync(join(dataDirectory, 'replica-0/chat.log'), 'utf8').slice(lines.length),
+			readFileSync(join(dataDirectory, 'replica-0/chat.jsonl'), 'utf8').slice(lines.length),
 		);
 		expect(await problemsOf()).toEqual([]);
 	});
@@ -327,7 +329,7 @@ describe('verifyStorage with damaged files', () => {
 
 	test('detects a flipped bit anywhere in the journal or chat log', async () => {
 		const {path, journal} = await createReplica(0, 40, 20);
-		const files = [...readdirSync(journal).map(name => join('journal', name)), 'chat.log'];
+		const files = [...readdirSync(journal).map(name => join('journal', name)), 'chat.jsonl'];
 		let found = 0;
 		for (const name of files.filter(name => readFileSync(join(path, name)).some(byte => byte !== 0))) {
 			const intact = readFileSync(join(path, name));

@@ -55,7 +55,7 @@ function damage(name: string, how: 'damaged' | 'gone'): void {
 	const path = pathOf(name);
 	if (how === 'gone') rmSync(path, {recursive: true});
 	else if (statSync(path).isDirectory()) for (const segment of segments()) flipBit(pathOf(segment));
-	else if (name.endsWith('chat.log')) writeFileSync(path, readFileSync(path).subarray(0, 100));
+	else if (name.endsWith('chat.jsonl')) writeFileSync(path, readFileSync(path).subarray(0, 100));
 	else flipBit(path);
 }
 
@@ -87,15 +87,15 @@ describe('advice in storage errors', () => {
 		},
 	);
 
-	test('the error for a lost chat.log advises copying it, and that repairs it', async () => {
+	test('the error for a lost chat.jsonl advises copying it, and that repairs it', async () => {
 		for (const how of ['damaged', 'gone'] as const) {
 			restore();
-			damage('replica-0/chat.log', how);
+			damage('replica-0/chat.jsonl', how);
 			const {refusal} = await start();
 			expect(refusal).toMatch(
-				/^\S+chat\.log is damaged .*; copy the file from another replica, .* start again$/,
+				/^\S+chat\.jsonl is damaged .*; overwrite the file with the chat log of another replica, .* start again$/,
 			);
-			cpSync(join(healthy, 'replica-0/chat.log'), pathOf('replica-0/chat.log'));
+			cpSync(join(healthy, 'replica-0/chat.jsonl'), pathOf('replica-0/chat.jsonl'));
 			expect(await start()).toEqual({logged: [], refusal: '', storageId: healthyId});
 		}
 	});

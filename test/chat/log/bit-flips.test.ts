@@ -110,7 +110,7 @@ async function outcomeOf(data: string, name: string, healthy: StartResult): Prom
 		const isComplete = isDeepStrictEqual(state, healthy.state);
 		if (isComplete && isDeepStrictEqual(votes, healthy.votes)) {
 			const isUnchanged = before !== undefined && readFileSync(path).equals(before);
-			return name.endsWith('chat.log') && !isUnchanged ? 'rewritten' : 'harmless';
+			return name.endsWith('chat.jsonl') && !isUnchanged ? 'rewritten' : 'harmless';
 		}
 
 		if (warnings.length > 0) return isComplete ? 'warned' : 'silent';
@@ -141,7 +141,7 @@ test('a missing file prevents startup, unless its data can be recovered', async 
 		...others
 	} = outcomes;
 	expect([withoutCache, withoutLengths, withoutProcess]).toEqual(['harmless', 'forgotten', 'harmless']);
-	for (const name of ['meta', 'chat.log']) expect(others[`replica-0/${name}`]).toBe('refused');
+	for (const name of ['meta', 'chat.jsonl']) expect(others[`replica-0/${name}`]).toBe('refused');
 	expect(new Set(Object.values(others))).toEqual(new Set(['refused']));
 });
 
@@ -152,7 +152,7 @@ test.each([
 	`no flipped bit goes undetected in the files of a $how replica, in ${flipCount / 2} trials`,
 	async ({isKilled}) => {
 		const {data, names, restore, healthy} = await createFiles(isKilled);
-		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.log', '.segment'])
+		for (const file of ['secret', 'meta', 'peers', 'snapshot', 'chat.jsonl', '.segment'])
 			expect(names.some(name => name.endsWith(file))).toBe(true);
 		const random = new Random(testSeed + (isKilled ? 0 : 1));
 		const outcomes: Partial<Record<Outcome, number>> = {};
@@ -167,7 +167,7 @@ test.each([
 			writeFileSync(join(data, name), content);
 			const outcome = await outcomeOf(data, name, healthy);
 			outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
-			if (name.endsWith('chat.log')) expect(['refused', 'rewritten']).toContain(outcome);
+			if (name.endsWith('chat.jsonl')) expect(['refused', 'rewritten']).toContain(outcome);
 			if (outcome === 'silent') silent.push(`${name}: bit ${bit} of byte ${at}`);
 		}
 

@@ -19,7 +19,7 @@ let directory = '';
 let path = '';
 beforeEach(() => {
 	directory = temporaryDirectory();
-	path = join(directory, 'chat.log');
+	path = join(directory, 'chat.jsonl');
 });
 
 const rethrow = (error: Error): void => {
@@ -75,7 +75,7 @@ test('opens the file with mode 0600, truncates it to the end of the state, and a
 	const longer = {...slots[3]!.end, bytes: slots[3]!.end.bytes + 1};
 	const error = await open({marks: [logStart], end: longer}).catch((error: unknown) => error);
 	expect(error).toBeInstanceOf(UserError);
-	expect((error as UserError).message).toMatch(/^\S+chat\.log is damaged after byte \d+, [^\n]*$/);
+	expect((error as UserError).message).toMatch(/^\S+chat\.jsonl is damaged after byte \d+, [^\n]*$/);
 	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
 });
 
@@ -259,7 +259,7 @@ test.each([
 		for (let from = 0, parts = 0; from < intact.length && parts < 20; parts++)
 			from += (await log.readPart(from, 20_000)).bytes.length;
 	};
-	await expect(readAll()).rejects.toThrow('chat.log is damaged');
+	await expect(readAll()).rejects.toThrow('chat.jsonl is damaged');
 	await log.close();
 });
 
@@ -279,7 +279,7 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		writeFileSync(path, damaged);
 		const position = Math.max(1, all.find(({end}) => end.bytes > at)!.end.position);
 		await expect(log.read(position - 1, 1)).rejects.toThrow(
-			/chat\.log is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; copy the file from another replica/,
+			/chat\.jsonl is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; overwrite the file with the chat log of another replica/,
 		);
 		await log.read((position + 150) % 300, 1);
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);

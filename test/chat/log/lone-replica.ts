@@ -1,6 +1,6 @@
 import {setImmediate as turn} from 'node:timers/promises';
 import {type ClusterConfig, defaults} from '../../../source/chat/cluster.ts';
-import {replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
+import {newChatLogPath, replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
 import type {ChatListener} from '../../../source/chat/log/chat-machine.ts';
 import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
 import {chatCodecs} from '../../../source/chat/protocol/peer-codec.ts';
@@ -18,7 +18,7 @@ import {replicas} from './sample-replica.ts';
 export const dataDirectory = '/data';
 export const identity = {cluster: 'c'.repeat(32), id: 1, storageId: '1'.repeat(32)};
 export const path = replicaPath(dataDirectory, identity.id);
-export const paths = replicaPaths(path);
+export const paths = {...replicaPaths(path), chatLog: newChatLogPath(path)};
 
 const packets = createPacketCodec(chatCodecs);
 

@@ -18,7 +18,7 @@ async function diskAfterFailedSync(): Promise<SimulatedDisk> {
 }
 
 describe('recoverRedactions', () => {
-	// Recovery goes on to erase the texts, after which chat.log cannot be verified without their records.
+	// Recovery goes on to erase the texts, after which chat.jsonl cannot be verified without their records.
 	test('returns only records that would survive a power cut', async () => {
 		const disk = await diskAfterFailedSync();
 		expect([...(await recoverRedactions(path, disk)).keys()]).toEqual([1, 2]);

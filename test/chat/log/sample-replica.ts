@@ -1,6 +1,6 @@
 import {cpSync, existsSync, rmSync} from 'node:fs';
 import {newSecret, readSecret, writeSecretFile} from '../../../source/chat/directory/cluster-secret.ts';
-import {replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
+import {findChatLog, replicaPath, replicaPaths} from '../../../source/chat/directory/paths.ts';
 import {writeProcessFile} from '../../../source/chat/directory/process-file.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {recoverChat} from '../../../source/chat/log/recover-chat.ts';
@@ -72,7 +72,7 @@ export async function openStorage(directory: string, options: StorageOptions = {
 	const opened = await openJournal({host, directory, values: chatValues, segmentBytes: 4096, onError, log});
 	const {journal, lengths: journalLengths, start, entries} = opened;
 	try {
-		const paths = replicaPaths(directory);
+		const paths = {...replicaPaths(directory), chatLog: await findChatLog(directory)};
 		const {state: chat, chatLog} = await recoverChat({disk: host.disk, paths, start, sessions, onError, log});
 		return {journal, journalLengths, entries, chat, chatLog};
 	} catch (error) {

@@ -93,7 +93,7 @@ test('SIGTERM stops a busy replica and leaves valid files', async () => {
 
 test('a replica that cannot write exits with a one-line error, and catches up later', async () => {
 	const cluster = await InProcessCluster.create(1, frequentSnapshots);
-	// Limit files to 100 KiB, so that a write to chat.log or to a journal segment fails, whichever gets there
+	// Limit files to 100 KiB, so that a write to chat.jsonl or to a journal segment fails, whichever gets there
 	// first.
 	const limited = cluster.spawn(2, 'ulimit -f 100');
 	const others = [cluster.spawn(0), cluster.spawn(1)];
@@ -101,7 +101,7 @@ test('a replica that cannot write exits with a one-line error, and catches up la
 	await cluster.runLoad(300);
 	expect((await limited.exited).code).toBe(1);
 	const last = limited.stderr.trimEnd().split('\n').at(-1);
-	expect(last).toMatch(/ ERROR paxos-chat: .*(?:chat\.log|\.segment).*EFBIG/);
+	expect(last).toMatch(/ ERROR paxos-chat: .*(?:chat\.jsonl|\.segment).*EFBIG/);
 	expect(limited.stderr).not.toMatch(/\n +at |internal error/);
 	expect(cluster.chatLog(2).length).toBeLessThanOrEqual(102_400);
 
@@ -246,7 +246,7 @@ describe('starting with a long chat log', () => {
 		const identity = await readReplicaIdentity(storage, systemDisk);
 		rmSync(storage, {recursive: true});
 		await createStorage(systemDisk, chatValues, storage, identity, {start: chat.end, entries: []});
-		writeFileSync(cluster.filePath(0, 'chat.log'), text);
+		writeFileSync(cluster.filePath(0, 'chat.jsonl'), text);
 		await writeStateCache(cluster.filePath(0, 'snapshot'), {state: chat.state(), marks}, systemDisk);
 		return cluster;
 	}

@@ -208,14 +208,14 @@ async function deleteFromDisk(cluster: InProcessCluster, session: Session, posit
 	await until(() => !cluster.chatLog(0).includes(`text ${position}.`), `#${position} to be overwritten`);
 }
 
-/** Starts replica 0 again, and returns spies on its reads and writes of chat.log. */
+/** Starts replica 0 again, and returns spies on its reads and writes of chat.jsonl. */
 async function restartWithSpies(cluster: InProcessCluster) {
 	await cluster.stop(0);
 	const {openLog} = systemDisk;
 	const spies = {read: jest.fn<LogFile['read']>(), write: jest.fn<LogFile['write']>()};
 	jest.spyOn(systemDisk, 'openLog').mockImplementation(async path => {
 		const file = await openLog(path);
-		if (!path.endsWith('chat.log')) return file;
+		if (!path.endsWith('chat.jsonl')) return file;
 		spies.read.mockImplementation(file.read);
 		spies.write.mockImplementation(file.write);
 		return {...file, ...spies};

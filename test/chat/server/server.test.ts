@@ -227,17 +227,17 @@ describe('chat log verification', () => {
 		for (const at of [0, length >> 1, length - 10]) {
 			const content = cluster.chatLog(2);
 			content[at]! ^= 1;
-			writeFileSync(cluster.filePath(2, 'chat.log'), content);
+			writeFileSync(cluster.filePath(2, 'chat.jsonl'), content);
 			await cluster.untilFatal(2);
 			expect(cluster.fatalErrors.get(2)).toBeInstanceOf(UserError);
 			expect(cluster.fatalErrors.get(2)!.message).toMatch(
-				/^\S+chat\.log is damaged [^\n]*; copy the file from another replica[^\n]*$/,
+				/^\S+chat\.jsonl is damaged [^\n]*; overwrite the file with the chat log of another replica[^\n]*$/,
 			);
 			await cluster.stop(2);
 			const [found] = (await verifyStorage(cluster.dataDirectory(2))).replicas;
-			expect(found!.problems).toEqual([expect.stringContaining('chat.log')]);
+			expect(found!.problems).toEqual([expect.stringContaining('chat.jsonl')]);
 			cluster.fatalErrors.clear();
-			writeFileSync(cluster.filePath(2, 'chat.log'), cluster.chatLog(0));
+			writeFileSync(cluster.filePath(2, 'chat.jsonl'), cluster.chatLog(0));
 			await cluster.start(2);
 			await cluster.runLoad(100);
 			await cluster.untilCaughtUp();
@@ -260,14 +260,14 @@ describe('chat log verification', () => {
 		const {bytes, position} = marks[1]!;
 		const content = cluster.chatLog(0);
 		content[content.indexOf('"text":"', bytes) + 20]! ^= 1;
-		writeFileSync(cluster.filePath(0, 'chat.log'), content);
+		writeFileSync(cluster.filePath(0, 'chat.jsonl'), content);
 		await cluster.start(0);
 		const lines: unknown[] = [];
 		const onMessages = (page: readonly unknown[]) => lines.push(...page);
 		const client = cluster.connect({subscribeFrom: {after: position}, onMessages});
 		await cluster.untilFatal(0);
 		client.close();
-		expect(cluster.fatalErrors.get(0)!.message).toContain('chat.log is damaged');
+		expect(cluster.fatalErrors.get(0)!.message).toContain('chat.jsonl is damaged');
 		expect(lines).toEqual([]);
 	});
 });

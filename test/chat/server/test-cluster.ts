@@ -99,7 +99,7 @@ export class InProcessCluster {
 	}
 
 	chatLog(id: ReplicaId): Buffer {
-		return readFileSync(this.filePath(id, 'chat.log'));
+		return readFileSync(this.filePath(id, 'chat.jsonl'));
 	}
 
 	/** Returns the chat messages in a replica's log. */

@@ -25,7 +25,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		const name = 'copy\nok: forged';
 		const backup = await directory.run(['backup', name]);
 		const restore = await directory.run(['restore', name, '--data', `${name}2`]);
-		writeFileSync(join(directory.path, name, 'replica-0', 'chat.log'), 'damaged\n');
+		writeFileSync(join(directory.path, name, 'replica-0', 'chat.jsonl'), 'damaged\n');
 		const verify = await directory.run(['verify', '--data', name]);
 		for (const {stdout, stderr} of [backup, restore, verify]) {
 			expect(stdout + stderr).not.toMatch(/^ok: forged/m);

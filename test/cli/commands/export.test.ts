@@ -30,7 +30,7 @@ describe('paxos-chat export via an isolated, lagging replica', () => {
 	])('prints the local time in %s with its offset', async (TZ, offset) => {
 		const {stdout} = await runCommand(['export', '--via', '1'], {cwd: directory.path, environment: {TZ}});
 		const [day, time, printedOffset] = stdout.split(' ');
-		const chatLog = readFileSync(join(directory.path, 'data/replica-1/chat.log'), 'utf8');
+		const chatLog = readFileSync(join(directory.path, 'data/replica-1/chat.jsonl'), 'utf8');
 		const at = Number(/"text":"one","at":(\d+)/.exec(chatLog)?.[1]);
 		expect(printedOffset).toBe(offset);
 		expect(Date.parse(`${day}T${time}${offset}`)).toBe(at - (at % 60_000));

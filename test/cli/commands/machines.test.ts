@@ -108,7 +108,7 @@ test('the chat stays available while replicas are added, replaced and removed un
 
 	const logs = [0, 1, 2, 3, 4, 5].map(replica => ({
 		replica,
-		bytes: readFileSync(join(directory.path, `data/replica-${replica}/chat.log`)),
+		bytes: readFileSync(join(directory.path, `data/replica-${replica}/chat.jsonl`)),
 	}));
 	const longest = longestLog(logs)!;
 	for (const {bytes} of logs) expect(longest.bytes.subarray(0, bytes.length).equals(bytes)).toBe(true);

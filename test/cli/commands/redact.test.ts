@@ -20,7 +20,7 @@ async function startReplicas(): Promise<void> {
 }
 
 const found = () => filesWith(directory.path, 'hunter2');
-const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.log`));
+const chatLog = (id: number) => readFileSync(join(directory.path, `data/replica-${id}/chat.jsonl`));
 test('erases a password from every file, even if all replicas are killed right afterwards', async () => {
 	expect(await directory.run(['--nick', 'ann'], 'hello\nhunter2\nbye\n')).toMatchObject({code: 0});
 	await waitUntil(() => chatLog(0).includes('"logVersion"'), 'the version of the log');

@@ -43,7 +43,7 @@ describe('TUI on a running cluster', () => {
 		await Promise.all(cluster.replicas.map(({id}) => replicas.launch(id)));
 	});
 
-	const logPath = (id: number) => join(directory.path, 'data', `replica-${id}`, 'chat.log');
+	const logPath = (id: number) => join(directory.path, 'data', `replica-${id}`, 'chat.jsonl');
 	const lines = (id: number) => parseLog({replica: id, bytes: readFileSync(logPath(id))}).messages;
 	const lastMessage = () => lines(0).at(-1)?.text;
 

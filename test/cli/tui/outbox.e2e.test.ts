@@ -50,7 +50,7 @@ describe('a TUI that is killed', () => {
 
 	/** Sends a message, and returns the texts in the log once it is there. */
 	async function logThrough(screen: TestTerminal, last: string): Promise<readonly string[]> {
-		const path = join(directory.path, 'data', 'replica-0', 'chat.log');
+		const path = join(directory.path, 'data', 'replica-0', 'chat.jsonl');
 		screen.write(`${last}\r`);
 		await waitUntil(() => readFileSync(path, 'utf8').includes(last), last);
 		return parseLog({replica: 0, bytes: readFileSync(path)}).messages.map(({text}) => text);

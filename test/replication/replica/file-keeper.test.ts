@@ -60,7 +60,7 @@ async function keepLog(disk: Disk, directory: string) {
 const pathsOn = (disk: SimulatedDisk) => [...disk.contents().keys()];
 
 describe.each(['deleted', 'replaced'] as const)('FileKeeper, when a file is %s,', how => {
-	test.each(['chat.log', 'redactions', 'meta', '.segment'])('writes %s back and warns', async name => {
+	test.each(['chat.jsonl', 'redactions', 'meta', '.segment'])('writes %s back and warns', async name => {
 		const {simulation, machine, lines, post, logAfterPowerCut} = await startChat();
 		for (const path of pathsOn(machine.disk)) if (path.endsWith(name)) machine.disk.displace(path, how);
 		await post('new words');

@@ -1,0 +1,58 @@
+import {copyFileSync, readdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {beforeEach, describe, expect, test} from '@jest/globals';
+import {restoreBackup} from '../../../source/chat/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
+import {defaults} from '../../../source/chat/cluster.ts';
+import {findChatLog} from '../../../source/chat/directory/paths.ts';
+import {Random} from '../../../source/simulation/random.ts';
+import {SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {createSampleReplica, replicas, startStorage} from '../log/sample-replica.ts';
+
+test('findChatLog looks at the disk that it is given', async () => {
+	const disk = new SimulatedDisk(new Random(1), new Map([['/old/chat.log', Buffer.alloc(0)]]));
+	expect(await findChatLog('/old', disk)).toBe('/old/chat.log');
+	expect(await findChatLog('/new', disk)).toBe('/new/chat.jsonl');
+});
+
+describe('a replica directory with a chat.log', () => {
+	let data: string;
+	let restored: string;
+	const pathOf = (name: string) => join(data, 'replica-0', name);
+	const logsIn = (directory: string) =>
+		readdirSync(join(directory, 'replica-0')).filter(name => name.startsWith('chat.'));
+	const restore = () =>
+		restoreBackup({source: data, dataDirectory: restored, cluster: {...defaults, replicas}, log() {}});
+
+	beforeEach(async () => {
+		data = join(temporaryDirectory(), 'data');
+		restored = `${data}-restored`;
+		await createSampleReplica(data, 0, 20, [10]);
+		renameSync(pathOf('chat.jsonl'), pathOf('chat.log'));
+	});
+
+	test('keeps that name, but is restored under the new one', async () => {
+		await startStorage(data, 0);
+		expect(await verifyStorage(data)).toMatchObject({ok: true});
+		expect(await restore()).toMatchObject({gaps: []});
+		expect([logsIn(data), logsIn(restored)]).toEqual([['chat.log'], ['chat.jsonl']]);
+	});
+
+	test.each(['chat.log', 'chat.jsonl'])(
+		'and a chat.jsonl is refused untouched until the smaller %s is moved',
+		async smaller => {
+			copyFileSync(pathOf('chat.log'), pathOf('chat.jsonl'));
+			writeFileSync(pathOf(smaller), '');
+			const contents = () => logsIn(data).map(name => readFileSync(pathOf(name), 'utf8'));
+			const before = contents();
+			const message = expect.stringMatching(/has both chat\.jsonl and chat\.log.* move the smaller one/);
+			await expect(startStorage(data, 0)).rejects.toMatchObject({message, exitCode: 2});
+			await expect(restore()).rejects.toMatchObject({message, exitCode: 2});
+			expect(await verifyStorage(data)).toMatchObject({ok: false, replicas: [{problems: [message]}]});
+			expect(contents()).toEqual(before);
+			renameSync(pathOf(smaller), `${data}-${smaller}`);
+			expect(await startStorage(data, 0)).toMatchObject({logged: []});
+		},
+	);
+});
