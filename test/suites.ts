@@ -20,6 +20,8 @@ export const slowFiles: readonly string[] = [
 	'cli/commands/machines.test.ts',
 	'cli/erased-texts.test.ts',
 	'cli/joining.test.ts',
+	'cli/restore-drill.test.ts',
+	'cli/commands/backup.test.ts',
 	'irc/real-clients.test.ts',
 	'node/linearizability.test.ts',
 	'node/upgrading.test.ts',

@@ -368,12 +368,10 @@ export const commands = {
 		description: 'copy the chat, even while it is running',
 		arguments: 'DIRECTORY',
 		flags: [],
-		examples: [
-			['paxos-chat backup monday', '`paxos-chat restore monday --data new` starts a cluster from the copy'],
-		],
+		examples: [['paxos-chat backup monday', '`paxos-chat restore monday` creates a cluster from the copy']],
 		notes: [
-			'DIRECTORY must be empty or not exist. The copy includes the members. Exits with 4 if no majority confirms',
-			'that it is complete.',
+			'DIRECTORY must be empty or not exist. The copy includes the members, cluster.json and the TLS key. Exits',
+			'with 4 if no majority confirms that it is complete, or if another cluster answers at its addresses.',
 		],
 		run: async (args, flags) => (await import('../commands/backup.ts')).backup(args, flags),
 	},
@@ -385,10 +383,7 @@ export const commands = {
 		examples: [
 			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],
-			[
-				'paxos-chat restore chat.jsonl --data new',
-				'from a single file, without the messages that only a journal has',
-			],
+			['paxos-chat restore chat.jsonl', 'from a single file, without the messages that only a journal has'],
 		],
 		notes: [
 			'DATA must be empty or not exist; SOURCE is never modified. Reports any missing data, and exits with 6',

@@ -200,6 +200,9 @@ export const fullClusterFlags = ({config, data, secretFile}: ClusterSelection): 
 const secretFileFlag = (path: string | undefined): string =>
 	path === undefined ? '' : ` --secret-file ${shellQuote(path)}`;
 
-/** Returns the command line that restores the chat in `source` into a new cluster. */
-export const restoreCommand = (source: string, flags: ClusterSelection): string =>
-	`${programName} restore ${shellQuote(source)}${clusterFlags({...flags, data: `${source}-new`})}`;
+/** Says how to restore what is left in DATA, so that the chat ends up in DATA again. */
+export function salvageAdvice(flags: ClusterSelection): string {
+	let aside = `${flags.data}.old`;
+	while (existsSync(aside)) aside += '.old';
+	return `stop all replicas, and run: mv ${shellQuote(flags.data)} ${shellQuote(aside)} && ${programName} restore ${shellQuote(aside)}${clusterFlags(flags)}`;
+}

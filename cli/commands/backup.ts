@@ -1,55 +1,105 @@
 import {type FoundChat, restoreBackup} from '../../source/chat/backup/restore.ts';
+import {savedConfigPath} from '../../source/chat/backup/restore-config.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
+import {readConfigText} from '../../source/chat/config.ts';
+import {findServerKey, writeConfig} from '../../source/chat/directory/certificate.ts';
+import {readSecretFile, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {hasStorage} from '../../source/chat/directory/local-storage.ts';
+import {runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {confirmedLength, type MonitorReport} from '../../source/chat/monitor/monitor-report.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
+import {shellQuote} from '../../source/common/platform.ts';
+import {programName} from '../../source/common/program-name.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
-import {type Context, loadContext, restoreCommand} from '../cluster/cluster-flags.ts';
-import {findRunningClusters} from '../cluster/cluster-probe.ts';
+import {
+	type Context,
+	clusterFlags,
+	loadContext,
+	refuseJoined,
+	salvageAdvice,
+} from '../cluster/cluster-flags.ts';
+import {probe} from '../cluster/cluster-probe.ts';
 import {log, printLine} from '../output.ts';
 
 /**
- * `paxos-chat backup DIRECTORY`: copies the chat in DATA into a new cluster directory with a single replica.
- * The replicas in DATA may be running. Creates nothing if DATA is known to be incomplete. If no majority can
- * confirm that the copy is complete, keeps the copy and fails with exit code 4.
+ * `paxos-chat backup DIRECTORY`: copies the chat in DATA, its configuration and its TLS key into a new cluster
+ * directory with a single replica. The replicas in DATA may be running. Creates nothing if DATA is known to be
+ * incomplete. If the copy may not be the current chat, keeps it and fails with exit code 4.
  */
 export async function backup([directory = '']: readonly string[], flags: Flags): Promise<number> {
 	const context = await loadContext(flags);
 	const {cluster} = context;
-	const report = await askReplicas(context);
+	refuseJoined(cluster, flags);
+	const {data} = flags;
+	const secret = await readSecretFile(flags);
+	if (!secret)
+		throw new UserError(
+			`there is no ${secretPath(flags)}: select the cluster with --config and --data, or --secret-file`,
+			2,
+		);
+	const probes = await Promise.all(cluster.replicas.map(probe));
+	const id = clusterIdOf(secret.secret);
+	const isAnswering = probes.some(({challenge}) => challenge?.cluster === id);
+	const {certificate} = cluster.replicas[0]!;
+	const privateKey = certificate ? await findServerKey(certificate, flags) : secret.privateKey;
+	if (!(certificate ? privateKey : isAnswering || (await mayBeStopped(context))))
+		throw new UserError(
+			`${flags.config} does not belong to the cluster in ${data}: pass the cluster.json of its replicas with --config`,
+			2,
+		);
+
+	const report = isAnswering ? await askReplicas(context) : undefined;
 	const lengths = new Map(report?.replicas.map(({id, messages}) => [id, messages ?? 0]));
 	const {messages, absentReplicas} = await restoreBackup({
-		source: flags.data,
+		source: data,
 		dataDirectory: directory,
 		cluster,
-		secretFile: flags.secretFile,
+		privateKey,
 		isBackup: true,
 		log,
-		check: found => requireWholeChat(found, lengths, cluster, flags),
+		async onCopied(found, staging) {
+			requireWholeChat(found, lengths, cluster, flags);
+			await writeConfig(savedConfigPath(staging), readConfigText(flags.config));
+		},
 	});
-	printLine(`${directory} contains the chat from ${flags.data} up to message ${messages}`);
-	printLine(`to start a new cluster from it: ${restoreCommand(directory, flags)}`);
-	// The copy is known to be complete if DATA holds a majority of the journals, or if a majority confirmed the
-	// end of the log.
-	if (absentReplicas.length === 0 || (report && confirmedLength(report) !== null)) return 0;
-	throw new UserError(
-		`the newest messages may be missing from ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
-		4,
+	printLine(`${directory} contains the chat from ${data} up to message ${messages}`);
+	const other = probes.find(({challenge, kind}) =>
+		challenge ? challenge.cluster !== id : kind === 'otherCertificate',
 	);
+	if (other)
+		throw new UserError(
+			`${directory} may not be the current chat: another cluster answers at ${formatAddress(other.address)}; if it has replaced this one, back up its directory with --data, and otherwise stop it`,
+			4,
+		);
+	// A majority of the journals has the whole chat, unless a silent listener belongs to its successor.
+	const isWhole =
+		absentReplicas.length === 0 && (isAnswering || probes.every(({kind}) => kind !== 'noAnswer'));
+	if (!isWhole && !(report && confirmedLength(report) !== null))
+		throw new UserError(
+			`the newest messages may be missing from ${directory}: no majority confirmed the end of the log; repeat the backup when a majority of the replicas is up`,
+			4,
+		);
+	printLine(
+		`to restore it, stop all replicas, move ${data} aside, and run: ${programName} restore ${shellQuote(directory)}${clusterFlags(flags)}`,
+	);
+	return 0;
 }
 
 /**
- * Returns a monitor report, or undefined if this cluster is not running (another one may be using its
- * addresses).
+ * Whether a configuration without a certificate, at whose addresses the cluster in DATA does not answer, can still
+ * be its own: no replica may be running, and unless the user has named the file, all of them must be stored here.
  */
-async function askReplicas(context: Context): Promise<MonitorReport | undefined> {
-	const secret = await readSecret(context.flags);
-	const running = await findRunningClusters(context.cluster);
-	if (!secret || !running.has(clusterIdOf(secret))) return undefined;
+async function mayBeStopped({cluster, flags: {chosenBy, data}}: Context): Promise<boolean> {
+	if ((await runningReplicas(data)).length > 0) return false;
+	return chosenBy === 'config' || cluster.replicas.every(({id}) => hasStorage(data, id));
+}
+
+function askReplicas(context: Context): Promise<MonitorReport> {
 	return withMonitor(context, async monitor => {
 		const report = await monitor.once();
 		// Wait for a second report, which gives the replicas in DATA time to catch up to the first one.
@@ -75,7 +125,7 @@ function requireWholeChat(
 		);
 	if (gaps.length > 0)
 		throw new UserError(
-			`${data} does not contain the whole chat: ${gaps.join('; ')}; to start a new cluster from what is left: ${restoreCommand(data, flags)}`,
+			`${data} does not contain the whole chat: ${gaps.join('; ')}; to start a new cluster from what is left, ${salvageAdvice(flags)}`,
 			storageLostCode,
 		);
 }

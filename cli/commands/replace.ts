@@ -7,7 +7,7 @@ import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
-import {fullClusterFlags, loadContext, parseReplicaId, restoreCommand} from '../cluster/cluster-flags.ts';
+import {fullClusterFlags, loadContext, parseReplicaId, salvageAdvice} from '../cluster/cluster-flags.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';
@@ -54,7 +54,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	});
 	if (obstacle !== undefined)
 		throw new UserError(
-			`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${restoreCommand(flags.data, flags)}`,
+			`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${salvageAdvice(flags)}`,
 			4,
 		);
 	const subject = ids.length === 1 ? names : `each of ${names}`;

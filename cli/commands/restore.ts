@@ -1,6 +1,8 @@
+import {existsSync} from 'node:fs';
 import {type RestoredChat, restoreBackup} from '../../source/chat/backup/restore.ts';
+import {planConfig, type RestoreConfig} from '../../source/chat/backup/restore-config.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
-import {findServerKey} from '../../source/chat/directory/certificate.ts';
+import {writeConfig} from '../../source/chat/directory/certificate.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {knownReplicasPath} from '../../source/chat/directory/known-replicas.ts';
 import {countOf} from '../../source/common/count-of.ts';
@@ -9,22 +11,31 @@ import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
+import {clusterFlags, refuseJoined} from '../cluster/cluster-flags.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
-	const {cluster} = await loadContext(flags);
-	const {data, secretFile, id, last, asConfigured} = flags;
+	const {data, id, last, asConfigured} = flags;
+	const config = configPathOf(flags);
+	const plan = await planConfig(source, config, flags);
+	const {cluster, newText, privateKey} = plan;
+	refuseJoined(cluster, flags);
 	const restored = await restoreBackup({
 		source,
 		dataDirectory: data,
 		cluster,
-		secretFile,
+		privateKey,
 		id,
 		last,
 		asConfigured,
 		log,
+		async onCopied() {
+			if (newText === undefined) return;
+			const change = existsSync(config) ? 'added the certificate' : `copied from ${source}`;
+			await writeConfig(config, newText);
+			printLine(`${config}: ${change}`);
+		},
 	});
 	const {messages, gaps, isDamaged, absentReplicas, members} = restored;
 	const what = last === undefined ? 'chat' : `last ${countOf(Math.min(last, messages), 'message')}`;
@@ -41,15 +52,39 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
 	);
 	if (members.length > 0) printLine(`members: ${members.join(', ')}`);
-	for (const step of await nextSteps(restored, cluster, flags)) printLine(step);
+	const lockOut = explainLockOut(plan, source, flags);
+	if (lockOut) log(`members cannot connect as before: ${lockOut}`);
+	for (const step of nextSteps(restored, cluster, flags)) printLine(step);
 	return isDamaged ? storageLostCode : 0;
 }
 
-async function nextSteps(
+/** Returns the file that the restored cluster runs with, which may not exist yet. */
+const configPathOf = ({chosenBy, config}: Flags): string =>
+	chosenBy === 'default' || chosenBy === 'builtIn' ? 'cluster.json' : config;
+
+function explainLockOut(
+	{cluster, hasSecret, privateKey}: RestoreConfig,
+	source: string,
+	flags: Flags,
+): string | undefined {
+	const config = configPathOf(flags);
+	if (cluster.replicas[0]!.certificate === undefined)
+		return (
+			privateKey &&
+			`the chat used TLS, but ${config} does not; unless you mean that, restore in an empty directory`
+		);
+	if (hasSecret) return undefined;
+	const renewal = privateKey
+		? ''
+		: `delete "certificate" from ${config}, run ${programName} secret${clusterFlags(flags)}, and `;
+	return `${source} lacks the TLS key; if another machine or a backup has the file "secret", put it in one directory with the log, and restore that instead; otherwise ${renewal}have members put the new "certificate" into their cluster.json`;
+}
+
+function nextSteps(
 	{replicas, areReplicasLogged, founders}: RestoredChat,
 	cluster: ClusterConfig,
 	flags: Flags,
-): Promise<readonly string[]> {
+): readonly string[] {
 	const {data, secretFile} = flags;
 	const steps: string[] = [];
 	if (areReplicasLogged) {
@@ -57,7 +92,7 @@ async function nextSteps(
 			place => `r${place.id} at ${formatAddress(addressOf(cluster, place.id) ?? place)}`,
 		);
 		steps.push(
-			`replicas, as in the backup: ${list.join(', ')} (--as-configured uses those of ${flags.config})`,
+			`replicas, as in the backup: ${list.join(', ')} (--as-configured uses those of ${configPathOf(flags)})`,
 		);
 	}
 
@@ -65,14 +100,9 @@ async function nextSteps(
 		steps.push(
 			`the cluster has a new secret: before any replica starts, replace ${secretFile} with ${secretPath({data})}`,
 		);
-	const {certificate} = cluster.replicas[0]!;
-	if (certificate !== undefined && !(await findServerKey(certificate, {data})))
-		steps.push(
-			`the backup lacks the certificate's private key: delete "certificate" from ${flags.config}, run ${programName} secret${clusterFlags(flags)}, and invite everyone again`,
-		);
 	const others = replicas.filter(({id}) => !founders.includes(id));
 	const files = [
-		flags.config,
+		configPathOf(flags),
 		secretPath({data}),
 		...(areReplicasLogged ? [knownReplicasPath(data)] : []),
 	].join(' and ');
@@ -80,7 +110,7 @@ async function nextSteps(
 		const {id, host} = addressOf(cluster, place.id) ?? place;
 		steps.push(
 			secretFile === undefined
-				? `on ${host}: move the old DATA aside, copy ${files} there, and run: ${programName} cluster ${id}`
+				? `on ${host}: stop any old replica and move its ${data} aside, copy ${files} to the same paths there, and run: ${programName} cluster ${id}${clusterFlags(flags)}`
 				: `on ${host}: start r${id} with an empty DATA`,
 		);
 	}

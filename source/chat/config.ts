@@ -46,10 +46,14 @@ export class MissingCertificate extends UserError {
  * directory. Throws a UserError with exit code 2 that names the invalid value.
  */
 export function readConfig(path = chooseConfig().config): ClusterConfig {
+	return parseConfig(readConfigText(path), path);
+}
+
+/** Reads cluster.json without parsing it. Throws a UserError with exit code 2. */
+export function readConfigText(path: string): string {
 	try {
-		return parseConfig(readConfigText(path), path);
+		return readBounded(path);
 	} catch (error) {
-		if (error instanceof UserError) throw error;
 		throw new UserError(`${path}: ${readErrorReason(error)}; specify the file with --config FILE`, 2);
 	}
 }
@@ -275,7 +279,7 @@ function hasUnexpectedToken(text: string): boolean {
 /** The size limit of cluster.json. It is generous, and only guards against endless files such as devices. */
 const maxConfigBytes = 1_048_576;
 
-function readConfigText(path: string): string {
+function readBounded(path: string): string {
 	if (path === builtInConfigPath()) return readBundledFile('cluster.json');
 	const buffer = Buffer.alloc(maxConfigBytes + 1);
 	const file = openSync(path, 'r');

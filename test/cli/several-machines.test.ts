@@ -205,7 +205,7 @@ test('a cluster with no reconfigurations can be restored from its log alone, and
 	for (const machine of founders) await succeed(machine, 'stop');
 	cpSync(pathOn('ant', 'data/replica-0/chat.jsonl'), pathOn('ant', 'chat.jsonl'));
 	for (const machine of founders) rmSync(pathOn(machine, 'data'), {recursive: true});
-	expect(await succeed('ant', 'restore chat.jsonl')).toContain('delete "certificate" from cluster.json');
+	expect((await run('ant', 'restore chat.jsonl')).stderr).toContain('delete "certificate" from cluster.json');
 	const {certificate: _, ...config} = JSON.parse(readFileSync(pathOn('ant', 'cluster.json'), 'utf8'));
 	writeFileSync(pathOn('ant', 'cluster.json'), JSON.stringify(config));
 	await succeed('ant', 'secret');
@@ -241,7 +241,9 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 		/revoked, unlinked or redacted after monday was written is back.*\nmembers: bob, eve\n/,
 	);
 	expect(advice).toContain('r0 at ant:7100, r1 at bee:7100, r3 at dog:7100');
-	const steps = [...advice.matchAll(/^on (\w+): .* copy (.+) there, and run: .*paxos-chat (.+)$/gm)];
+	const steps = [
+		...advice.matchAll(/^on (\w+): .* copy (.+) to the same paths there, and run: .*paxos-chat (.+)$/gm),
+	];
 	expect(steps.map(([, machine]) => machine)).toEqual(['bee', 'dog']);
 	for (const [, machine, files, line] of steps) {
 		copyFromAnt(machine as Machine, files!.split(' and '));

@@ -1,4 +1,4 @@
-import {constants, existsSync} from 'node:fs';
+import {constants} from 'node:fs';
 import {copyFile, rename} from 'node:fs/promises';
 import {resolve} from 'node:path';
 import {UserError} from '../../common/errors.ts';
@@ -9,8 +9,6 @@ import {toUserError} from '../../common/system-errors.ts';
 import {noVoters, type ReplicaId} from '../../consensus/index.ts';
 import {nextHash, systemDisk, systemHost} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {findServerKey} from '../directory/certificate.ts';
-import {secretPath} from '../directory/cluster-secret.ts';
 import {createCluster} from '../directory/create-cluster.ts';
 import {knownReplicasPath, readKnownReplicas, writeKnownReplicas} from '../directory/known-replicas.ts';
 import {newChatLogPath, replicaPath, replicaPaths} from '../directory/paths.ts';
@@ -37,8 +35,8 @@ export type RestoreOptions = {
 	/** The new cluster's data directory. Must be empty or not exist. */
 	readonly dataDirectory: string;
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
-	/** The source's secret file, if it is stored outside the source. The new cluster inherits its TLS key. */
-	readonly secretFile?: string | undefined;
+	/** The TLS key that the new cluster inherits, in PEM format, so that members connect as before. */
+	readonly privateKey?: string | undefined;
 	/**
 	 * Whether this is a backup, which stores the log only once and keeps the log's replica list regardless of
 	 * `cluster`.
@@ -51,8 +49,11 @@ export type RestoreOptions = {
 	/** Number of most recent messages to keep. Default: all. */
 	readonly last?: number | undefined;
 	readonly log: (line: string) => void;
-	/** Called with what the source contains, before the cluster is created. Throw to abort the restore. */
-	readonly check?: (found: FoundChat) => void;
+	/**
+	 * Called with what the source contains, before the cluster is created in the directory `staging`. Throw to abort
+	 * the restore.
+	 */
+	readonly onCopied?: (found: FoundChat, staging: string) => void | Promise<void>;
 };
 
 /** A summary of the chat in the source of a restore. `messages` is the position of the last message. */
@@ -76,7 +77,7 @@ export type RestoredChat = FoundChat & {
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredChat> {
 	const {dataDirectory, source} = options;
-	const inUse = () => directoryUsed(dataDirectory, source);
+	const inUse = () => directoryUsed(options);
 	try {
 		return await fillNewDirectory(dataDirectory, inUse, unfinished => restoreInto(unfinished, options));
 	} catch (error) {
@@ -92,7 +93,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
 	const {end} = state;
 	const found = {...rest, messages: end.position};
-	options.check?.(found);
+	await options.onCopied?.(found, data);
 	const list = chooseReplicaList(state, end.slot + 1, options);
 	const stored = list.slot > 0 ? list : findSizedList(options);
 	const replicas = stored?.places ?? cluster.replicas;
@@ -149,13 +150,11 @@ function chooseFounders(
 	return [id];
 }
 
-function directoryUsed(dataDirectory: string, source: string): UserError {
-	const isSource = resolve(source) === resolve(dataDirectory);
-	const next = isSource
-		? 'stop its replicas, rename it, and restore from the new name'
-		: 'choose another --data, or move it aside';
+function directoryUsed({dataDirectory, source, isBackup}: RestoreOptions): UserError {
+	if (isBackup) return new UserError(`${dataDirectory} is not empty: choose a new name for the backup`, 2);
+	const next = resolve(source) === resolve(dataDirectory) ? 'from the new name' : 'again';
 	return new UserError(
-		`${dataDirectory} is in use, and a new cluster needs a directory of its own: ${next}`,
+		`${dataDirectory} is in use, and a new cluster needs a directory of its own: stop its replicas, rename it, and restore ${next}`,
 		2,
 	);
 }
@@ -203,16 +202,9 @@ async function createReplicas(
 	ids: readonly ReplicaId[],
 	copied: string,
 	snapshot: StateCache,
-	{source, secretFile, cluster, log}: RestoreOptions,
+	{privateKey, log}: RestoreOptions,
 ): Promise<void> {
 	const start = snapshot.state.end;
-	const {certificate} = cluster.replicas[0]!;
-	// Reuse the old TLS key, so that existing members can connect to the new cluster.
-	const secretFiles = [secretPath({data: source}), secretFile ?? ''].filter(existsSync);
-	const keys = certificate
-		? secretFiles.map(path => findServerKey(certificate, {data, secretFile: path}))
-		: [];
-	const privateKey = (await Promise.all(keys)).find(key => key !== undefined);
 	await createCluster(systemHost, data, ids, {start, privateKey});
 	for (const id of ids) {
 		const path = replicaPath(data, id);

@@ -8,7 +8,7 @@ import {
 	X509Certificate,
 } from 'node:crypto';
 import {existsSync, watchFile} from 'node:fs';
-import {readFile, realpath, writeFile} from 'node:fs/promises';
+import {realpath, writeFile} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
@@ -16,7 +16,7 @@ import {userDirectory} from '../../common/user-directory.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {readKey, systemDisk} from '../../replication/index.ts';
 import type {ClusterConfig, ReplicaAddress} from '../cluster.ts';
-import {MissingCertificate, readConfig} from '../config.ts';
+import {MissingCertificate, readConfig, readConfigText} from '../config.ts';
 import {
 	type ClusterSecret,
 	readSecret,
@@ -33,7 +33,7 @@ export type ServerCertificate = {readonly key: string; readonly cert: string};
  * Returns the TLS key shared by a cluster's replicas: the one in the secret file, or one derived from the
  * secret.
  */
-function serverKey({secret, privateKey: pem}: SecretFile, location: SecretLocation): KeyObject {
+export function serverKey({secret, privateKey: pem}: SecretFile, location: SecretLocation): KeyObject {
 	try {
 		return pem === undefined ? deriveKey(secret) : createPrivateKey(pem);
 	} catch {
@@ -128,18 +128,29 @@ export async function ensureCertificate(
 		if (!(error instanceof MissingCertificate)) throw error;
 	}
 
-	const entry = `"certificate": "${await createCertificate(key)}"`;
-	const text = await readFile(configPath, 'utf8');
-	const existing = /"certificate"\s*:\s*"[^"]*"/;
-	const changed = existing.test(text)
-		? text.replace(existing, entry)
-		: text.replace(/\s*\}\s*$/, `,\n\t${entry}\n}\n`);
-	await writeFile(configPath, changed).catch((error: unknown) => {
-		throw new UserError(
-			`${configPath} cannot be written (${(error as Error).message}); add this to it: ${entry}`,
-		);
-	});
+	const certificate = await createCertificate(key);
+	await writeConfig(configPath, withCertificate(readConfigText(configPath), certificate));
 	return true;
+}
+
+/** Sets the certificate, given in base64, in the text of a cluster.json, and keeps the layout of the rest. */
+export function withCertificate(text: string, certificate: string): string {
+	const entry = `"certificate": "${certificate}"`;
+	return certificateEntry.test(text)
+		? text.replace(certificateEntry, entry)
+		: text.replace(/\s*\}\s*$/, `,\n\t${entry}\n}\n`);
+}
+
+const certificateEntry = /"certificate"\s*:\s*"[^"]*"/;
+
+/** Writes cluster.json. Rejects with a UserError that quotes its certificate if the file is read-only. */
+export async function writeConfig(path: string, text: string): Promise<void> {
+	await writeFile(path, text, {flush: true}).catch((error: Error) => {
+		const advice = existsSync(path)
+			? `add this to it: ${certificateEntry.exec(text)}`
+			: 'choose another path with --config';
+		throw new UserError(`${path} cannot be written (${error.message}); ${advice}`);
+	});
 }
 
 const ownCertificateName = 'irc.pem';
@@ -200,10 +211,10 @@ const pemOf = (key: KeyObject, certificate: string): ServerCertificate => ({
  * Creates a self-signed certificate, as base64 DER. It is valid from 1970 to 9999, so that neither expiry nor
  * a wrong clock can stop a cluster.
  */
-async function createCertificate(key: KeyObject): Promise<string> {
+export async function createCertificate(key: KeyObject): Promise<string> {
 	const {generate} = await import('selfsigned');
 	const {cert} = await generate([{name: 'commonName', value: 'paxos-chat'}], {
-		keyType: 'ec',
+		keyType: key.asymmetricKeyType === 'rsa' ? 'rsa' : 'ec',
 		algorithm: 'sha256',
 		notBeforeDate: new Date(0),
 		notAfterDate: new Date('9999-12-31'),

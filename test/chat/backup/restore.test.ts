@@ -19,8 +19,6 @@ import {beforeEach, expect, test} from '@jest/globals';
 import {type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {defaults} from '../../../source/chat/cluster.ts';
-import {readConfig} from '../../../source/chat/config.ts';
-import {ensureCertificate, serverCertificate} from '../../../source/chat/directory/certificate.ts';
 import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
@@ -58,8 +56,8 @@ beforeEach(async () => {
 
 const cluster = {...defaults, segmentBytes: 4096, open: true, replicas};
 const options = {cluster, log: (line: string) => logged.push(line)};
-const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['check']) =>
-	restoreBackup({...options, source, dataDirectory, ...(check && {check})});
+const restoreFrom = (source: string, dataDirectory = target, check?: RestoreOptions['onCopied']) =>
+	restoreBackup({...options, source, dataDirectory, ...(check && {onCopied: check})});
 const logOf = (data: string, id: number) => readFileSync(join(data, `replica-${id}/chat.jsonl`), 'utf8');
 /** Returns the copied part of a restored log, without the state line appended to it. */
 const copyOf = (data: string) => logOf(data, 0).replace(/.*\n$/, '');
@@ -416,19 +414,6 @@ test('restores from a chat.jsonl alone, ignoring a torn last line', async () => 
 	]);
 });
 
-test('keeps the certificate that existing members have pinned', async () => {
-	await createSampleReplica(source, 0, 5);
-	const config = join(parent, 'cluster.json');
-	writeFileSync(config, JSON.stringify({f: 1, replicas, tls: true}));
-	await ensureCertificate(config, {data: source});
-	const encrypted = readConfig(config);
-	await restoreBackup({source, dataDirectory: target, cluster: encrypted, log: () => {}});
-	const [address] = encrypted.replicas;
-	expect(await serverCertificate(address!, {data: target})).toEqual(
-		await serverCertificate(address!, {data: source}),
-	);
-});
-
 test('cleans up after an interrupted restore, and refuses a directory that is in use', async () => {
 	await createSampleReplica(source, 0, 5);
 	const unfinished = join(target, '.unfinished');
@@ -438,7 +423,7 @@ test('cleans up after an interrupted restore, and refuses a directory that is in
 	await restoreFrom(source);
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);
 	expect((await verifyStorage(target)).ok).toBe(true);
-	await expect(restoreFrom(source)).rejects.toThrow('choose another --data, or move it aside');
+	await expect(restoreFrom(source)).rejects.toThrow('rename it, and restore again');
 	await expect(restoreFrom(source, source)).rejects.toThrow('rename it, and restore from the new name');
 	await expect(restoreFrom(join(parent, 'nowhere'), join(parent, 'other'))).rejects.toThrow('no such file');
 	expect(readdirSync(parent).sort()).toEqual(['new', 'old']);

@@ -1,6 +1,9 @@
-import {existsSync, readFileSync, writeFileSync} from 'node:fs';
+import {cpSync, existsSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, test} from '@jest/globals';
+import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
+import {readConfig} from '../../../source/chat/config.ts';
+import {findServerKey} from '../../../source/chat/directory/certificate.ts';
+import {markerPath} from '../../../source/chat/directory/paths.ts';
 import {createSampleReplica} from '../../chat/log/sample-replica.ts';
 import {failure} from '../results.ts';
 import {TestDirectory} from '../test-process.ts';
@@ -11,6 +14,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 	beforeEach(async () => {
 		directory = await TestDirectory.create(1);
 		({chatLog} = await createSampleReplica(join(directory.path, 'data'), 0, 12, [10]));
+		for (const id of [1, 2]) writeFileSync(markerPath(join(directory.path, 'data'), id), '');
 	});
 
 	test('keeps the copy, but exits with 4 because the newest messages may be missing', async () => {
@@ -41,5 +45,75 @@ describe('paxos-chat backup while the other replicas are down', () => {
 			failure(6, /data does not contain the whole chat: /),
 		);
 		expect(existsSync(join(directory.path, 'copy'))).toBe(false);
+	});
+});
+
+describe('a backup of a chat with TLS', () => {
+	const chat = new TestDirectory();
+	const monday = join(chat.path, 'monday');
+	const configOf = ({path}: TestDirectory) => join(path, 'cluster.json');
+	const certificateOf = (directory: TestDirectory) =>
+		readConfig(configOf(directory)).replicas[0]!.certificate!;
+	const hasKeyFor = async (certificate: string, {path}: TestDirectory) =>
+		(await findServerKey(certificate, {data: join(path, 'data')})) !== undefined;
+	function copyBackupTo({path}: TestDirectory): string {
+		cpSync(monday, join(path, 'copy'), {recursive: true});
+		return join(path, 'copy');
+	}
+
+	beforeAll(async () => {
+		await chat.writeConfig(0, {tls: true});
+		await chat.run(['secret']);
+		await chat.run([], 'hello\n');
+		expect(await chat.run(['backup', monday])).toMatchObject({code: 0});
+	});
+
+	test('is refused with a configuration that does not belong to DATA', async () => {
+		const elsewhere = await TestDirectory.create(1);
+		expect(await elsewhere.run(['backup', 'copy', '--data', join(chat.path, 'data')])).toEqual(
+			failure(2, /--config/),
+		);
+	});
+
+	test('does not exit with 0 while the restored chat runs from another directory', async () => {
+		await chat.run(['restore', monday, '--data', 'new']);
+		await chat.start(['replica', '--data', 'new']).untilListening();
+		expect(await chat.run(['backup', 'tuesday'])).toMatchObject({
+			code: 4,
+			stderr: expect.stringContaining('another cluster answers'),
+		});
+	});
+
+	test('adds only its certificate to a retyped configuration', async () => {
+		const retyped = await TestDirectory.create(0, {tls: true, connections: 7});
+		await retyped.run(['restore', monday]);
+		expect(readConfig(configOf(retyped))).toMatchObject({
+			connections: 7,
+			replicas: [{certificate: certificateOf(chat)}],
+		});
+	});
+
+	test('gets a new certificate for its key if it has no cluster.json', async () => {
+		const machine = new TestDirectory();
+		rmSync(join(copyBackupTo(machine), 'cluster.json'));
+		expect(await machine.run(['restore', 'copy'])).toEqual(failure(2, /list the replicas in cluster.json/));
+		await machine.writeConfig(0, {tls: true});
+		await machine.run(['restore', 'copy']);
+		for (const each of [chat, machine]) expect(await hasKeyFor(certificateOf(each), machine)).toBe(true);
+	});
+
+	test('is restored beside another key only once the operator has chosen', async () => {
+		const rotated = await TestDirectory.create(0, {tls: true});
+		await rotated.run(['secret', '--secret-file', 'newer']);
+		const copy = copyBackupTo(rotated);
+		expect(await rotated.run(['restore', 'copy', '--secret-file', 'newer'])).toEqual(
+			failure(2, /copy the newer secret to copy.secret/),
+		);
+		expect(await rotated.run(['backup', 'wrong', '--data', join(chat.path, 'data')])).toEqual(
+			failure(2, /--config/),
+		);
+		cpSync(join(rotated.path, 'newer'), join(copy, 'secret'));
+		await rotated.run(['restore', 'copy']);
+		expect(await hasKeyFor(certificateOf(rotated), rotated)).toBe(true);
 	});
 });

@@ -1,4 +1,4 @@
-import {existsSync, rmSync} from 'node:fs';
+import {existsSync, renameSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, expect, test} from '@jest/globals';
 import {success} from '../results.ts';
@@ -54,11 +54,10 @@ test('suggests a working restore command if a majority has lost its storage', as
 	const {code, stderr} = await directory.run(['replace', '1', '2', '--timeout', '3']);
 	expect(code).toBe(4);
 	expect(stderr).toContain(
-		'start a new cluster from the messages in this one: npx paxos-chat restore data --data data-new',
+		'start a new cluster from the messages in this one: stop all replicas, and run: mv data data.old && npx paxos-chat restore data.old',
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
-	expect(await directory.run(['restore', 'data', '--data', 'data-new'])).toMatchObject({code: 0});
-	expect(await directory.run(['--nick', 'ann', '--data', 'data-new'], 'four\n')).toEqual(
-		success('#4 ann: four\n'),
-	);
+	renameSync(join(directory.path, 'data'), join(directory.path, 'data.old'));
+	expect(await directory.run(['restore', 'data.old'])).toMatchObject({code: 0});
+	expect(await directory.run(['--nick', 'ann'], 'four\n')).toEqual(success('#4 ann: four\n'));
 });

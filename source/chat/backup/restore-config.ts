@@ -1,0 +1,81 @@
+import {generateKeyPairSync, type KeyObject, X509Certificate} from 'node:crypto';
+import {existsSync} from 'node:fs';
+import {join} from 'node:path';
+import type {ConfigChoice} from '../../common/config-path.ts';
+import {UserError} from '../../common/errors.ts';
+import {builtInConfigPath} from '../../common/installation.ts';
+import {attempt} from '../../common/system-errors.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {MissingCertificate, parseConfig, readConfig, readConfigText} from '../config.ts';
+import {createCertificate, serverKey, withCertificate} from '../directory/certificate.ts';
+import {readSecretFile, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
+
+/** Returns the path of the configuration in a backup. */
+export const savedConfigPath = (backup: string): string => join(backup, 'cluster.json');
+
+/** The configuration and the TLS key of a restored cluster. */
+export type RestoreConfig = {
+	readonly cluster: ClusterConfig;
+	/** The text to write to the configuration file, unless that stays as it is. */
+	readonly newText?: string | undefined;
+	/** The TLS key in PEM format, if there is one. */
+	readonly privateKey: string | undefined;
+	/** Whether the source has a secret, without which its members cannot recognize an encrypted chat. */
+	readonly hasSecret: boolean;
+};
+
+/**
+ * Combines the configuration at `path` with that of a backup, without writing anything. An existing file only gains
+ * a missing certificate. `secretFile` serves a source without a secret. Rejects with a UserError if the two have
+ * different keys, since only the operator knows which of them is the good one.
+ */
+export async function planConfig(
+	source: string,
+	path: string,
+	{chosenBy, secretFile}: Pick<ConfigChoice, 'chosenBy'> & Pick<SecretLocation, 'secretFile'>,
+): Promise<RestoreConfig> {
+	const own = secretPath({data: source});
+	const location = {data: source, secretFile: [own, secretFile ?? own].find(existsSync)};
+	const secret = location.secretFile === undefined ? undefined : await readSecretFile(location);
+	const saved = savedConfigPath(source);
+	const origin = [path, saved].find(existsSync);
+	if (origin === undefined && (chosenBy !== 'builtIn' || secret?.privateKey))
+		throw new UserError(
+			`${source} has no cluster.json: list the replicas in ${path}, without "certificate", and restore again`,
+			2,
+		);
+	const text = readConfigText(origin ?? builtInConfigPath());
+	let key = secret && serverKey(secret, location);
+	let newText = origin === saved && origin !== path ? text : undefined;
+	if (lacksCertificate(text)) {
+		key ??= generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey;
+		newText = withCertificate(text, await certificateFor(key, saved));
+	}
+
+	const cluster = parseConfig(newText ?? text, origin ?? path);
+	const {certificate} = cluster.replicas[0]!;
+	if (certificate && key && !new X509Certificate(certificate).checkPrivateKey(key))
+		throw new UserError(
+			`the certificate in ${origin} is for another TLS key than ${location.secretFile}, and members accept only one of them: to return to the key of ${source}, delete "certificate" from ${origin}; if that key has leaked or was replaced, copy the newer secret to ${location.secretFile}; then restore again`,
+			2,
+		);
+	const privateKey = certificate
+		? key?.export({type: 'pkcs8', format: 'pem'}).toString()
+		: secret?.privateKey;
+	return {cluster, newText, privateKey, hasSecret: secret !== undefined};
+}
+
+function lacksCertificate(text: string): boolean {
+	try {
+		parseConfig(text, '');
+		return false;
+	} catch (error) {
+		return error instanceof MissingCertificate;
+	}
+}
+
+/** Resolves with the saved certificate in base64, or with a new one, which serves as well: only the key is pinned. */
+async function certificateFor(key: KeyObject, saved: string): Promise<string> {
+	const certificate = attempt(() => new X509Certificate(readConfig(saved).replicas[0]!.certificate!));
+	return certificate?.checkPrivateKey(key) ? certificate.raw.toString('base64') : createCertificate(key);
+}
