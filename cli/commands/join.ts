@@ -1,5 +1,6 @@
 import {existsSync, renameSync, rmSync} from 'node:fs';
 import {hostname} from 'node:os';
+import type {Client} from '../../source/chat/client/client.ts';
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
 import {helloOf} from '../../source/chat/client/credentials.ts';
 import {
@@ -9,12 +10,14 @@ import {
 	inviteeConfig,
 } from '../../source/chat/client/invitation.ts';
 import {isNickOf} from '../../source/chat/client/names.ts';
+import type {OpenFailure} from '../../source/chat/client/session.ts';
 import type {ClusterConfig, Invitation, ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {
 	contextIn,
 	foldersOf,
+	holdsOtherChat,
 	isDerivedName,
 	isOpenedElsewhere,
 	isSameChat,
@@ -23,7 +26,7 @@ import {
 	separateMarkerPath,
 	unusedFolder,
 } from '../../source/chat/directory/chat-folder.ts';
-import {hasIdentity, readStoredIdentity, replaceIdentity} from '../../source/chat/directory/identity-file.ts';
+import {readStoredIdentity, replaceIdentity} from '../../source/chat/directory/identity-file.ts';
 import {readKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
@@ -31,7 +34,6 @@ import {createIdentity, type Identity} from '../../source/chat/protocol/identity
 import {maxDeviceNameLength} from '../../source/chat/state/requests.ts';
 import {
 	type ChatFolder,
-	chatFolders,
 	chatNamed,
 	chooseConfig,
 	defaultChat,
@@ -68,15 +70,18 @@ export async function acceptInvitation(invited: DecodedInvitation, flags: Flags)
 	const folder =
 		flags.chat === undefined ? resolveChat(cluster, {hasSecret}).folder : namedFolder(flags.chat, cluster);
 	const stored = attempt(() => readConfig(folder.config));
-	const known = stored ?? foldersOf(cluster)[0]?.stored ?? atHand;
-	const wasOpened = isOpenedElsewhere(cluster);
+	const known = stored ?? foldersOf(cluster)[0]?.stored;
+	const wasOpened = atHand !== undefined || isOpenedElsewhere(cluster);
 	// The id belongs with the addresses, since another one tells that a restore has outdated them.
 	const token = {...invitation, cluster: (known?.invitation ?? invitation).cluster};
 	const context = {...contextIn(folder, {...cluster, invitation: token}), flags};
 	const isNew = !existsSync(folder.path) && (flags.chat !== undefined || !hasSecret);
-	const mayBeDefault = flags.chat === undefined || (chatFolders().length === 0 && !hasSecret);
 
 	const kept = isNew ? undefined : await usableKey(context, invited, stored);
+	if (stored && invitation.isLink && kept?.profile.nick === null)
+		throw new UserError(
+			`"${folder.name}" already has a key, which a link would hand to its maker: ${separateAdvice}`,
+		);
 	const key = kept ?? (await newKey(invited));
 	// The key is stored first, so that an attempt with an unknown outcome can be repeated.
 	if (!kept) replaceIdentity(folder.path, key.identity);
@@ -87,20 +92,19 @@ export async function acceptInvitation(invited: DecodedInvitation, flags: Flags)
 		throw error;
 	});
 
-	// A person whom the chat already knew has a configuration, unless it is damaged or an earlier attempt was cut off.
-	const isIncomplete = !stored && (flags.chat !== undefined || hasIdentity(folder.path));
-	if (kept?.profile.nick && !isIncomplete) return [`you are already ${nick} in this chat`];
+	if (stored && kept?.profile.nick)
+		return [`you are already ${nick} in this chat; its addresses are up to date`];
 	const addresses = known ?? (wasOpened ? asReported(context) : cluster);
 	const config = inviteeConfig(addresses, {cluster: token.cluster, word: token.word, nick});
 	writeUserFile(folder.config, `${JSON.stringify(config, null, '\t')}\n`);
 	const {name, path} = isDerivedName(folder.name) ? unusedFolder(addresses) : folder;
 	renameSync(folder.path, path);
-	if (!stored && mayBeDefault && !defaultChat()) setDefaultChat(name);
+	if (!stored && flags.chat === undefined && !defaultChat()) setDefaultChat(name);
 	const isSelected = attempt(chooseConfig)?.config === chatNamed(name).config;
 	return [
 		`${outcome}; to open it, run: ${programName}${isSelected ? '' : ` --chat ${name}`}${isReader ? ' --read-only' : ''}`,
 		defaultChat()?.name === name
-			? `"${name}" is now your default chat`
+			? `"${name}" is your default chat`
 			: `to make it your default chat, run: ${programName} chats ${name}`,
 	];
 }
@@ -122,7 +126,7 @@ function namedFolder(name: string, cluster: ClusterConfig): ChatFolder {
 	if (isDerivedName(name))
 		throw new UserError('--chat: names of 16 hex digits are reserved; choose another', 2);
 	const folder = chatNamed(name);
-	if (isSameChat(attempt(() => readConfig(folder.config)) ?? cluster, cluster)) return folder;
+	if (!holdsOtherChat(folder, cluster)) return folder;
 	throw new UserError(`--chat: "${name}" is another chat; choose a new name`, 2);
 }
 
@@ -163,11 +167,8 @@ const separateAdvice = `run \`${programName} join --chat NAME\` with a new name`
 async function redeem(context: Context, {isLink, word}: Invitation, {identity, profile}: CheckedKey) {
 	const invitedNick = nickOf(context.flags, context.cluster);
 	const nick = profile.nick ?? invitedNick;
-	const name = hostname()
-		.replaceAll(/[^\w.-]/g, '')
-		.slice(0, maxDeviceNameLength);
 	const failure = await withClient(context, {identity, invitation: word}, (client, withTimeout) =>
-		withTimeout(isLink ? client.administer({type: 'addDevice', name}, nick) : client.session(nick).open()),
+		withTimeout(isLink ? addDevice(client, nick) : client.session(nick).open()),
 	);
 	if (profile.nick !== null && !isNickOf(profile, invitedNick))
 		throw new UserError(
@@ -177,6 +178,20 @@ async function redeem(context: Context, {isLink, word}: Invitation, {identity, p
 	if (failure && !isReader) throw new UserError(failure.reason);
 	const role = isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`;
 	return {nick, isReader, outcome: isReader ? 'you can read the chat' : role};
+}
+
+/** Redeems a link. If it has lied about whose it is, removes the device again and rejects with a UserError. */
+async function addDevice(client: Client, nick: string): Promise<OpenFailure | undefined> {
+	const name = hostname()
+		.replaceAll(/[^\w.-]/g, '')
+		.slice(0, maxDeviceNameLength);
+	const failure =
+		(await client.administer({type: 'addDevice', name}, nick)) ?? (await client.session(nick).open());
+	if (failure?.denial !== 'otherName') return failure;
+	await client.administer({type: 'removeDevice', removed: (await client.untilProfile()).device}, nick);
+	throw new UserError(
+		`this line claims to be for a device of ${nick}, but belongs to somebody else: ask for a new one`,
+	);
 }
 
 const maxLineBytes = 65_536;

@@ -28,6 +28,9 @@ export const testSettings = 'PAXOS_CHAT_TEST_SETTINGS';
 
 const maxFailures = 50;
 
+/** Finds the certificate in the text of a cluster.json. */
+export const certificateEntry = /"certificate"\s*:\s*"([^"]*)"/;
+
 /** Thrown if cluster.json requires TLS but has no certificate. */
 export class MissingCertificate extends UserError {
 	readonly replicas: ClusterConfig['replicas'];

@@ -18,13 +18,9 @@ export function chatNamed(name: string): ChatFolder {
 	return {name, path, config: join(path, 'cluster.json')};
 }
 
-/** Lists all folders, including those of chats that were opened through a configuration elsewhere. */
-export const chatFolders = (): readonly ChatFolder[] =>
-	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed);
-
 /** Lists the chats that `paxos-chat join` has added. */
 export const joinedChats = (): readonly ChatFolder[] =>
-	chatFolders().filter(({config}) => existsSync(config));
+	(attempt(() => readdirSync(chatsPath())) ?? []).map(chatNamed).filter(({config}) => existsSync(config));
 
 /** Returns a joined chat. Throws a UserError that lists the chats if the name is unknown. */
 function joinedChat(name: string): ChatFolder {

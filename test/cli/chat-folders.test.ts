@@ -2,7 +2,11 @@ import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
-import {decodeInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
+import {
+	decodeInvitation,
+	encodeInvitation,
+	identityOfInvitation,
+} from '../../source/chat/client/invitation.ts';
 import {connect} from '../../source/chat/index.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -34,8 +38,10 @@ describe('the chats of a device', () => {
 		await Promise.all([work, club].map(start));
 	});
 
-	test('the first chat stays the default until `chats` changes that', async () => {
+	test('only `chats` changes the default, or makes a named folder the default', async () => {
 		await enter('bob', work, 'bob', '--chat', 'work');
+		expect((await run('bob', ['chats'])).stdout).not.toContain('default');
+		await run('bob', ['chats', 'work']);
 		expect(await enter('bob', club, 'owl')).toEqual(success(/--chat local\n.*paxos-chat chats local\n$/));
 		await expectNick('bob', 'bob');
 		expect(await run('bob', ['chats', 'local'])).toEqual(success(/\nlocal +owl +\(default\)\nwork +bob\n$/));
@@ -83,6 +89,7 @@ describe('the chats of a device', () => {
 		const refusal = await run('ann', []);
 		expect(refusal).toEqual(failure(2, /is no longer read/));
 		renameSync(unsupported, join(/the folder (.*) and run/.exec(refusal.stderr)![1]!, 'cluster.json'));
+		await run('ann', ['chats', 'original']);
 		await expectNick('ann', 'ann');
 	});
 
@@ -94,6 +101,24 @@ describe('the chats of a device', () => {
 		expect(readFileSync(pathOf('joe', 'chats/local/cluster.json'), 'utf8')).toBe('{');
 		await run('joe', ['join', '--chat', 'local'], line);
 		await expectNick('joe', 'joe', '--chat', 'local');
+	});
+
+	test('a damaged folder that still shows its certificate is not given to another chat', async () => {
+		await enter('liz', work, 'liz');
+		edit(pathOf('liz', 'chats/local/cluster.json'), text => `${text},`);
+		expect(await enter('liz', club, 'liz', '--chat', 'local')).toEqual(failure(2, /is another chat/));
+	});
+
+	test('a link that lies about its person does not capture a reader', async () => {
+		await enter('mal', club, 'mal');
+		await run('rita', ['join'], (await club.run(['invite', 'rita', '--read-only'])).stdout);
+		const {cluster, invitation} = decodeInvitation((await run('mal', ['link'])).stdout.trim());
+		const forged = encodeInvitation(cluster, {...invitation, nick: 'rita'});
+		expect(await run('rita', ['join'], forged)).toEqual(failure(1, /already has a key/));
+		expect(await run('rita', ['join', '--chat', 'new'], forged)).toEqual(
+			failure(1, /belongs to somebody else/),
+		);
+		expect(await run('rita', [], 'hello\n')).toEqual(failure(1, /read-only/));
 	});
 
 	test('a chosen name is never that of a derived folder', async () => {

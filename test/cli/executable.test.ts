@@ -71,7 +71,7 @@ describe('the single executable, without Node on the PATH', () => {
 		await run(path, ['--nick', 'ann', '--leave-running'], 'welcome\n');
 		const bob = temporaryDirectory();
 		const joined = await run(bob, ['join'], (await run(path, ['invite', 'bob'])).stdout);
-		expect(joined.stdout).toMatch(/run: paxos-chat\n"local" is now your default chat\n$/);
+		expect(joined.stdout).toMatch(/run: paxos-chat\n"local" is your default chat\n$/);
 		expect((await run(bob, [], 'thanks\n')).stdout).toContain('bob: thanks\n');
 	}, 180_000);
 

@@ -16,7 +16,7 @@ import {userDirectory} from '../../common/user-directory.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {readKey, systemDisk} from '../../replication/index.ts';
 import type {ClusterConfig, ReplicaAddress} from '../cluster.ts';
-import {MissingCertificate, readConfig, readConfigText} from '../config.ts';
+import {certificateEntry, MissingCertificate, readConfig, readConfigText} from '../config.ts';
 import {
 	type ClusterSecret,
 	readSecret,
@@ -141,13 +141,11 @@ export function withCertificate(text: string, certificate: string): string {
 		: text.replace(/\s*\}\s*$/, `,\n\t${entry}\n}\n`);
 }
 
-const certificateEntry = /"certificate"\s*:\s*"[^"]*"/;
-
 /** Writes cluster.json. Rejects with a UserError that quotes its certificate if the file is read-only. */
 export async function writeConfig(path: string, text: string): Promise<void> {
 	await writeFile(path, text, {flush: true}).catch((error: Error) => {
 		const advice = existsSync(path)
-			? `add this to it: ${certificateEntry.exec(text)}`
+			? `add this to it: ${certificateEntry.exec(text)?.[0]}`
 			: 'choose another path with --config';
 		throw new UserError(`${path} cannot be written (${error.message}); ${advice}`);
 	});

@@ -1,4 +1,4 @@
-import {hash} from 'node:crypto';
+import {hash, X509Certificate} from 'node:crypto';
 import {existsSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {type ChatFolder, chatNamed, joinedChats} from '../../common/config-path.ts';
@@ -9,7 +9,7 @@ import {attempt} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
 import {createUserDirectory, followLinks} from '../../common/user-file.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {readConfig} from '../config.ts';
+import {certificateEntry, readConfig, readConfigText} from '../config.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 import type {Identity} from '../protocol/identity.ts';
 import {hasIdentity} from './identity-file.ts';
@@ -100,6 +100,17 @@ function chatIdOf({replicas, listed = replicas}: ClusterConfig): string {
 
 export const isSameChat = (one: ClusterConfig, other: ClusterConfig): boolean =>
 	chatIdOf(one) === chatIdOf(other);
+
+/** Whether a folder is known to be another chat's. Even a damaged configuration may still show its certificate. */
+export function holdsOtherChat({config}: ChatFolder, cluster: ClusterConfig): boolean {
+	const id =
+		attempt(() => chatIdOf(readConfig(config))) ??
+		attempt(() => {
+			const [, base64 = ''] = certificateEntry.exec(readConfigText(config)) ?? [];
+			return shortHash(pinOf(new X509Certificate(Buffer.from(base64, 'base64')).toString()));
+		});
+	return id !== undefined && id !== chatIdOf(cluster);
+}
 
 /** Whether a name could be that of a folder named after its chat's id, even on a disk that ignores case. */
 export const isDerivedName = (name: string): boolean => /^[\da-f]{16}$/i.test(name);

@@ -71,7 +71,7 @@ describe('a closed chat', () => {
 		expect(joined).toEqual({
 			code: 0,
 			stdout:
-				'you are a member of the chat, as bob; to open it, run: npx paxos-chat\n"local" is now your default chat\n',
+				'you are a member of the chat, as bob; to open it, run: npx paxos-chat\n"local" is your default chat\n',
 			stderr: '',
 		});
 		expect(await run('bob', [], 'hello\n')).toMatchObject({code: 0, stdout: '#1 bob: hello\n'});
@@ -82,7 +82,7 @@ describe('a closed chat', () => {
 		expect(await directory.run(['invite', 'bob'])).toEqual(failure(1, /belongs to somebody/));
 		expect(await run('eve', ['join'], await invite('eve'))).toMatchObject({
 			stdout:
-				'you are a member of the chat, as eve; to open it, run: npx paxos-chat\n"local" is now your default chat\n',
+				'you are a member of the chat, as eve; to open it, run: npx paxos-chat\n"local" is your default chat\n',
 		});
 	});
 
@@ -114,7 +114,7 @@ describe('a closed chat', () => {
 		for (const person of ['ann', 'ben'])
 			expect(await run(person, ['join'], line)).toMatchObject({
 				stdout:
-					'you can read the chat; to open it, run: npx paxos-chat --read-only\n"local" is now your default chat\n',
+					'you can read the chat; to open it, run: npx paxos-chat --read-only\n"local" is your default chat\n',
 			});
 		expect(await run('ann', [], 'hello\n')).toEqual(failure(1, /is read-only/));
 		expect(await run('ann', ['monitor', '--once'])).toMatchObject({code: 0});
