@@ -30,7 +30,7 @@ export async function irc(flags: Flags): Promise<number> {
 	const {cluster} = context;
 	// Beyond loopback, require TLS and passwords to prevent eavesdropping and impersonation.
 	const certificate = isLoopback(host) ? undefined : await ownCertificate();
-	const denial = Promise.withResolvers<string>();
+	const denial = Promise.withResolvers<UserError>();
 	const gateway = new IrcGateway({
 		cluster,
 		// In an open chat, the gateway derives the key for each nick itself.
@@ -64,7 +64,7 @@ export async function irc(flags: Flags): Promise<number> {
 				serviceLog(`no replica is responding, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
 		});
 		const end = await Promise.race([untilShutdown(), denial.promise]);
-		if (typeof end === 'string') throw new UserError(end);
+		if (end instanceof UserError) throw end;
 		return end;
 	} catch (error) {
 		throw toListenError(error, {host, port});

@@ -48,7 +48,7 @@ export type IrcGatewayOptions = {
 	/** See `ClientOptions.onReplicas`. */
 	readonly onReplicas?: ClientOptions['onReplicas'];
 	/** Called when the replicas refuse the gateway, for example because the chat was restored from a backup. */
-	readonly onDenied?: (reason: string) => void;
+	readonly onDenied?: ClientOptions['onDenied'];
 	/** See `ClientOptions.readTimeoutMs`. */
 	readonly readTimeoutMs?: number;
 	readonly linesPerSecond?: number;
@@ -138,12 +138,12 @@ export class IrcGateway implements IrcHost, CommandHost, DeliveryHost {
 			onMismatch: reason => this.#notifyAll(reason, log),
 			onPeopleDenied: devices => this.#disconnect(devices),
 			...(options.onReplicas && {onReplicas: options.onReplicas}),
-			onConnectionStatus: ({state, description, isDenied}) => {
+			onDenied: options.onDenied,
+			onConnectionStatus: ({state, description}) => {
 				if (state !== 'connecting') this.#reportedPosition = this.#client.store.lastPosition;
 				if (wasOnline && state !== 'connecting') this.#notifyAll(description, log);
 				else if (state === 'online') log(description);
 				wasOnline ||= state === 'online';
-				if (isDenied) options.onDenied?.(description);
 			},
 		});
 		this.#client.subscribeToLoads();

@@ -2,8 +2,10 @@
  * The command types of `byType` are part of the replicated state. If each node consulted its own table, a new
  * command would succeed on the upgraded nodes and fail on the others.
  */
+
 import {joinWithAnd} from '../common/join-with-and.ts';
 import {typesOf} from './by-type.ts';
+import {refusal} from './node-errors.ts';
 import type {Outcome} from './outcome.ts';
 import {type VersionOptions, versionsOf} from './versions.ts';
 
@@ -28,7 +30,8 @@ export function assertHandled(
 	const own = typesOf(apply) ?? commandTypes;
 	const missing = commandTypes.filter(type => !own.includes(type));
 	if (missing.length > 0)
-		throw new Error(
+		throw refusal(
+			'INCOMPATIBLE_CODE',
 			`this code has no handler for ${quote(missing)}, which ${holder} lists: start this node with a handler for every listed type`,
 		);
 }
@@ -40,7 +43,8 @@ export function assertTableFits(program: ProgramOptions, listed: VersionTypes, h
 	if (!commandTypes || versionsOf(program).latest > version) return;
 	const added = typesOf(program.apply)?.filter(type => !commandTypes.includes(type)) ?? [];
 	if (added.length > 0)
-		throw new Error(
+		throw refusal(
+			'INCOMPATIBLE_CODE',
 			`this code handles ${quote(added)}, which ${holder} does not list for version ${version}: a new type of command needs a higher \`version\``,
 		);
 }

@@ -8,6 +8,7 @@ import {createGuardedHttpServer} from '../common/sockets/guarded-http-server.ts'
 import {codeOf} from '../common/system-errors.ts';
 import {peersPath} from '../replication/index.ts';
 import type {JoinChannel, JoinResponse} from './join.ts';
+import {refusal} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 
@@ -64,7 +65,8 @@ export class HttpJoinChannel implements JoinChannel {
 	async #checkOwnCertificate(address: string): Promise<void> {
 		await this.#post(address, '{}', selfCheckTimeoutMs).catch((error: Error) => {
 			if (certificateProblem(codeOf(error)))
-				throw new Error(
+				throw refusal(
+					'MISCONFIGURED',
 					`other nodes would refuse \`tls.cert\`: ${error.message}; it must be valid, and signed by \`tls.ca\``,
 				);
 		});

@@ -7,6 +7,7 @@ import type {Host} from '../replication/index.ts';
 import {isSameDigest, randomId} from '../replication/index.ts';
 import {unlessAborted} from './abort.ts';
 import {assertTableFits, type ProgramOptions, type VersionTypes} from './command-types.ts';
+import {refusal} from './node-errors.ts';
 import type {Join, Member} from './requests.ts';
 import {decodeJoin} from './requests.ts';
 import {assertImplemented, versionsOf} from './versions.ts';
@@ -117,7 +118,8 @@ function assertOneCluster(clusters: ClustersByAddress): void {
 	const groups = Map.groupBy(clusters.keys(), address => clusters.get(address));
 	if (groups.size <= 1) return;
 	const list = Array.from(groups.values(), joinWithAnd).join('; ');
-	throw new Error(
+	throw refusal(
+		'OTHER_CLUSTER',
 		`the addresses in \`join\` belong to ${groups.size} clusters (${list}), as after \`recoverCluster\` or a second \`found\`: stop the nodes of the wrong cluster, or remove them from \`join\``,
 	);
 }
@@ -215,12 +217,12 @@ export class JoinClient {
 				throw new RetryLater(messageOf(error));
 			});
 		if (status === statuses.otherSecret)
-			throw new Error(`${address} refuses this node: it has a different secret`);
+			throw refusal('MISCONFIGURED', `${address} refuses this node: it has a different secret`);
 		if (status === statuses.notReady) throw new RetryLater('it is starting, or has no quorum');
 		if (status !== statuses.ok) throw new RetryLater('it is a different program', status);
 		const {answer, proof} = parseObject(body);
 		if (!isSigned(proof, key, 'response', nonce, answer))
-			throw new Error(`${address} cannot prove that it knows the secret`);
+			throw refusal('MISCONFIGURED', `${address} cannot prove that it knows the secret`);
 		return answer as ClusterDescription;
 	}
 }

@@ -1,8 +1,8 @@
 import {join} from 'node:path';
-import {UserError} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import type {Disk, Host, LockedDirectory, ReplicaIdentity} from '../replication/index.ts';
 import {createStorage, randomId} from '../replication/index.ts';
+import {refusal} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {nodeCodecs} from './requests.ts';
@@ -20,14 +20,14 @@ export async function lockNodeDirectory(
 ): Promise<LockedDirectory> {
 	await disk.ensurePrivateDirectory(directory);
 	const unlock = await disk.lock(directory);
-	if (!unlock) throw new UserError(`${directory} is in use by another process`);
+	if (!unlock) throw refusal('DIRECTORY_IN_USE', `${directory} is in use by another process`);
 	const lease = await disk.lease(directory, log).catch(async (error: unknown) => {
 		await unlock();
 		throw error;
 	});
 	if (!lease) {
 		await unlock();
-		throw new UserError(`${directory} is in use by another machine`);
+		throw refusal('DIRECTORY_IN_USE', `${directory} is in use by another machine`);
 	}
 
 	// A failed start may unlock twice, and by then the lease may belong to the next process.

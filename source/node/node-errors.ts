@@ -1,8 +1,8 @@
 import type {StorageErrorKind} from '../common/errors.ts';
-import {messageOf, StorageError, toError} from '../common/errors.ts';
+import {messageOf, StorageError, toError, UserError} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
 import {type Divergence, type HandshakeError, verdictPath} from '../replication/index.ts';
-import type {CommandOutcome} from './types.ts';
+import type {CommandOutcome, NodeErrorCode} from './types.ts';
 import {NodeError} from './types.ts';
 
 const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
@@ -17,12 +17,24 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	otherReplica: 'choose another `directory`',
 };
 
-/** Converts any thrown value to an error. A `StorageError` gets advice that refers to `NodeOptions`. */
+const storageCodes: Partial<Record<StorageErrorKind, NodeErrorCode>> = {
+	lost: 'STORAGE_LOST',
+	otherVersion: 'INCOMPATIBLE_CODE',
+	otherCluster: 'OTHER_CLUSTER',
+};
+
+/** Creates the error with which a node refuses to start or to continue. */
+export const refusal = (code: NodeErrorCode, message: string, options?: ErrorOptions): NodeError =>
+	new NodeError(code, 'not applied', message, options);
+
+/** Converts any thrown value to an error. Storage problems get a code, and advice that refers to `NodeOptions`. */
 export function toNodeError(error: unknown): Error {
-	if (!(error instanceof StorageError)) return toError(error);
-	const advice = storageAdvice[error.kind];
-	if (error.kind !== 'released') return new Error(`${error.message}: ${advice}`, {cause: error});
-	return new NodeError('REMOVED', 'not applied', `this node was removed from its cluster: ${advice}`);
+	if (!(error instanceof UserError)) return toError(error);
+	if (!(error instanceof StorageError)) return refusal('DIRECTORY_UNUSABLE', error.message, {cause: error});
+	const {kind, message} = error;
+	const advice = storageAdvice[kind];
+	if (kind === 'released') return refusal('REMOVED', `this node was removed from its cluster: ${advice}`);
+	return refusal(storageCodes[kind] ?? 'DIRECTORY_UNUSABLE', `${message}: ${advice}`, {cause: error});
 }
 
 /** Like `toNodeError`, for a failure to lock the `from` directory in `recoverCluster`. */
@@ -30,7 +42,7 @@ export function toSourceError(error: unknown): Error {
 	if (!(error instanceof StorageError)) return toError(error);
 	const copy = 'copy it to a private directory on a local disk, and pass that as `from`';
 	const advice = error.kind === 'notPrivate' ? `chmod 700 it, or ${copy}` : copy;
-	return new Error(`${error.message}: ${advice}`, {cause: error});
+	return refusal('DIRECTORY_UNUSABLE', `${error.message}: ${advice}`, {cause: error});
 }
 
 /** Creates the error for a call whose signal was aborted. */
@@ -55,19 +67,21 @@ export function abortedStartError(
 
 /** Creates the error for a call to a stopped node, given the reason why it stopped. */
 export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
-	const code = reason instanceof NodeError ? reason.code : 'STOPPED';
+	const code = reason instanceof NodeError && reason.code === 'REMOVED' ? 'REMOVED' : 'STOPPED';
 	return new NodeError(code, outcome, reason.message, {cause: reason});
 }
 
 /** Creates the error for the storage at `path`, whose results a majority of the voters has contradicted. */
 export const diverged = (path: string, {slot, against}: Divergence): Error =>
-	new Error(
+	refusal(
+		'DIVERGED',
 		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}, and stays stopped: it ran different code, \`apply\` is not deterministic, or the directory is damaged; start it with the others' code, an empty directory and \`join\`; if no majority is left, call \`recoverCluster\` with another node's directory, or with this one after deleting ${verdictPath(path, 'diverged')}`,
 	);
 
 /** Creates the error for a replay whose results differ from those that the node had recorded. */
 export const replayDiffers = (slot: Slot): Error =>
-	new Error(
+	refusal(
+		'INCOMPATIBLE_CODE',
 		`replaying the log up to slot ${slot} gives different results than before: \`apply\` has changed without a new \`version\`, or is not deterministic; no file was changed: start this node with the code that it ran before, or with an empty directory and \`join\``,
 	);
 

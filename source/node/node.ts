@@ -14,8 +14,8 @@ import type {Node, Recovery} from './types.ts';
 /**
  * Starts a node of a replicated state machine. Resolves once the node has applied the log in its directory;
  * `submit` and `read` wait for it to catch up with the cluster. Rejects with a TypeError for invalid options,
- * with a NodeError if the node was removed or `signal` aborts, and with an Error if the directory or the
- * address cannot be used, or if the code does not fit the log; see "Upgrading" in docs/node.md.
+ * with a NodeError if the node refuses to start or `signal` aborts, and with the system's error if the address
+ * cannot be used; see "Errors" in docs/node.md.
  */
 export async function startNode<Command, Result, State>(
 	options: NodeOptions<Command, Result, State>,

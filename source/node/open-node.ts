@@ -9,7 +9,7 @@ import type {ClusterDescription, JoinWelcome} from './join.ts';
 import {handleJoinRequest, JoinClient} from './join.ts';
 import {foundCluster, lockNodeDirectory} from './node-directory.ts';
 import type {NodeEnvironment} from './node-environment.ts';
-import {abortedStartError, toNodeError} from './node-errors.ts';
+import {abortedStartError, refusal, toNodeError} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 import type {Member} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
@@ -115,7 +115,8 @@ function checkAddress(
 ): void {
 	const own = members.find(({id}) => id === identity.id);
 	if (own && own.address !== address)
-		throw new Error(
+		throw refusal(
+			'MISCONFIGURED',
 			`the cluster knows this node as ${own.address}: start it with that address, or with an empty directory and \`join\``,
 		);
 }
@@ -139,7 +140,8 @@ async function findMembers(
 	if (found.length > 0) return found.flatMap(answer => answer.members);
 	const others = asked.filter((_, index) => answers[index] !== undefined);
 	if (others.length < majorityOf(known.length) && others.every(address => known.includes(address))) return [];
-	throw new Error(
+	throw refusal(
+		'OTHER_CLUSTER',
 		`${directory} belongs to a different cluster than ${joinWithAnd(others)}: start this node with its own directory, or with an empty one and \`join\``,
 	);
 }

@@ -11,7 +11,7 @@ import {
 	replayAndCompare,
 } from '../replication/index.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
-import {diverged, replayDiffers, toSourceError} from './node-errors.ts';
+import {diverged, refusal, replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {RecoveryOptions} from './options.ts';
 import type {NodeRequest} from './requests.ts';
@@ -28,11 +28,15 @@ export async function recoverDirectory(application: Application, host: Host, log
 	const {disk} = host;
 	const isDirectory = await disk.exists(storagePath(from));
 	if (!isDirectory && !(isUpgradeBackup(from) && (await disk.exists(from))))
-		throw new Error(
+		throw refusal(
+			'MISCONFIGURED',
 			`${from} is not the directory of a node, or its file from before an upgrade: check \`from\``,
 		);
 	if (await disk.exists(storagePath(directory)))
-		throw new Error(`${directory} already holds a log: choose an empty \`directory\` for the new cluster`);
+		throw refusal(
+			'MISCONFIGURED',
+			`${directory} already holds a log: choose an empty \`directory\` for the new cluster`,
+		);
 	const {state, ...found} = await (isDirectory
 		? loadDirectory(application, host, log)
 		: loadUpgradeBackup(application, host));
@@ -94,7 +98,10 @@ async function replay(application: Application, host: Host, path: string, log: L
 	await replayAndCompare({disk: host.disk, directory: path, machine, decisions, replayDiffers, log});
 	const {appliedSlot: slot, time} = state;
 	if (slot === 0)
-		throw new Error(`${application.from} has not received any of the log: recover from another directory`);
+		throw refusal(
+			'STORAGE_LOST',
+			`${application.from} has not received any of the log: recover from another directory`,
+		);
 	for (;;) {
 		const vote = core.acceptor.accepted.get(state.appliedSlot + 1);
 		if (!vote || epochOf(vote.view) !== state.configuration.epoch) break;

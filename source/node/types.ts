@@ -1,6 +1,6 @@
 /** The public types of the node. They name no internal type, so a change elsewhere cannot alter them. */
 
-/** The reason why a call failed. docs/node.md lists the possible outcomes for each code. */
+/** The reason why a call failed, or why a node refuses to run. docs/node.md explains each code. */
 export type NodeErrorCode =
 	/** The command contains a value that cannot be serialized faithfully, such as a function. */
 	| 'NOT_SERIALIZABLE'
@@ -19,7 +19,16 @@ export type NodeErrorCode =
 	| 'COMMAND_FAILED'
 	/** `apply` returned, but its result cannot be serialized or was too large to keep. */
 	| 'RESULT_LOST'
-	| 'READ_TIMEOUT';
+	| 'READ_TIMEOUT'
+	// The remaining codes come from `startNode`, `recoverCluster` and `onStop`.
+	| 'DIRECTORY_IN_USE'
+	| 'DIRECTORY_UNUSABLE'
+	| 'STORAGE_LOST'
+	| 'DIVERGED'
+	| 'OTHER_CLUSTER'
+	| 'MISCONFIGURED'
+	| 'INCOMPATIBLE_CODE'
+	| 'UPGRADE_FAILED';
 
 /** Whether `apply` ran for a command. `unknown` means that it runs at most once, possibly after the error. */
 export type CommandOutcome = 'not applied' | 'unknown' | 'applied';

@@ -2,8 +2,10 @@
  * The copy of the state from just before the last upgrade, which is all that is left of the data that a faulty
  * `upgrade` drops. The file holds a line with the hash of a snapshot, and then that snapshot.
  */
+
 import {basename, join} from 'node:path';
 import {type Disk, writeAtomically} from '../replication/index.ts';
+import {refusal} from './node-errors.ts';
 import {hashOf} from './snapshot-fetcher.ts';
 
 /** A snapshot of the last slot before the cluster moved to `version`. */
@@ -33,6 +35,6 @@ export async function readUpgradeBackup(disk: Disk, path: string): Promise<Buffe
 	const lineEnd = content.indexOf('\n');
 	const snapshot = content.subarray(lineEnd + 1);
 	if (content.toString('utf8', 0, lineEnd) !== hashOf(snapshot))
-		throw new Error(`${path} is damaged: recover from the same file of another node`);
+		throw refusal('STORAGE_LOST', `${path} is damaged: recover from the same file of another node`);
 	return snapshot;
 }

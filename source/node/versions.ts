@@ -1,5 +1,6 @@
 import {messageOf} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
+import {refusal} from './node-errors.ts';
 
 /** The options that say which versions of the state machine a program implements. */
 export type VersionOptions = {readonly version?: number; readonly oldestVersion?: number};
@@ -19,12 +20,16 @@ export function assertImplemented(options: VersionOptions, version: number, hold
 		version > latest
 			? `a version that is in effect cannot be lowered, so start this node with code that implements version ${version}`
 			: `start this node with code that still implements version ${version}, and raise \`oldestVersion\` only once every node has a snapshot of version ${oldest}`;
-	throw new Error(`${holder} has version ${version}, but this code implements ${implemented}: ${advice}`);
+	throw refusal(
+		'INCOMPATIBLE_CODE',
+		`${holder} has version ${version}, but this code implements ${implemented}: ${advice}`,
+	);
 }
 
 /** Creates the error with which a node stops when `upgrade` throws. */
 export const upgradeFailed = (from: number, to: number, slot: Slot, cause: unknown): Error =>
-	new Error(
+	refusal(
+		'UPGRADE_FAILED',
 		`\`upgrade\` from version ${from} to ${to} failed at slot ${slot}: ${messageOf(cause)}; nothing is lost: start this node with code for version ${to} whose \`upgrade\` succeeds`,
 		{cause},
 	);

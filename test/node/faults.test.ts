@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ApplyContext} from '../../source/node/index.ts';
 import {writeAt} from '../../source/replication/index.ts';
+import {refusedWith} from './refusal.ts';
 import {addressOf, SimulatedNodes} from './simulated-nodes.ts';
 
 const hourMs = 3_600_000;
@@ -27,8 +28,10 @@ describe('a node whose results differ', () => {
 		await world.until(() => world.stops.has(2));
 		for (const id of [1, 2]) world.machines[id]!.crash({isPowerCut: true});
 		const refusal = /stays stopped: it ran different code.* an empty directory and `join`/;
-		await expect(world.start(2, wrongOn(2)(2))).rejects.toThrow(refusal);
-		await expect(world.recover(2, '/node', wrongOn(2)(2))).rejects.toThrow(refusal);
+		await expect(world.start(2, wrongOn(2)(2))).rejects.toMatchObject(refusedWith('DIVERGED', refusal));
+		await expect(world.recover(2, '/node', wrongOn(2)(2))).rejects.toMatchObject(
+			refusedWith('DIVERGED', refusal),
+		);
 
 		await world.start(1, wrongOn(2)(1));
 		const replaced = await world.start(2, {...wrongOn()(2), directory: '/empty'});
@@ -139,8 +142,11 @@ describe('a node with an empty directory', () => {
 	test('refuses to join if the addresses answer for two clusters, and joins neither', async () => {
 		const world = new SimulatedNodes(3);
 		const founders = [await world.start(0, {found: true}), await world.start(1, {found: true, join: []})];
-		await expect(world.start(2, {join: [0, 1, 2].map(addressOf)})).rejects.toThrow(
-			`the addresses in \`join\` belong to 2 clusters (${addressOf(0)}; ${addressOf(1)})`,
+		await expect(world.start(2, {join: [0, 1, 2].map(addressOf)})).rejects.toMatchObject(
+			refusedWith(
+				'OTHER_CLUSTER',
+				`the addresses in \`join\` belong to 2 clusters (${addressOf(0)}; ${addressOf(1)})`,
+			),
 		);
 		await world.runFor(1000);
 		expect(founders.map(node => node.status().members.length)).toEqual([1, 1]);

@@ -10,6 +10,7 @@ import {createStorage, logStart, systemHost} from '../../source/replication/inde
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
+import {refusedWith} from './refusal.ts';
 
 const removed = expect.objectContaining({code: 'REMOVED'});
 
@@ -113,7 +114,9 @@ describe('an older copy of a directory', () => {
 
 		// The copy stays stopped even if no peer is left to refuse it.
 		await Promise.all(nodes.map(({node}) => node.stop()));
-		await expect(start(ports[2]!, options)).rejects.toThrow('is an older copy');
+		await expect(start(ports[2]!, options)).rejects.toMatchObject(
+			refusedWith('STORAGE_LOST', 'is an older copy'),
+		);
 	});
 });
 
@@ -184,7 +187,9 @@ describe('recoverCluster', () => {
 		const kept = await lock(survivor, 'kept', 'alice', 'request 1');
 		expect(await lock(survivor, 'kept', 'bob')).toBeNull();
 		const from = join(directory, '2');
-		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toThrow('is in use');
+		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toMatchObject(
+			refusedWith('DIRECTORY_IN_USE', 'is in use'),
+		);
 		const {slot} = survivor.status();
 		await survivor.stop();
 		await lock(first, 'lost', 'alice');
@@ -194,7 +199,9 @@ describe('recoverCluster', () => {
 		const recovery = await recoverCluster({...optionsOf(2, 'new'), from});
 		expect(recovery).toMatchObject({slot, otherMembers: ports.slice(0, 2).map(addressOf)});
 		expect(lines.at(-1)).toMatch(/^recovered the log up to slot \d+, proposed at .* may be missing/);
-		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toThrow('already holds a log');
+		await expect(recoverCluster({...optionsOf(2, 'new'), from})).rejects.toMatchObject(
+			refusedWith('MISCONFIGURED', 'already holds a log'),
+		);
 		const recovered = await run(optionsOf(2, 'new'));
 		expect(await lock(recovered, 'kept', 'bob')).toBeNull();
 		expect(await lock(recovered, 'kept', 'alice', 'request 1')).toBe(kept);
@@ -237,12 +244,16 @@ describe('recoverCluster', () => {
 		const from = join(directory, `${port}`);
 		chmodSync(from, 0o755);
 		const options = {...createSum(), directory: join(directory, 'new'), address: addressOf(port!)};
-		await expect(recoverCluster({...options, from})).rejects.toThrow(/chmod 700 it.*`from`/);
+		await expect(recoverCluster({...options, from})).rejects.toMatchObject(
+			refusedWith('DIRECTORY_UNUSABLE', /chmod 700 it.*`from`/),
+		);
 	});
 
 	test('refuses a directory that does not belong to a node, and creates nothing', async () => {
 		const options = {...(await importLocks())(), directory: join(directory, 'new'), address: addressOf(1)};
-		await expect(recoverCluster({...options, from: join(directory, 'typo')})).rejects.toThrow('check `from`');
+		await expect(recoverCluster({...options, from: join(directory, 'typo')})).rejects.toMatchObject(
+			refusedWith('MISCONFIGURED', 'check `from`'),
+		);
 		expect([existsSync(join(directory, 'typo')), existsSync(options.directory)]).toEqual([false, false]);
 	});
 });

@@ -11,6 +11,7 @@ import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {pollUntil} from '../support/wait.ts';
 import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
+import {refusedWith} from './refusal.ts';
 
 describe('startNode', () => {
 	test('replicates a state, survives the loss of the leader, and catches it up from a snapshot', async () => {
@@ -244,8 +245,8 @@ describe('startNode refuses', () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		await start(one, {found: true});
 		await (await start(two, {found: true})).node.stop();
-		await expect(start(two, {join: [addressOf(one)]})).rejects.toThrow(
-			`belongs to a different cluster than ${addressOf(one)}`,
+		await expect(start(two, {join: [addressOf(one)]})).rejects.toMatchObject(
+			refusedWith('OTHER_CLUSTER', `belongs to a different cluster than ${addressOf(one)}`),
 		);
 	});
 
@@ -257,7 +258,9 @@ describe('startNode refuses', () => {
 		await start(one, {directory: join(directory, 'new one'), found: true});
 		await (await start(three, {join: [addressOf(one)]})).node.stop();
 		await start(two, {directory: join(directory, 'new two'), join: [addressOf(one)]});
-		await expect(start(three, {})).rejects.toThrow('belongs to a different cluster');
+		await expect(start(three, {})).rejects.toMatchObject(
+			refusedWith('OTHER_CLUSTER', 'belongs to a different cluster'),
+		);
 	});
 
 	test('an address that others can reach, without a secret', async () => {
@@ -284,18 +287,24 @@ describe('startNode refuses', () => {
 		await expect(start(port!, {join: [addressOf(port!)]})).rejects.toThrow('of another node');
 		const other = temporaryDirectory();
 		const tls = {...(await ownCertificate(directory)), ca: (await ownCertificate(other)).cert};
-		await expect(start(port!, {found: true, tls})).rejects.toThrow('other nodes would refuse `tls.cert`');
+		await expect(start(port!, {found: true, tls})).rejects.toMatchObject(
+			refusedWith('MISCONFIGURED', 'other nodes would refuse `tls.cert`'),
+		);
 	});
 
 	test('another secret, a directory in use, and another address', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
 		const first = await start(one, {found: true, secret: 'right'});
-		await expect(start(two, {join: [addressOf(one)], secret: 'wrong'})).rejects.toThrow('different secret');
-		await expect(start(two, {directory: join(directory, `${one}`), found: true})).rejects.toThrow(
-			'is in use',
+		await expect(start(two, {join: [addressOf(one)], secret: 'wrong'})).rejects.toMatchObject(
+			refusedWith('MISCONFIGURED', 'different secret'),
+		);
+		await expect(start(two, {directory: join(directory, `${one}`), found: true})).rejects.toMatchObject(
+			refusedWith('DIRECTORY_IN_USE', 'is in use'),
 		);
 		await first.node.stop();
 		const moved = {directory: join(directory, `${one}`), secret: 'right'};
-		await expect(start(two, moved)).rejects.toThrow(`knows this node as ${addressOf(one)}`);
+		await expect(start(two, moved)).rejects.toMatchObject(
+			refusedWith('MISCONFIGURED', `knows this node as ${addressOf(one)}`),
+		);
 	});
 });

@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {type AppliedEvent, type ApplyContext, byType} from '../../source/node/index.ts';
+import {refusedWith} from './refusal.ts';
 import {addressOf, SimulatedNodes} from './simulated-nodes.ts';
 
 /** Returns a program with these commands, each of which returns its type. */
@@ -25,7 +26,9 @@ describe('the command types of `byType`', () => {
 		expect(await submit()).toBe('new');
 		await world.runFor(4000);
 		expect([...world.stops]).toEqual([]);
-		await expect(world.start(1, release(2, 'old'))).rejects.toThrow('no handler for "new"');
+		await expect(world.start(1, release(2, 'old'))).rejects.toMatchObject(
+			refusedWith('INCOMPATIBLE_CODE', 'no handler for "new"'),
+		);
 	});
 
 	test.each([
@@ -34,9 +37,9 @@ describe('the command types of `byType`', () => {
 	])('a table that %s neither joins nor starts', async (_, changed, refusal) => {
 		const world = new SimulatedNodes(2);
 		const [node] = await world.startCluster(1, () => release(1, 'old'));
-		await expect(world.start(1, changed)).rejects.toThrow(refusal);
+		await expect(world.start(1, changed)).rejects.toMatchObject(refusedWith('INCOMPATIBLE_CODE', refusal));
 		expect(node!.status().members).toHaveLength(1);
-		await expect(world.start(0, changed)).rejects.toThrow(refusal);
+		await expect(world.start(0, changed)).rejects.toMatchObject(refusedWith('INCOMPATIBLE_CODE', refusal));
 	});
 
 	test('a leader does not list its own types for an earlier version', async () => {

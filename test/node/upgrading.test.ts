@@ -8,6 +8,7 @@ import {type Node, type NodeOptions, recoverCluster, startNode} from '../../sour
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, untilVoting} from './fixtures.ts';
+import {refusedWith} from './refusal.ts';
 
 type Options = NodeOptions<number, unknown, unknown>;
 type Program = Pick<Options, 'apply' | 'snapshot' | 'restore'> & Partial<Options>;
@@ -97,8 +98,11 @@ const filesOf = (index: number) =>
 /** Expects both a start and a recovery of the first node to fail, without changing or creating files. */
 async function expectRefusal(create: () => Program, message: RegExp): Promise<void> {
 	const before = filesOf(0);
-	await expect(start(0, create())).rejects.toThrow(message);
-	await expect(recoverCluster({...optionsOf(1, create()), from: directoryOf(0)})).rejects.toThrow(message);
+	const refusal = refusedWith('INCOMPATIBLE_CODE', message);
+	await expect(start(0, create())).rejects.toMatchObject(refusal);
+	await expect(recoverCluster({...optionsOf(1, create()), from: directoryOf(0)})).rejects.toMatchObject(
+		refusal,
+	);
 	expect([filesOf(0), existsSync(directoryOf(1))]).toEqual([before, false]);
 }
 
@@ -224,7 +228,9 @@ describe('upgrading as docs/node.md describes it', () => {
 		expect(await recovered.submit(1)).toEqual({paid: 501, count: 1});
 
 		writeFileSync(from, readFileSync(from, 'utf8').replaceAll('[500]', '[501]'));
-		await expect(recoverCluster({...optionsOf(2, versionTwo()), from})).rejects.toThrow(`${from} is damaged`);
+		await expect(recoverCluster({...optionsOf(2, versionTwo()), from})).rejects.toMatchObject(
+			refusedWith('STORAGE_LOST', `${from} is damaged`),
+		);
 	});
 
 	test('code that is too old for the log is refused', async () => {
@@ -245,9 +251,11 @@ describe('upgrading as docs/node.md describes it', () => {
 	test('a node that lacks the version of the cluster does not become a member', async () => {
 		const node = await start(0, versionTwo());
 		const problem = `the cluster at ${addressOf(ports[0]!)} has version 2, but this code implements`;
-		await expect(start(1, versionOne())).rejects.toThrow(`${problem} only version 1`);
-		await expect(start(1, {...versionTwo(), version: 4, oldestVersion: 3})).rejects.toThrow(
-			`${problem} versions 3 to 4`,
+		await expect(start(1, versionOne())).rejects.toMatchObject(
+			refusedWith('INCOMPATIBLE_CODE', `${problem} only version 1`),
+		);
+		await expect(start(1, {...versionTwo(), version: 4, oldestVersion: 3})).rejects.toMatchObject(
+			refusedWith('INCOMPATIBLE_CODE', `${problem} versions 3 to 4`),
 		);
 		expect(await node.submit(1)).toEqual({paid: 1, count: 1});
 		expect(node.status().members).toHaveLength(1);
@@ -276,8 +284,13 @@ describe('upgrading as docs/node.md describes it', () => {
 		// The last node may never learn of the decision, because it is left without a majority.
 		await waitUntil(() => errors.length >= 2, 'a majority to stop');
 		await Promise.all(nodes.map(node => node.stop()));
-		for (const {message} of errors)
-			expect(message).toMatch(/^`upgrade` from version 1 to 2 failed at slot \d+: a typo; nothing is lost/);
+		for (const error of errors)
+			expect(error).toMatchObject(
+				refusedWith(
+					'UPGRADE_FAILED',
+					/^`upgrade` from version 1 to 2 failed at slot \d+: a typo; nothing is lost/,
+				),
+			);
 		expect([0, 1, 2].map(snapshotsOf)).toEqual(snapshots);
 
 		for (const index of [0, 1, 2]) nodes[index] = await start(index, versionTwo());

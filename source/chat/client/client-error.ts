@@ -5,6 +5,7 @@ export type ClientErrorCode =
 	| 'closed'
 	| 'denied'
 	| 'invalid'
+	| 'otherCluster'
 	| 'refused'
 	| 'sessionLost'
 	| 'unanswered'

@@ -43,7 +43,7 @@ export type ClientOptions = LogReadsOptions & {
 	 * Called when the replicas turn the client away, and again if their reason changes. Calls fail with the same
 	 * code. The client keeps dialing until it is closed.
 	 */
-	readonly onDenied?: (error: ClientError) => void;
+	readonly onDenied?: ((error: ClientError) => void) | undefined;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */
 	readonly requestTimeoutMs?: number;
 	/**

@@ -107,6 +107,7 @@ export class Client {
 			environment,
 			credentials,
 			ticker: this.#ticker,
+			resumedCluster: this.#subscription?.resumedCluster,
 			silenceMs: requestTimeoutMs,
 			store: this.store,
 			requests: this.#requests,
@@ -158,9 +159,12 @@ export class Client {
 		return this.#failover.cluster;
 	}
 
-	/** The id of the cluster, or undefined while the client is not connected. */
+	/**
+	 * The id of the cluster that this client's positions belong to; a restored chat has a new one. It is known by
+	 * the time a replica accepts the client, and never changes.
+	 */
 	get clusterId(): string | undefined {
-		return this.#failover.connection?.challenge?.cluster;
+		return this.#failover.clusterId;
 	}
 
 	/**

@@ -3,7 +3,7 @@ import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../protocol/events.ts';
 import {maxBacklogMs, minBytesPerMs} from '../protocol/slow-links.ts';
 import type {ClientEnvironment} from './client-environment.ts';
-import {ClientError} from './client-error.ts';
+import type {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientStore, ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
@@ -25,6 +25,7 @@ type FailoverOptions = Pick<
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
 	readonly credentials: Credentials;
+	readonly resumedCluster: string | undefined;
 	/** Milliseconds without a sign of life after which a probed replica counts as silent. */
 	readonly silenceMs: number;
 	readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
@@ -76,6 +77,7 @@ export class Failover {
 			cluster: () => this.#cluster,
 			credentials: options.credentials,
 			via: options.via ?? 0,
+			resumedCluster: options.resumedCluster,
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onDisconnected: () => this.#onDisconnected(),
 			onServerEvent: event => this.#onServerEvent(event),
@@ -89,6 +91,10 @@ export class Failover {
 		return this.#cluster;
 	}
 
+	get clusterId(): string | undefined {
+		return this.#selector.clusterId;
+	}
+
 	get connection(): ReplicaConnection | null {
 		return this.#selector.connection;
 	}
@@ -100,7 +106,7 @@ export class Failover {
 
 	/** Why the replicas turn the client away, or null if they do not. */
 	get denial(): ClientError | null {
-		return this.#status?.isDenied ? new ClientError('denied', this.#status.description) : null;
+		return this.#status?.isDenied ? this.#selector.denial : null;
 	}
 
 	/** The position of the last message that the connected replica has reported. */
@@ -275,7 +281,7 @@ export class Failover {
 				isDelayed: last?.cause?.code === 'slowDisk' || (hasSlowDisk && this.#hasOverdueRequest),
 				dialing: selector.dialing?.id ?? null,
 				attempts: selector.attempts,
-				denial: selector.denial,
+				denial: selector.denial?.message ?? null,
 				hasTriedAll: selector.hasTriedAll,
 				retryAt: this.#retryAt,
 			},

@@ -14,7 +14,7 @@ import type {Renames} from './names.ts';
 import type {Session} from './session.ts';
 import {readCredentials} from './user-credentials.ts';
 
-const clientMembers = ['read', 'setPresence', 'untilProfile', 'close'] as const;
+const clientMembers = ['clusterId', 'read', 'setPresence', 'untilProfile', 'close'] as const;
 const sessionMembers = ['nick', 'open', 'rename', 'submit', 'reply', 'edit', 'delete', 'react'] as const;
 const storeMembers = ['getSnapshot', 'subscribe', 'profile', 'renames'] as const;
 

@@ -2,6 +2,7 @@ import {assert, type ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
 import type {ServiceState, Welcome} from '../protocol/events.ts';
 import type {ClientEnvironment} from './client-environment.ts';
+import {ClientError} from './client-error.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from './connection.ts';
 import {type ConnectionFailure, isRefusal} from './connection-failure.ts';
 import {type Credentials, helloOf} from './credentials.ts';
@@ -12,6 +13,8 @@ export type ReplicaSelectorOptions = {
 	readonly cluster: () => ClusterConfig;
 	readonly credentials: Credentials;
 	readonly via: ReplicaId;
+	/** The id of the cluster that a stored position belongs to, if the client resumes from one. */
+	readonly resumedCluster: string | undefined;
 	/** Called for each new connection. Unanswered requests must be resent on it. */
 	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
 	/** Called when the connection is lost and the search for another replica has started. */
@@ -30,12 +33,6 @@ const maxRoundPauseMs = 2000;
 const lookupRounds = 3;
 /** If a connection lasts less than this, the current round continues with the remaining replicas. */
 const shortLivedMs = 1000;
-/**
- * The error for a changed cluster id. The client cannot continue, since its positions and sessions are now
- * invalid.
- */
-const clusterReplaced =
-	'the chat was restored from a backup, or replaced by another one: restart this program';
 
 /**
  * Maintains a connection to one replica of the cluster. Replicas are tried in id order, which is also the
@@ -44,13 +41,15 @@ const clusterReplaced =
  */
 export class ReplicaSelector {
 	connection: ReplicaConnection | null = null;
+	/** Never changes once it is known, because positions and sessions are invalid in any other cluster. */
+	clusterId: string | undefined;
 	/** For each replica tried in this search, the failure or the state that it answered with. */
 	readonly attempts = new Map<ReplicaId, ConnectionFailure | ServiceState>();
 	/** When the next round starts, on the clock passed to `tick`. Null during a round. */
 	nextRoundAt: number | null = null;
 	readonly #options: ReplicaSelectorOptions;
 	/** The denial reason from each replica whose last response denied this user access. */
-	readonly #denials = new Map<ReplicaId, string>();
+	readonly #denials = new Map<ReplicaId, ClientError>();
 	#candidate: ReplicaConnection | null = null;
 	#round: ReplicaId[] = [];
 	#requestedReplica: ReplicaId | null = null;
@@ -60,11 +59,11 @@ export class ReplicaSelector {
 	#hasTriedAll = false;
 	#connectedAt = 0;
 	#now = 0;
-	#clusterId: string | null = null;
 	#isClosed = false;
 
 	constructor(options: ReplicaSelectorOptions) {
 		this.#options = options;
+		this.clusterId = options.resumedCluster;
 	}
 
 	start(): void {
@@ -80,7 +79,7 @@ export class ReplicaSelector {
 	 * Why the user is denied access. Null unless more than f replicas deny it, since f may be lying or
 	 * outdated.
 	 */
-	get denial(): string | null {
+	get denial(): ClientError | null {
 		return this.#denials.size > this.#options.cluster().f ? [...this.#denials.values()].at(-1)! : null;
 	}
 
@@ -189,8 +188,9 @@ export class ReplicaSelector {
 			// replaced.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: failure => {
-				if (isRefusal(failure)) this.#denials.set(connection.id, failure.reason);
-				else if (this.#isOtherCluster(connection)) this.#denials.set(connection.id, clusterReplaced);
+				if (isRefusal(failure)) this.#denials.set(connection.id, new ClientError('denied', failure.reason));
+				else if (this.#isOtherCluster(connection))
+					this.#denials.set(connection.id, this.#otherClusterError());
 				else this.#denials.delete(connection.id);
 				this.#onClosed(connection, failure);
 			},
@@ -200,7 +200,13 @@ export class ReplicaSelector {
 	}
 
 	#isOtherCluster({challenge}: ReplicaConnection): boolean {
-		return this.#clusterId !== null && challenge !== null && challenge.cluster !== this.#clusterId;
+		return this.clusterId !== undefined && challenge !== null && challenge.cluster !== this.clusterId;
+	}
+
+	#otherClusterError(): ClientError {
+		const problem = 'the chat was restored from a backup, or replaced by another one';
+		const firstStep = this.#options.resumedCluster === undefined ? '' : 'discard the stored position, and ';
+		return new ClientError('otherCluster', `${problem}: ${firstStep}restart this program`);
 	}
 
 	#onWelcome(connection: ReplicaConnection, welcome: Welcome): void {
@@ -222,7 +228,7 @@ export class ReplicaSelector {
 
 		this.connection?.close();
 		this.connection = connection;
-		this.#clusterId ??= connection.challenge?.cluster ?? null;
+		this.clusterId ??= connection.challenge?.cluster;
 		this.#isSearching = false;
 		this.nextRoundAt = null;
 		this.#connectedAt = this.#now;
@@ -233,7 +239,7 @@ export class ReplicaSelector {
 		if (connection === this.#candidate) {
 			this.attempts.set(connection.id, failure);
 			this.#candidate = null;
-			if (this.denial !== null && this.connection) this.connection.fail(this.denial);
+			if (this.denial !== null && this.connection) this.connection.fail(this.denial.message);
 			else this.#dialNext();
 		} else if (connection === this.connection) {
 			const isShortLived = this.#now - this.#connectedAt < shortLivedMs;

@@ -4,9 +4,10 @@ import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
 /**
  * Where a subscription starts: after a position, at the last `last` messages, or at the next new message.
  * `recent` is like `last`, but settles for the newest messages that arrive within about a second.
+ * `cluster` is the `clusterId` that the position belongs to; with any other, the client fails with `otherCluster`.
  */
 export type SubscriptionStart =
-	| {readonly after: number}
+	| {readonly after: number; readonly cluster?: string | undefined}
 	| {readonly last: number}
 	| {readonly recent: number}
 	| 'now';
@@ -31,6 +32,8 @@ export type SubscriptionOptions = {
  * subscription delivers each exactly once and in order, and requests missing ones again after a gap.
  */
 export class Subscription {
+	/** The id of the cluster that the starting position belongs to, if one was given. */
+	readonly resumedCluster: string | undefined;
 	readonly #options: SubscriptionOptions;
 	/** The position of the last delivered message, or null until the start is known. */
 	#position: number | null = null;
@@ -43,7 +46,10 @@ export class Subscription {
 
 	constructor(options: SubscriptionOptions) {
 		this.#options = options;
-		if (typeof options.from === 'object' && 'after' in options.from) this.#position = options.from.after;
+		if (typeof options.from === 'object' && 'after' in options.from) {
+			this.#position = options.from.after;
+			this.resumedCluster = options.from.cluster;
+		}
 	}
 
 	get isRequesting(): boolean {

@@ -740,7 +740,10 @@ describe('Client', () => {
 		const results = ['one', 'two'].map(text => session.submit(text));
 		await until('the first is in the log', () => chat.messages.length === 1);
 		await r0.stop();
-		await until('the client has lost its connection', () => client.clusterId === undefined);
+		await until(
+			'the client has lost its connection',
+			() => client.store.getSnapshot().connection.state === 'offline',
+		);
 		const isWithdrawn = session.withdraw(client.store.getSnapshot().pending[0]!.key);
 		delete r0.behavior.submit;
 		await r0.start();

@@ -1,5 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
-import {type ChatMessage, connect, createIdentity, replyTo, targetOf} from '../../../source/chat/index.ts';
+import {
+	type ChatMessage,
+	type ClientError,
+	connect,
+	createIdentity,
+	replyTo,
+	targetOf,
+} from '../../../source/chat/index.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {startCluster} from '../server/test-cluster.ts';
 
@@ -30,5 +37,28 @@ describe('the exported client', () => {
 		session.close();
 		expect(await session.submit('late')).toMatchObject({status: 'failed', reason: 'the session was closed'});
 		expect(await client.session('anna').submit('still open')).toMatchObject({status: 'ok'});
+	});
+
+	test('resumes from a position only in the cluster that it came from', async () => {
+		const [own, other] = await Promise.all([startCluster(1), startCluster(1)]);
+		const credentials = {identity: createIdentity()};
+		const first = closeAfterTest(await connect({cluster: own.config, credentials}));
+		const session = first.session('ann');
+		for (const text of ['seen', 'missed']) await session.submit(text);
+		first.close();
+		expect(first.clusterId).toEqual(expect.any(String));
+		const options = {credentials, subscribeFrom: {after: 1, cluster: first.clusterId}};
+
+		const received = Promise.withResolvers<readonly ChatMessage[]>();
+		closeAfterTest(await connect({...options, cluster: own.config, onMessages: received.resolve}));
+		expect(await received.promise).toMatchObject([{text: 'missed'}]);
+
+		const denial = Promise.withResolvers<ClientError>();
+		const stale = closeAfterTest(
+			await connect({...options, cluster: other.config, onDenied: denial.resolve}),
+		);
+		const mismatch = {code: 'otherCluster', message: expect.stringContaining('discard the stored position')};
+		await expect(stale.read({limit: 1})).rejects.toMatchObject(mismatch);
+		expect(await denial.promise).toMatchObject(mismatch);
 	});
 });

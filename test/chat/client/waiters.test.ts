@@ -47,7 +47,8 @@ describe('the calls of a client', () => {
 	test('end with `denied` if it loses access, and work again if access returns', async () => {
 		const {cluster, r0, chat} = await startFakeCluster(1);
 		r0.onMessage(request => void chat.apply(request));
-		const client = createClient({cluster});
+		const denials: string[] = [];
+		const client = createClient({cluster, onDenied: ({code}) => denials.push(code)});
 		const session = client.session('alice');
 		const results = Promise.all([session.submit('sent'), session.submit('queued')]);
 		await until('the first is in the log', () => chat.messages.length === 1);
@@ -60,9 +61,12 @@ describe('the calls of a client', () => {
 
 		delete r0.behavior.challenge;
 		delete r0.behavior.submit;
-		await until('the client is connected', () => client.clusterId !== undefined);
+		await until('the client is connected', () => client.store.getSnapshot().connection.state === 'online');
 		await session.submit('back');
 		expect(await client.read({limit: 5})).toMatchObject([{text: 'sent'}, {text: 'back'}]);
+		expect(denials).toEqual(['denied']);
+		deny(r0);
+		await until('the second denial is reported', () => denials.length === 2);
 	});
 
 	test('end with `closed` if a callback closes it while a session opens', async () => {

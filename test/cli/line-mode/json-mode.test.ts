@@ -2,8 +2,10 @@ import {spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {chmodSync, mkdirSync, writeFileSync} from 'node:fs';
 import {delimiter, dirname, join, resolve} from 'node:path';
+import {text} from 'node:stream/consumers';
 import {beforeAll, expect, test} from '@jest/globals';
 import {textOf} from '../../source-files.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
 import {testWithTools} from '../../support/tools.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
@@ -140,30 +142,38 @@ test('reports the room of each message, and sends to a given room', async () => 
 	expect(dave.stdout).not.toContain('carol');
 });
 
-testWithTools(['python3'])('the bot in docs/json.md answers', async () => {
+const botDirectory = new TestDirectory();
+testWithTools(['python3'])('the bot in docs/json.md answers, and exits after a restore', async () => {
+	await botDirectory.writeConfig(0);
+	await botDirectory.start(['cluster']).waitForLog(/r0 running/);
 	const [, bot = ''] = /^```python\n([\s\S]*?)^```$/m.exec(textOf('docs/json.md')) ?? [];
-	const folder = join(directory.path, 'bin');
+	const folder = join(botDirectory.path, 'bin');
 	mkdirSync(folder);
 	// Put a `paxos-chat` wrapper on the PATH, as if the package were installed.
 	const program = join(folder, 'paxos-chat');
 	writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${resolve('cli/bin.js')}' "$@"\n`);
 	chmodSync(program, 0o755);
 	const path = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
-	await directory.run(['join', '--chat', 'clock'], (await directory.run(['invite', 'clock'])).stdout);
+	await botDirectory.run(['join', '--chat', 'clock'], (await botDirectory.run(['invite', 'clock'])).stdout);
 	const clock = spawn('python3', ['-c', bot], {
-		cwd: directory.path,
+		cwd: botDirectory.path,
 		env: {...process.env, PATH: path},
-		stdio: 'ignore',
+		stdio: ['ignore', 'ignore', 'pipe'],
 	});
-	const alice = directory.start(['--nick', 'alice']);
+	const ended = Promise.all([once(clock, 'exit'), text(clock.stderr)]);
+	closeAfterTest({close: () => void clock.kill()});
+	const alice = botDirectory.start(['--nick', 'alice']);
 	// Retry, because the bot only answers messages sent after it has connected.
 	await waitUntil(async () => {
 		alice.process.stdin!.write('!time\n');
 		return /^#\d+ clock: \w+ \w+ +\d+ /m.test(alice.stdout);
 	}, 'the answer');
-	clock.kill();
 	alice.process.stdin!.end();
 	expect((await alice.exited).code).toBe(0);
+	await botDirectory.run(['stop']);
+	await botDirectory.run(['restore', 'data', '--data', 'restored']);
+	botDirectory.start(['cluster', '--data', 'restored']);
+	expect(await ended).toEqual([[1, null], expect.stringContaining('restored from a backup')]);
 });
 
 test('keeps listening until SIGTERM when stdin is /dev/null', async () => {
