@@ -284,6 +284,8 @@ test('refuses to chat in a different cluster that runs at the same addresses', a
 		),
 	});
 	expect(await directory.run(['--data', 'new'], 'hello\n')).toEqual(failure(1, /is not the one in new/));
+	for (const command of [['members'], ['revoke', 'bob']])
+		expect(await directory.run(command)).toEqual(failure(1, /are running, but .* directory with --data/));
 });
 
 test('founds no cluster while a silent program holds one of its ports', async () => {

@@ -238,8 +238,7 @@ export class ReplicaConnection {
 
 	#authenticate(challenge: Challenge, secret: Buffer): void {
 		const {cluster, proof} = challenge;
-		if (cluster !== clusterIdOf(secret))
-			this.fail('it belongs to a different cluster than the secret in --data');
+		if (cluster !== clusterIdOf(secret)) this.fail('has a different secret', 'otherSecret');
 		else if (isValidProof(proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
 			this.#sendHello(challenge);
 		else this.fail(unprovenSecret, 'otherSecret');

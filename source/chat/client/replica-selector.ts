@@ -1,5 +1,6 @@
 import {assert, type ReplicaId} from '../../consensus/index.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress} from '../cluster.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
 import type {ServiceState, Welcome} from '../protocol/events.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import {ClientError} from './client-error.ts';
@@ -33,6 +34,7 @@ const maxRoundPauseMs = 2000;
 const lookupRounds = 3;
 /** If a connection lasts less than this, the current round continues with the remaining replicas. */
 const shortLivedMs = 1000;
+const foreignSecret = 'the replicas are running, but with another secret: pass their directory with --data';
 
 /**
  * Maintains a connection to one replica of the cluster. Replicas are tried in id order, which is also the
@@ -188,15 +190,25 @@ export class ReplicaSelector {
 			// replaced.
 			onServerEvent: this.#options.onServerEvent,
 			onClosed: failure => {
-				if (isRefusal(failure)) this.#denials.set(connection.id, new ClientError('denied', failure.reason));
-				else if (this.#isOtherCluster(connection))
-					this.#denials.set(connection.id, this.#otherClusterError());
-				else this.#denials.delete(connection.id);
+				const denial = this.#denialOf(connection, failure);
+				if (denial === undefined) this.#denials.delete(connection.id);
+				else this.#denials.set(connection.id, denial);
 				this.#onClosed(connection, failure);
 			},
 		});
 		this.#candidate = connection;
 		this.#options.onChange();
+	}
+
+	/** Returns why a replica turns this user away, or undefined if another attempt may succeed. */
+	#denialOf(connection: ReplicaConnection, failure: ConnectionFailure): ClientError | undefined {
+		if (!isRefusal(failure) && this.#isOtherCluster(connection)) return this.#otherClusterError();
+		const {secret} = this.#options.credentials;
+		const isForeign = secret !== undefined && clusterIdOf(secret) !== connection.challenge?.cluster;
+		// A closed chat with TLS treats a client with the wrong secret as a non-member.
+		if (isForeign && (failure.kind === 'otherSecret' || failure.kind === 'denied'))
+			return new ClientError('denied', foreignSecret);
+		return isRefusal(failure) ? new ClientError('denied', failure.reason) : undefined;
 	}
 
 	#isOtherCluster({challenge}: ReplicaConnection): boolean {
