@@ -155,7 +155,7 @@ async function startNew(monitor: Monitor, place: ReplicaPlace, flags: Flags): Pr
 	if (seen?.status && seen.state !== 'down') return;
 	if (!(await isOwnAddress(place))) {
 		log(
-			`to start r${id} on ${host}, copy ${secretPath(flags)} and ${flags.config} there, and run: ${programName} cluster ${id}`,
+			`to start r${id} on ${host}, copy ${secretPath(flags)} and ${flags.config} to the same paths there, and run: ${programName} cluster ${id}${clusterFlags(flags)}`,
 		);
 		return;
 	}

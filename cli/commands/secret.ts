@@ -15,7 +15,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {toUserError} from '../../source/common/system-errors.ts';
 import {systemDisk, systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {refuseJoined} from '../cluster/cluster-flags.ts';
+import {clusterFlags, refuseJoined} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {printLine} from '../output.ts';
 
@@ -56,14 +56,16 @@ async function createSecret(flags: Flags): Promise<void> {
 		await writeSecretFile(flags, {secret: newSecret(systemHost)}).catch((error: unknown) => {
 			throw toUserError(secretFile, error);
 		});
-		printLine(`${secretFile}: created; start all replicas with it, then run once: ${programName} found`);
+		printLine(
+			`${secretFile}: created; start all replicas with it, then run once: ${programName} found${clusterFlags(flags)}`,
+		);
 		return;
 	}
 
 	const founder = addressOf(cluster, flags.id ?? 0);
 	if (!founder) throw new UserError(`--id: ${config} has no replica ${flags.id}`, 2);
 	await found(data, [founder.id]);
-	printLine(`${secretPath(flags)}: created; copy it to the other machines of the cluster`);
+	printLine(`${secretPath(flags)}: created; copy it to the same path on the other machines of the cluster`);
 	printLine(`${data}: contains the storage of r${founder.id}, which must run on ${founder.host}`);
 }
 

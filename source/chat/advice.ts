@@ -35,13 +35,12 @@ export function explainDialProblem(problem: string): string {
 
 /** Explains why a peer connection failed and how to fix it. The text is meant to follow the peer's name. */
 export function explainPeerProblem({kind, text, replica}: HandshakeError): string {
-	const copySecret = 'copy DATA/secret from one replica to all the others';
 	switch (kind) {
 		// The cluster id is derived from the secret, so a different id means a different secret.
 		case 'cluster':
-			return `has a different secret: ${copySecret}`;
+			return 'has a different secret: where it is wrong, stop the replica, move DATA aside, and copy the right one to DATA/secret';
 		case 'proof':
-			return `${text}: ${copySecret}`;
+			return `${text}: copy DATA/secret from one replica to all the others`;
 		case 'rules':
 			return 'is configured for a different number of sessions: use the same cluster.json everywhere';
 		case 'address':

@@ -168,7 +168,10 @@ const markSchema = v.exactOptional(v.literal(true, ({input}) => `must be true, $
 const invitationSchema = strictObjectSchema({
 	cluster: textSchema(/^[0-9a-f]{32}$/, 'the id of a cluster'),
 	// The error does not quote the word, because it is secret.
-	word: v.custom<string>(value => typeof value === 'string' && isWord(value), 'is damaged: join again'),
+	word: v.custom<string>(
+		value => typeof value === 'string' && isWord(value),
+		`is damaged: run \`${programName} join --chat NAME\` with the name of this file's folder, and paste your invitation again`,
+	),
 	nick: v.exactOptional(textSchema(nickPattern, nickRule)),
 	// Dropping this key would silently change the user's identity, whereas `join` recovers it.
 	isUsedInIrc: v.exactOptional(

@@ -22,7 +22,7 @@ import {
 } from '../../replication/index.ts';
 import {explainError} from '../advice.ts';
 import {defaults} from '../cluster.ts';
-import {readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
+import {lostSecretAdvice, readSecret, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
 import {findChatLog, replicaIds, replicaPath, replicaPaths} from '../directory/paths.ts';
 import {refuseOtherVersion} from '../directory/replica-directory.ts';
 import {linesOf, readSlots, walkFile, walkPath, withRedactions} from '../log/log-file.ts';
@@ -114,7 +114,7 @@ async function readClusterFiles(location: SecretLocation, hasReplicas: boolean) 
 		const secret = await readSecret(location);
 		if (!secret && hasReplicas)
 			problems.push(
-				`${secretPath(location)} is missing, and no replica starts without it: copy it again from another machine of the cluster`,
+				`${secretPath(location)} is missing, and no replica starts without it: ${lostSecretAdvice}`,
 			);
 		return secret && clusterIdOf(secret);
 	});

@@ -14,7 +14,13 @@ import {
 	withLock,
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {type ClusterSecret, readSecret, type SecretLocation, secretPath} from './cluster-secret.ts';
+import {
+	type ClusterSecret,
+	lostSecretAdvice,
+	readSecret,
+	type SecretLocation,
+	secretPath,
+} from './cluster-secret.ts';
 import {createCluster} from './create-cluster.ts';
 
 /** Name of the staging directory in which `restore` builds a cluster, inside the data directory. */
@@ -35,12 +41,12 @@ export async function ensureFounded(location: SecretLocation, cluster: Cluster):
 		throw new UserError(`a restore into ${data} has not finished: run it again, or delete ${data}`, 2);
 	if (secretFile !== undefined)
 		throw new UserError(
-			`there is no ${secretFile}: check the path, or, for a new cluster, create it with \`${programName} secret\``,
+			`there is no ${secretFile}: check the path, or, for a new cluster, create it with \`${programName} secret\` and the same --secret-file`,
 			2,
 		);
 	if (!cluster.replicas.every(({host}) => isLoopback(host)))
 		throw new UserError(
-			`no secret: run \`${programName} secret\` on one machine and copy ${secretPath(location)} to the others`,
+			`no secret: copy it from another machine of the cluster to ${secretPath(location)}; if none has one, run \`${programName} secret\` on one of them`,
 			2,
 		);
 	const voters = cluster.replicas.map(({id}) => id);
@@ -64,7 +70,7 @@ export async function found(data: string, voters: readonly ReplicaId[]): Promise
 		if (!(await readSecret({data: unfinished}))) {
 			if ((await readdir(data)).some(name => /^replica-\d/.test(name)))
 				throw new UserError(
-					`${secretPath({data})} is missing, but replicas here were started with it: restore it from another machine of the cluster or a backup; if there is no copy, start a new cluster with another --data`,
+					`${secretPath({data})} is missing, but replicas here were started with it: ${lostSecretAdvice}`,
 					2,
 				);
 			await rm(unfinished, {recursive: true, force: true});

@@ -132,7 +132,7 @@ export class ChatVoters {
 		const isEmpty = ({id}: {readonly id: ReplicaId}) =>
 			id === options.id || livePeers.get(id)?.deliveredSlot === 0;
 		if (voters.ids.length === 0 && this.#cluster.replicas.every(isEmpty))
-			return 'all replicas are up, but none has a log: if this is a new cluster, run: paxos-chat found';
+			return 'all replicas are up, but none has a log: if this is a new cluster, run `paxos-chat found` with the same --secret-file';
 		const leaderSlot = this.#replica.voters.lastSlotOf(leader ?? options.id);
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)

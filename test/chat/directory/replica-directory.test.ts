@@ -209,7 +209,7 @@ describe('openReplicaDirectory', () => {
 		expect(await refusal(() => openWithSecret(1), 2)).toContain('copy the cluster secret there first');
 		// No new secret is created, because the other replicas would refuse it.
 		await expect(found(dataDirectory, [0])).rejects.toThrow(
-			'secret is missing, but replicas here were started with it: restore it',
+			/secret is missing, but replicas here were started with it: .* restore data\.old`$/,
 		);
 		await ensureSecret(join(parent, 'elsewhere'));
 		renameSync(join(parent, 'elsewhere', 'secret'), join(dataDirectory, 'secret'));
@@ -356,7 +356,9 @@ describe('founding a cluster', () => {
 		const elsewhere = [...clusterOn(2).replicas, {id: 2, host: '192.0.2.7', port: 7100, bind: '192.0.2.7'}];
 		expect(
 			await refusal(() => ensureFounded({data: join(parent, 'other')}, {replicas: elsewhere}), 2),
-		).toMatch(/^no secret: run `npx paxos-chat secret` on one machine and copy .*\/secret to the others$/);
+		).toMatch(
+			/^no secret: copy it from another machine of the cluster to \S+\/secret; if none has one, run /,
+		);
 		expect(existsSync(join(parent, 'other'))).toBe(false);
 	});
 

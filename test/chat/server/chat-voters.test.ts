@@ -260,7 +260,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect(logged).toEqual([]);
 		policy.onHeartbeat(0, 0);
 		changes.check();
-		expect(logged).toEqual([expect.stringContaining('run: paxos-chat found')]);
+		expect(logged).toEqual([expect.stringContaining('run `paxos-chat found` with the same --secret-file')]);
 	});
 
 	test('logs how to give a vote to a replica whose storage has changed', () => {
