@@ -49,18 +49,17 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 		};
 		return pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	}).catch((error: unknown) => {
-		if (error instanceof UserError && error.exitCode === 4) return error.message;
-		throw error;
+		const isUnavailable = error instanceof UserError && [3, 4].includes(error.exitCode);
+		throw isUnavailable ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
 	});
-	if (obstacle !== undefined)
-		throw new UserError(
-			`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${salvageAdvice(flags)}`,
-			4,
-		);
+	if (obstacle !== undefined) throw new UserError(withLastResort(obstacle, flags), 4);
 	const subject = ids.length === 1 ? names : `each of ${names}`;
 	printLine(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}`);
 	return 0;
 }
+
+const withLastResort = (obstacle: string, flags: Flags): string =>
+	`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${salvageAdvice(flags)}`;
 
 /**
  * Creates new storage for the given replicas and starts them, skipping any that are remote or still running.

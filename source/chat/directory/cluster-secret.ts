@@ -20,7 +20,7 @@ export type SecretFile = {readonly secret: ClusterSecret; readonly privateKey?: 
 
 const secretBytes = 32;
 
-/** What to do about a missing or damaged secret. That of a backup does not help, since each backup has its own. */
+/** What to do about a missing secret. That of a backup does not help, since each backup has its own. */
 export const lostSecretAdvice = `copy it again from another machine of the cluster; if none has it, move the data directory to data.old, and run \`${programName} restore data.old\``;
 
 export const secretPath = ({data, secretFile}: SecretLocation): string => secretFile ?? join(data, 'secret');
@@ -40,7 +40,10 @@ export async function readSecretFile(
 	if (text === undefined) return undefined;
 	const [, hex, privateKey] = /^([0-9a-f]{64})(?:\s+(-----BEGIN .*-----))?$/s.exec(text.trim()) ?? [];
 	if (hex === undefined)
-		throw new UserError(`${path} does not contain a secret (64 hex digits): ${lostSecretAdvice}`, 2);
+		throw new UserError(
+			`${path} does not contain a secret (64 hex digits): copy it again from another machine of the cluster; if none has it, move it aside, and try again`,
+			2,
+		);
 	return {secret: Buffer.from(hex, 'hex'), privateKey};
 }
 

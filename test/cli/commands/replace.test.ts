@@ -57,6 +57,10 @@ test('suggests a working restore command if a majority has lost its storage', as
 		'start a new cluster from the messages in this one: stop all replicas, and run: mv data data.old && npx paxos-chat restore data.old',
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
+	expect(await directory.run(['replace', '1', '2'])).toMatchObject({
+		code: 3,
+		stderr: expect.stringContaining('restore data.old'),
+	});
 	renameSync(join(directory.path, 'data'), join(directory.path, 'data.old'));
 	expect(await directory.run(['restore', 'data.old'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'four\n')).toEqual(success('#4 ann: four\n'));
