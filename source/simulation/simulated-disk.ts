@@ -297,7 +297,10 @@ export class SimulatedDisk implements Disk {
 	unlink: FileOperations['unlink'] = path => this.#promise(() => this.#changeDirectory(path, undefined));
 
 	makeDirectory: FileOperations['makeDirectory'] = path =>
-		this.#promise(() => this.#changeDirectory(path, newDirectory()));
+		this.#promise(() => {
+			if (this.#findInode(path)) throw errorWithCode('EEXIST', `file already exists, ${path}`);
+			this.#changeDirectory(path, newDirectory());
+		});
 
 	removeAll: FileOperations['removeAll'] = path =>
 		this.#promise(() => {

@@ -59,7 +59,7 @@ export type FileOperations = {
 	fsync(fd: number): Promise<void>;
 	rename(from: string, to: string): Promise<void>;
 	unlink(path: string): Promise<void>;
-	/** Creates a directory with mode 0700. */
+	/** Creates a directory with mode 0700. Rejects with EEXIST if the path exists. */
 	makeDirectory(path: string): Promise<void>;
 	/** Removes a file or a directory with its content, if it exists. */
 	removeAll(path: string): Promise<void>;

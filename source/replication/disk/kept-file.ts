@@ -1,4 +1,5 @@
 import {dirname} from 'node:path';
+import {codeOf} from '../../common/system-errors.ts';
 import type {Disk, LogFile} from './disk.ts';
 import {writeAt} from './write-at.ts';
 
@@ -59,7 +60,11 @@ export class KeptFile implements LogFile {
 		const directory = dirname(this.path);
 		const temporary = this.path + copySuffix;
 		await Promise.allSettled(this.#syncs);
-		if (!(await disk.exists(directory))) await disk.makeDirectory(directory);
+		if (!(await disk.exists(directory)))
+			await disk.makeDirectory(directory).catch((error: unknown) => {
+				// The other files of a deleted directory are being written back at the same time.
+				if (codeOf(error) !== 'EEXIST') throw error;
+			});
 		await disk.removeAll(temporary);
 		const copy = await disk.openLog(temporary);
 		try {

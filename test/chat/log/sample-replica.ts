@@ -72,7 +72,7 @@ export async function openStorage(directory: string, options: StorageOptions = {
 	const opened = await openJournal({host, directory, values: chatValues, segmentBytes: 4096, onError, log});
 	const {journal, lengths: journalLengths, start, entries} = opened;
 	try {
-		const paths = {...replicaPaths(directory), chatLog: await findChatLog(directory)};
+		const paths = {...replicaPaths(directory), chatLog: await findChatLog(directory, host.disk)};
 		const {state: chat, chatLog} = await recoverChat({disk: host.disk, paths, start, sessions, onError, log});
 		return {journal, journalLengths, entries, chat, chatLog};
 	} catch (error) {

@@ -124,6 +124,17 @@ describe.each(['deleted', 'replaced'] as const)('FileKeeper, when a file is %s,'
 });
 
 describe('FileKeeper', () => {
+	test('writes every segment back if the journal directory is deleted just before a stop', async () => {
+		const disk = new SimulatedDisk(new Random(1), new Map());
+		const {keeper, lifecycle} = await keepLog(disk, '/data');
+		const segments = ['/data/journal/00000001.segment', '/data/journal/00000002.segment'];
+		for (const path of segments) writeAt(await keeper.disk.openLog(path), Buffer.from(path), 0);
+		await disk.removeAll('/data/journal');
+		lifecycle.isStopped = true;
+		await keeper.close();
+		expect(segments.map(path => disk.durableContentOf(path)?.toString())).toEqual(segments);
+	});
+
 	test.each<[string, (disk: Disk) => Promise<unknown>]>([
 		['was removed', disk => disk.removeAll('/data')],
 		[
