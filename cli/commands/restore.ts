@@ -52,6 +52,10 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
 	);
 	if (members.length > 0) printLine(`members: ${members.join(', ')}`);
+	if (members.length > 0 && !existsSync(config))
+		log(
+			`${source} has no cluster.json, so members on other machines cannot connect: if there are any, delete ${data}, and restore a whole backup, or restore beside the chat's cluster.json`,
+		);
 	const lockOut = explainLockOut(plan, source, flags);
 	if (lockOut) log(`members cannot connect as before: ${lockOut}`);
 	for (const step of nextSteps(restored, cluster, flags)) printLine(step);

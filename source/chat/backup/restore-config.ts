@@ -56,7 +56,7 @@ export async function planConfig(
 	const {certificate} = cluster.replicas[0]!;
 	if (certificate && key && !new X509Certificate(certificate).checkPrivateKey(key))
 		throw new UserError(
-			`the certificate in ${origin} is for another TLS key than ${location.secretFile}, and members accept only one of them: to return to the key of ${source}, delete "certificate" from ${origin}; if that key has leaked or was replaced, copy the newer secret to ${location.secretFile}; then restore again`,
+			`the certificate in ${origin} is for another TLS key than ${location.secretFile}, and members accept only one of them: to return to the key of ${source}, delete "certificate" from ${origin}; if that key has leaked or was replaced, move ${location.secretFile} aside, and copy the newer secret to ${location.secretFile}; then restore again`,
 			2,
 		);
 	const privateKey = certificate
