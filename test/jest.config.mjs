@@ -36,6 +36,8 @@ export default {
 	// Node never frees the modules of a test file, and a large heap slows down later files, so recycle large
 	// workers.
 	workerIdleMemoryLimit: '400MB',
+	// On a busy machine, even a worker that has leaked nothing needs more than the default of 500 ms to exit.
+	workerGracefulExitTimeout: 10_000,
 	// This only ends a test that hangs. A test may ask for more time, but never for less.
 	testTimeout: 2 * waitTimeoutMs,
 	testEnvironment: '<rootDir>/test/environment.mjs',
