@@ -92,7 +92,7 @@ export async function acceptInvitation(invited: DecodedInvitation, flags: Flags)
 		throw error;
 	});
 
-	if (stored && kept?.profile.nick)
+	if (stored?.invitation && kept?.profile.nick)
 		return [`you are already ${nick} in this chat; its addresses are up to date`];
 	const addresses = known ?? (wasOpened ? asReported(context) : cluster);
 	const config = inviteeConfig(addresses, {cluster: token.cluster, word: token.word, nick});
