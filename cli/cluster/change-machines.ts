@@ -90,10 +90,10 @@ async function withWorkingCluster<Result>(
 	use: (monitor: Monitor, context: Context) => Promise<Result>,
 ): Promise<Result> {
 	const context = await loadContext(flags);
-	await requireSecret(context.cluster, flags, 'this');
+	await requireSecret(context, 'this');
 	return withMonitor(context, async monitor => {
 		const {state, why} = await monitor.once();
-		requireAnswer(monitor, flags);
+		requireAnswer(monitor, context);
 		if (state === 'unavailable') throw new UserError(`${why}; nothing was changed`, 4);
 		return use(monitor, context);
 	});

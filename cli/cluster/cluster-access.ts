@@ -2,13 +2,18 @@ import {existsSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {AdminChange} from '../../source/chat/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {adviseWhenOffline, type Context, clusterError, timeoutMsOf} from './cluster-flags.ts';
+import {
+	adviseWhenOffline,
+	type Context,
+	clientOptionsOf,
+	clusterError,
+	timeoutMsOf,
+} from './cluster-flags.ts';
 import {credentialsOf} from './credentials.ts';
 
 /** Runs `use` with a cluster monitor, and closes the monitor afterwards. */
@@ -34,11 +39,10 @@ export function requireAccess({cluster, refusal}: Monitor, flags: Flags): void {
 }
 
 /** Throws a UserError if all replicas are down or deny this user access. */
-export function requireAnswer(monitor: Monitor, flags: Flags): void {
-	const {store, cluster} = monitor;
-	requireAccess(monitor, flags);
-	if (store.getSnapshot().replicas.every(({state}) => state === 'down'))
-		throw clusterError('no replica can be reached', false, cluster, flags);
+export function requireAnswer(monitor: Monitor, context: Context): void {
+	requireAccess(monitor, context.flags);
+	if (monitor.store.getSnapshot().replicas.every(({state}) => state === 'down'))
+		throw clusterError('no replica can be reached', false, context);
 }
 
 /**
@@ -52,21 +56,18 @@ export async function withClient<Result>(
 	credentials: Credentials,
 	use: (client: Client, withTimeout: WithTimeout) => Promise<Result>,
 ): Promise<Result> {
-	const {cluster, flags} = context;
 	const client = new Client({
-		cluster,
+		...clientOptionsOf(context),
 		credentials,
-		...(flags.via !== undefined && {via: flags.via}),
-		onReplicas: known => rememberReplicas(context, known),
-		onConnectionStatus: adviseWhenOffline(cluster, flags),
+		onConnectionStatus: adviseWhenOffline(context),
 	});
-	const timeoutMs = timeoutMsOf(flags);
+	const timeoutMs = timeoutMsOf(context.flags);
 	const withTimeout: WithTimeout = (request, problem = 'the outcome is unknown: no answer arrived') =>
 		new Promise((resolve, reject) => {
 			const timer = setTimeout(() => {
 				const {description} = client.store.getSnapshot().connection;
 				const text = `${problem} within ${timeoutMs / 1000} s (${description})`;
-				reject(clusterError(text, client.wasReached, cluster, flags));
+				reject(clusterError(text, client.wasReached, context));
 			}, timeoutMs);
 			void request.then(resolve, reject).finally(() => clearTimeout(timer));
 		});

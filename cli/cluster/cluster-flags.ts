@@ -2,6 +2,7 @@ import {existsSync} from 'node:fs';
 import {userInfo} from 'node:os';
 import {basename, dirname} from 'node:path';
 import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
+import type {ClientOptions} from '../../source/chat/client/client-options.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
@@ -11,6 +12,7 @@ import {
 	type ChatContext,
 	foldersOf,
 	rememberedPath,
+	rememberReplicas,
 	resolveChat,
 } from '../../source/chat/directory/chat-folder.ts';
 import {
@@ -104,6 +106,13 @@ function withoutReleased(cluster: ClusterConfig, {data}: Flags): ClusterConfig {
 	return isUnchanged || cluster.invitation ? cluster : {listed: cluster.replicas, ...cluster, replicas};
 }
 
+/** Returns the options that connect a client to the chat of a command. */
+export const clientOptionsOf = (context: Context): ClientOptions => ({
+	cluster: context.cluster,
+	...(context.flags.via !== undefined && {via: context.flags.via}),
+	onReplicas: known => rememberReplicas(context, known),
+});
+
 export const isOnOneMachine = ({replicas}: ClusterConfig): boolean =>
 	replicas.every(({host}) => isLoopback(host));
 
@@ -112,7 +121,7 @@ export const isMemberOf = (cluster: ClusterConfig, {secret}: Credentials): boole
 	secret === undefined && (cluster.invitation !== undefined || !isOnOneMachine(cluster));
 
 /** Returns advice for when no replica responds. A user who joined by invitation cannot start the replicas. */
-export function startAdvice({invitation, replicas}: ClusterConfig, flags: ClusterSelection): string {
+export function startAdvice({cluster: {invitation, replicas}, flags}: Context): string {
 	if (invitation !== undefined) return 'ask the person who invited you';
 	const where = replicas.some(({host}) => isLoopback(host)) ? '' : ' on its machine';
 	return `start one${where}: ${programName} cluster${clusterFlags(flags)}`;
@@ -122,15 +131,12 @@ export function startAdvice({invitation, replicas}: ClusterConfig, flags: Cluste
  * Returns a connection status listener that logs advice the first time no replica is reachable, so that the
  * user does not have to wait for the timeout to find out.
  */
-export function adviseWhenOffline(
-	cluster: ClusterConfig,
-	flags: ClusterSelection,
-): (status: ConnectionStatus) => void {
+export function adviseWhenOffline(context: Context): (status: ConnectionStatus) => void {
 	let hasAdvised = false;
 	return ({state, isDenied}) => {
 		if (state !== 'offline' || isDenied || hasAdvised) return;
 		hasAdvised = true;
-		log(`waiting for a replica; ${startAdvice(cluster, flags)}`);
+		log(`waiting for a replica; ${startAdvice(context)}`);
 	};
 }
 
@@ -141,15 +147,10 @@ export const monitorAdvice = (flags: ClusterSelection): string =>
 /**
  * Builds the error for a cluster that did not complete a request: exit code 4, or 3 if no replica responded.
  */
-export const clusterError = (
-	problem: string,
-	wasReached: boolean,
-	cluster: ClusterConfig,
-	flags: ClusterSelection,
-): UserError =>
+export const clusterError = (problem: string, wasReached: boolean, context: Context): UserError =>
 	wasReached
-		? new UserError(`${problem}; ${monitorAdvice(flags)}`, 4)
-		: new UserError(`${problem}; ${startAdvice(cluster, flags)}`, 3);
+		? new UserError(`${problem}; ${monitorAdvice(context.flags)}`, 4)
+		: new UserError(`${problem}; ${startAdvice(context)}`, 3);
 
 /** Parses the id of one of the cluster's replicas. Throws a UserError prefixed with `name`. */
 export function parseReplicaId(cluster: ClusterConfig, name: string, text: string): ReplicaId {

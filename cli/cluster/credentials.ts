@@ -1,10 +1,8 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readCredentials} from '../../source/chat/client/user-credentials.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {UserError} from '../../source/common/errors.ts';
-import type {Flags} from '../arguments/flags.ts';
 import type {Context} from './cluster-flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
 
@@ -13,11 +11,7 @@ export const credentialsOf = async (context: Context): Promise<Credentials> =>
 	readCredentials(context, await optionalSecret(context.cluster, context.flags));
 
 /** Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is none. */
-export async function requireSecret(
-	cluster: ClusterConfig,
-	flags: Flags,
-	what: string,
-): Promise<ClusterSecret> {
+export async function requireSecret({cluster, flags}: Context, what: string): Promise<ClusterSecret> {
 	if (cluster.invitation && !(await optionalSecret(cluster, flags)))
 		throw new UserError(`${what}: only operators of the chat can do that, on a machine of its cluster`, 2);
 	const secret = await readSecret(flags);

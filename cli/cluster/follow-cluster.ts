@@ -1,9 +1,8 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
-import {type Context, startAdvice} from './cluster-flags.ts';
+import {type Context, clientOptionsOf, startAdvice} from './cluster-flags.ts';
 import {findRunningClusters} from './cluster-probe.ts';
 
 /**
@@ -15,22 +14,19 @@ export function followCluster(
 	credentials: Credentials,
 	onLine: (line: string) => void,
 ): {readonly recorder: ClusterRecorder; readonly ended: Promise<number>} {
-	const {cluster, flags} = context;
 	const {promise: ended, resolve, reject} = Promise.withResolvers<number>();
 	// The caller awaits `ended` later; avoid an unhandled rejection in the meantime.
 	ended.catch(() => {});
 	const recorder = new ClusterRecorder(
 		{
-			cluster,
+			...clientOptionsOf(context),
 			credentials,
-			...(flags.via !== undefined && {via: flags.via}),
-			onReplicas: known => rememberReplicas(context, known),
 			onDenied: reject,
 		},
 		onLine,
 	);
-	void findRunningClusters(cluster).then(({size}) => {
-		if (size === 0) log(`no replica is responding; ${startAdvice(cluster, flags)}`);
+	void findRunningClusters(context.cluster).then(({size}) => {
+		if (size === 0) log(`no replica is responding; ${startAdvice(context)}`);
 	});
 	runAsService(serviceLog);
 	void untilShutdown().then(resolve);

@@ -1,4 +1,3 @@
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import type {MonitorReport} from '../../source/chat/monitor/monitor-report.ts';
 import {formatAgreement} from '../../source/chat/monitor/monitor-report.ts';
 import {UserError} from '../../source/common/errors.ts';
@@ -11,6 +10,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {
 	adviseWhenOffline,
+	type Context,
 	clusterError,
 	loadContext,
 	monitorAdvice,
@@ -46,7 +46,7 @@ export async function batch(flags: Flags): Promise<number> {
 		...(flags.via === undefined ? {} : {via: flags.via}),
 		timeoutMs,
 		waitsForSkips: flags.timeout === undefined,
-		onConnectionStatus: isTui ? undefined : adviseWhenOffline(cluster, flags),
+		onConnectionStatus: isTui ? undefined : adviseWhenOffline(context),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
 	});
 	const progress = isTui ? null : new ProgressLine(load);
@@ -73,7 +73,7 @@ export async function batch(flags: Flags): Promise<number> {
 	if (tuiExitCode !== 0) return tuiExitCode;
 	// In the TUI, Ctrl+C arrives as a keypress instead of SIGINT; use the same exit code.
 	if (result.reason === 'aborted') return shutdownSignal.aborted ? (shutdownSignal.reason as number) : 130;
-	return exitCodeOf(result, cluster, flags);
+	return exitCodeOf(result, context);
 }
 
 function printReport(report: LoadReport, logs: MonitorReport | undefined, flags: Flags): void {
@@ -89,17 +89,16 @@ function printReport(report: LoadReport, logs: MonitorReport | undefined, flags:
 /** Returns 0 if every message was acknowledged. Otherwise throws a UserError with the reason. */
 function exitCodeOf(
 	{report, reason, wasReached, firstError, description}: LoadResult,
-	cluster: ClusterConfig,
-	flags: Flags,
+	context: Context,
 ): number {
-	const seconds = timeoutMsOf(flags, defaultTimeoutSeconds) / 1000;
+	const seconds = timeoutMsOf(context.flags, defaultTimeoutSeconds) / 1000;
 	const {acknowledged, requested} = report;
 	if (acknowledged === requested) return 0;
 	const summary = `${acknowledged} of ${requested} messages acknowledged`;
 	const problem = wasReached
 		? `${summary}, then none for ${seconds} s (${description})`
 		: `no replica could be reached within ${seconds} s`;
-	if (reason === 'silent') throw clusterError(problem, wasReached, cluster, flags);
+	if (reason === 'silent') throw clusterError(problem, wasReached, context);
 	throw new UserError(`${summary}; first error: ${firstError ?? 'no reason given'}`);
 }
 

@@ -25,7 +25,6 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 	const room = toRoomName(name.startsWith('#') ? name : `#${name}`);
 	if (!roomPattern.test(room)) throw new UserError('ROOM: must be 1 to 31 letters, digits, _ or -', 2);
 	const context = await loadContext(flags);
-	const {cluster} = context;
 	return withClient(context, await selectPerson(context), async ({store}, withTimeout) => {
 		const read: ReadPart = request => withTimeout(store.read(request), 'no more messages arrived');
 		// Wait for a connection first, so that replicas that are still starting do not count as down.
@@ -51,8 +50,7 @@ export async function exportRoom([name = mainRoom]: readonly string[], flags: Fl
 			throw clusterError(
 				`${summary}, but newer ones may be missing: no majority confirmed the end of the log`,
 				true,
-				cluster,
-				flags,
+				context,
 			);
 		log(count === 0 ? `no messages in ${room}` : summary);
 		return 0;

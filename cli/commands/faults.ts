@@ -1,11 +1,10 @@
 import {parseValue, probability} from '../../source/chat/argument-types.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {AdminClient, type AdminCommandResult} from '../../source/chat/monitor/admin-client.ts';
 import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadContext, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
@@ -34,9 +33,9 @@ async function execute(
 	idTexts: readonly string[],
 	done: string,
 ): Promise<number> {
-	const {cluster} = await loadContext(flags);
-	const ids = parseReplicaIds(cluster, idTexts.length === 0 ? ['all'] : idTexts);
-	const client = await openAdminClient(cluster, flags, command.kind);
+	const context = await loadContext(flags);
+	const ids = parseReplicaIds(context.cluster, idTexts.length === 0 ? ['all'] : idTexts);
+	const client = await openAdminClient(context, command.kind);
 	const outcomes = await Promise.all(ids.map(id => client.execute(id, command)));
 	const refused = outcomes.find(({ok, isReached}) => !ok && isReached);
 	const failed = refused ?? (outcomes.some(({ok}) => ok) ? undefined : outcomes[0]);
@@ -50,12 +49,9 @@ async function execute(
 }
 
 /** Opens a client for admin and fault commands, authenticated with the cluster secret. */
-export async function openAdminClient(
-	cluster: ClusterConfig,
-	flags: Flags,
-	what: string,
-): Promise<AdminClient> {
-	const secret = await requireSecret(cluster, flags, what);
+export async function openAdminClient(context: Context, what: string): Promise<AdminClient> {
+	const {cluster, flags} = context;
+	const secret = await requireSecret(context, what);
 	return new AdminClient({
 		cluster,
 		secret,

@@ -13,9 +13,8 @@ const pollMs = 500;
  */
 export async function foundRunningCluster(flags: Flags): Promise<number> {
 	const context = await loadContext(flags);
-	const {cluster} = context;
-	const client = await openAdminClient(cluster, flags, 'found');
-	const ids = cluster.replicas.map(({id}) => id);
+	const client = await openAdminClient(context, 'found');
+	const ids = context.cluster.replicas.map(({id}) => id);
 	const ask = async () => {
 		const outcome = await client.execute(ids[0]!, {kind: 'found'});
 		if (outcome.ok) return undefined;

@@ -25,7 +25,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
 	const nick = parseValue('NAME', nickType, name);
 	const context = await loadContext(flags);
 	const {cluster} = context;
-	const secret = await requireSecret(context.cluster, flags, 'invite');
+	const secret = await requireSecret(context, 'invite');
 	const {expires: days = defaultDays, gateway, readOnly, recover} = flags;
 	if ([gateway, readOnly, recover].filter(Boolean).length > 1)
 		throw new UserError('--gateway, --read-only and --recover are mutually exclusive', 2);
@@ -55,9 +55,7 @@ export async function invite([name = '']: readonly string[], flags: Flags): Prom
  * cannot work on other machines.
  */
 export function explainJoining({replicas}: ClusterConfig): void {
-	log(
-		'to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat',
-	);
+	log('to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat');
 	log(
 		'for a machine without paxos-chat, also send the single executable for its system, which `npm run executable` builds in a checkout; it needs nothing else, and runs from its folder as `./paxos-chat`',
 	);

@@ -61,7 +61,7 @@ export async function irc(flags: Flags): Promise<number> {
 
 		void findRunningClusters(cluster).then(({size}) => {
 			if (size === 0)
-				serviceLog(`no replica is responding, so nobody can log in; ${startAdvice(cluster, flags)}`, 'warn');
+				serviceLog(`no replica is responding, so nobody can log in; ${startAdvice(context)}`, 'warn');
 		});
 		const end = await Promise.race([untilShutdown(), denial.promise]);
 		if (end instanceof UserError) throw end;

@@ -13,14 +13,13 @@ import {requireLeader} from './skip.ts';
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */
 export async function showMembers(flags: Flags): Promise<number> {
 	const context = await loadContext(flags);
-	const {cluster} = context;
-	await requireSecret(context.cluster, flags, 'members');
+	await requireSecret(context, 'members');
 	const result = await withMonitor(context, async monitor => {
-		const leader = await requireLeader(monitor, flags);
-		const admin = await openAdminClient(monitor.cluster, flags, 'members');
+		const leader = await requireLeader(monitor, context);
+		const admin = await openAdminClient({...context, cluster: monitor.cluster}, 'members');
 		return admin.execute(leader, {kind: 'listMembers'});
 	});
-	if (!result.ok) throw clusterError(result.reason, result.isReached, cluster, flags);
+	if (!result.ok) throw clusterError(result.reason, result.isReached, context);
 	if (!result.list) throw new UserError('the leader sent no list; check that it runs this version');
 	printLines(flags.json ? [JSON.stringify(result.list)] : formatList(result.list));
 	return 0;

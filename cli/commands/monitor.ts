@@ -7,7 +7,7 @@ import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {loadContext} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext} from '../cluster/cluster-flags.ts';
 import {exitWithoutReader, isTerminal, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
@@ -17,15 +17,16 @@ export async function monitor(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;
 	const context = await loadContext(flags, isTui);
 	if (isTui) return openTui(context, {initialView: 'monitor'});
-	return withMonitor(context, client => (flags.once ? printOnce : printRepeatedly)(client, flags));
+	return withMonitor(context, client => (flags.once ? printOnce : printRepeatedly)(client, context));
 }
 
-async function printOnce(client: Monitor, flags: Flags): Promise<number> {
+async function printOnce(client: Monitor, context: Context): Promise<number> {
+	const {flags} = context;
 	const report = await client.once();
 	requireAccess(client, flags);
 	printLines(flags.json ? [JSON.stringify(report)] : formatReport(report));
 	if (report.agreement === 'diverged') return 5;
-	requireAnswer(client, flags);
+	requireAnswer(client, context);
 	return exitCodes[report.state];
 }
 
@@ -37,7 +38,7 @@ const exitCodes = {ok: 0, degraded: 1, unavailable: 4} as const satisfies Record
 const intervalMs = 1000;
 
 /** Prints a report every `intervalMs` until shutdown. A table is printed only if it has changed. */
-async function printRepeatedly(client: Monitor, flags: Flags): Promise<number> {
+async function printRepeatedly(client: Monitor, {flags}: Context): Promise<number> {
 	exitWithoutReader();
 	const shutdown = untilShutdown();
 	let last: readonly string[] = [];

@@ -13,7 +13,7 @@ import {log, printLine} from '../output.ts';
 export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
 	const context = await loadContext(flags);
-	await requireSecret(context.cluster, flags, 'redact');
+	await requireSecret(context, 'redact');
 	const leftovers = await withMonitor(context, async monitor => {
 		await administer(context, nickOf(flags, context.cluster), {type: 'redact', position});
 		await monitor.once();

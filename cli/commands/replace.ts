@@ -24,13 +24,13 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	const {cluster} = context;
 	const ids = [...new Set(idTexts.map(text => parseReplicaId(cluster, 'ID', text)))];
 	const names = ids.map(id => `r${id}`).join(' ');
-	const client = await openAdminClient(cluster, flags, 'replace');
+	const client = await openAdminClient(context, 'replace');
 	let hadVote = true;
 	let isRenewed = false;
 	const obstacle = await withMonitor(context, monitor => {
 		const ask = async () => {
 			// Look up the leader on every attempt, because each voter change ends the current view.
-			const outcome = await client.execute(await requireLeader(monitor, flags), {kind: 'replace', ids});
+			const outcome = await client.execute(await requireLeader(monitor, context), {kind: 'replace', ids});
 			if (outcome.ok) return undefined;
 			hadVote = false;
 			const {absent} = outcome;

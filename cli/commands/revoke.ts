@@ -14,13 +14,13 @@ import {openAdminClient} from './faults.ts';
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags);
-	await requireSecret(context.cluster, flags, 'revoke');
+	await requireSecret(context, 'revoke');
 	return withClient(context, await credentialsOf(context), async (client, withTimeout) => {
 		// The log does not report whom it removes, so ask beforehand, but revoke even if that fails.
 		const connected = client.untilProfile().catch(() => {});
 		await withTimeout(connected, 'nothing was revoked: no answer arrived');
 		const {replica} = client.store.getSnapshot().connection;
-		const admin = await openAdminClient(client.cluster, flags, 'revoke');
+		const admin = await openAdminClient({...context, cluster: client.cluster}, 'revoke');
 		const answer = replica === null ? undefined : await admin.execute(replica, {kind: 'listMembers'});
 		const {renames} = client.store;
 		const failure = await withTimeout(client.administer({type: 'revoke'}, name));

@@ -17,14 +17,15 @@ import {openAdminClient} from './faults.ts';
  * vote again. The chat stays available while they pick up a new version or new settings.
  */
 export async function roll(flags: Flags): Promise<number> {
-	return withMonitor(await loadContext(flags), async monitor => {
+	const context = await loadContext(flags);
+	return withMonitor(context, async monitor => {
 		const {replicas} = await monitor.once();
 		const startSlot = Math.max(...replicas.map(({executed}) => executed ?? 0));
 		const local = new LocalReplicas(monitor.cluster, flags, {leaveRunning: true});
 		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
 		if (waiting.size === 0)
 			throw new UserError(`no replica has storage in ${flags.data}; is it the right --data?`, 2);
-		const admin = await openAdminClient(monitor.cluster, flags, 'roll');
+		const admin = await openAdminClient({...context, cluster: monitor.cluster}, 'roll');
 		while (waiting.size > 0) {
 			await untilAllVote(monitor, flags);
 			const leader = monitor.leader?.id;

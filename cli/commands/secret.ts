@@ -15,7 +15,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {toUserError} from '../../source/common/system-errors.ts';
 import {systemDisk, systemHost} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {clusterFlags, refuseJoined} from '../cluster/cluster-flags.ts';
+import {clusterFlags, loadContext, refuseJoined} from '../cluster/cluster-flags.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {printLine} from '../output.ts';
 
@@ -27,7 +27,7 @@ import {printLine} from '../output.ts';
 export async function secret(flags: Flags): Promise<number> {
 	const {config, metrics} = flags;
 	if (metrics) {
-		printLine(metricsTokenOf(await requireSecret(readConfig(config), flags, '--metrics')));
+		printLine(metricsTokenOf(await requireSecret(await loadContext(flags), '--metrics')));
 		return 0;
 	}
 

@@ -4,7 +4,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {clusterError, loadContext, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {type Context, clusterError, loadContext, timeoutMsOf} from '../cluster/cluster-flags.ts';
 import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 
@@ -13,8 +13,8 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 	const context = await loadContext(flags);
 	const slot =
 		slotText === undefined ? null : parseValue('SLOT', integer(1, Number.MAX_SAFE_INTEGER - 1), slotText);
-	const client = await openAdminClient(context.cluster, flags, 'skip');
-	const leader = await withMonitor(context, monitor => requireLeader(monitor, flags));
+	const client = await openAdminClient(context, 'skip');
+	const leader = await withMonitor(context, monitor => requireLeader(monitor, context));
 	const outcome = await client.execute(leader, {kind: 'skip', slot});
 	if (outcome.ok) {
 		printLine(String(outcome.slot));
@@ -27,14 +27,15 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 }
 
 /** Finds the leader of the newest view, and waits for an election if there is none. */
-export async function requireLeader(monitor: Monitor, flags: Flags): Promise<ReplicaId> {
+export async function requireLeader(monitor: Monitor, context: Context): Promise<ReplicaId> {
+	const {flags} = context;
 	let leader: ReplicaId | undefined;
 	const obstacle = await pollUntilClear(flags, () => {
-		requireAnswer(monitor, flags);
+		requireAnswer(monitor, context);
 		leader = monitor.leader?.id;
 		return leader === undefined ? `no leader was elected within ${timeoutMsOf(flags) / 1000} s` : undefined;
 	});
 	if (leader !== undefined) return leader;
 	const wasReached = monitor.store.getSnapshot().replicas.some(({status}) => status !== null);
-	throw clusterError(obstacle!, wasReached, monitor.cluster, flags);
+	throw clusterError(obstacle!, wasReached, context);
 }

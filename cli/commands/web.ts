@@ -75,7 +75,7 @@ async function guestOf(
 
 async function inviteViewers(context: Context): Promise<string> {
 	const {flags} = context;
-	await requireSecret(context.cluster, flags, 'web');
+	await requireSecret(context, 'web');
 	const word = await newInvitation(context, viewersName, 'read');
 	log(
 		`anyone with this link can read the chat; to revoke it: ${programName} revoke ${viewersName}${clusterFlags(flags)}`,

@@ -7,8 +7,6 @@ import {describeDeviceChanges} from '../../source/chat/client/describe-devices.t
 import {readMentions} from '../../source/chat/client/mentions.ts';
 import {nicksOf, toConversationName} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import type {Presence, Profile, ReadRequest} from '../../source/chat/protocol/events.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
@@ -21,10 +19,10 @@ import {connectionTextFor} from '../../source/screen/cluster-view.ts';
 import {conversationOf, noteOf} from '../../source/screen/conversations.ts';
 import {describeRenames} from '../../source/screen/panes/participants.ts';
 import type {LineResult, LineState} from '../../source/screen/slash-commands/command.ts';
-import type {Flags} from '../arguments/flags.ts';
 import {
 	adviseWhenOffline,
 	type Context,
+	clientOptionsOf,
 	clusterError,
 	isMemberOf,
 	monitorAdvice,
@@ -64,8 +62,7 @@ class LineMode {
 	/** Settles before the input ends: with false on shutdown, or with an error such as a timeout. */
 	readonly earlyExit = Promise.withResolvers<boolean>();
 	readonly #chatName: string;
-	readonly #cluster: ClusterConfig;
-	readonly #flags: Flags;
+	readonly #context: Context;
 	/** True if input and output are JSON objects, one per line. See docs/json.md. */
 	readonly #isJson: boolean;
 	/** True if a user is typing at a terminal. Lines that start with a slash are then commands. */
@@ -97,13 +94,12 @@ class LineMode {
 
 	constructor(context: Context, credentials: Credentials) {
 		const {cluster, flags} = context;
-		const {json, via} = flags;
+		const {json} = flags;
 		const nick = nickOf(flags, cluster);
 		this.#chatName = safeLine(context.name);
-		this.#cluster = cluster;
-		this.#flags = flags;
+		this.#context = context;
 		this.#isJson = json;
-		this.#adviseWhenOffline = adviseWhenOffline(cluster, flags);
+		this.#adviseWhenOffline = adviseWhenOffline(context);
 		this.#isInteractive = process.stdin.isTTY === true && !json;
 		this.#isMember = this.#isInteractive && isMemberOf(cluster, credentials);
 		// Service managers connect stdin to /dev/null. JSON mode keeps listening; a plain script treats it as
@@ -116,10 +112,9 @@ class LineMode {
 		if (shutdownSignal.aborted) this.earlyExit.resolve(false);
 		shutdownSignal.addEventListener('abort', () => this.earlyExit.resolve(false), {once: true});
 		this.#client = new Client({
-			cluster,
+			...clientOptionsOf(context),
 			credentials,
 			onProfile: profile => this.#onProfile(profile),
-			...(via === undefined ? {} : {via}),
 			subscribeFrom: 'now',
 			timeoutMs: this.#timeoutMs,
 			waitsForSkips: flags.timeout === undefined,
@@ -130,7 +125,6 @@ class LineMode {
 				for (const [position, by] of redactions) printJson({type: 'redacted', position, by});
 			},
 			onConnectionStatus: connection => this.#onConnection(connection),
-			onReplicas: known => rememberReplicas(context, known),
 			onMismatch: reason => this.earlyExit.reject(new UserError(reason, 5)),
 			onTimeout: reason => this.#giveUp(reason === 'unreachable' ? 3 : 4),
 		});
@@ -144,7 +138,7 @@ class LineMode {
 	async run(): Promise<boolean> {
 		// Apply a timeout here, because the client's own timeout runs only while a request is pending.
 		await this.#withTimeout(this.#connected.promise, 3);
-		if (this.#flags.readOnly) return this.#followOnly();
+		if (this.#context.flags.readOnly) return this.#followOnly();
 		const session = this.#session;
 		this.#publishPresence();
 		// Do not let slow history loading delay the prompt.
@@ -259,7 +253,7 @@ class LineMode {
 	/** Publishes presence, except for piped scripts, which should not appear to join and leave. */
 	#publishPresence(): void {
 		const {nick, rooms, away} = this.#state;
-		if (this.#flags.readOnly) return;
+		if (this.#context.flags.readOnly) return;
 		if (this.#isInteractive || this.#isJson) this.#client.setPresence([{nick, rooms, away}]);
 	}
 
@@ -276,13 +270,13 @@ class LineMode {
 		const {runLine} = await import('./line-commands.ts');
 		const client = this.#client.store.getSnapshot();
 		const connection = `chat ${this.#chatName}: ${connectionTextFor(client.connection, this.#isMember)}`;
-		const result = runLine(text, 1 + Math.max(...this.#cluster.replicas.map(({id}) => id)), {
+		const result = runLine(text, 1 + Math.max(...this.#context.cluster.replicas.map(({id}) => id)), {
 			state: this.#state,
 			client,
 			isMember: this.#isMember,
 			statusText: this.#isMember
 				? connection
-				: `${connection}; for all replicas ${monitorAdvice(this.#flags)}`,
+				: `${connection}; for all replicas ${monitorAdvice(this.#context.flags)}`,
 		});
 		for (const line of result.lines ?? []) log(line);
 		return result;
@@ -394,6 +388,6 @@ class LineMode {
 		const problem =
 			exitCode === 3 ? `no replica was reached within ${seconds}` : `nothing was acknowledged for ${seconds}`;
 		const text = `${problem} (${this.#connectionDescription})`;
-		this.earlyExit.reject(clusterError(text, exitCode === 4, this.#cluster, this.#flags));
+		this.earlyExit.reject(clusterError(text, exitCode === 4, this.#context));
 	}
 }

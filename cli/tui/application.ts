@@ -8,7 +8,7 @@ import {toConversationName} from '../../source/chat/client/names.ts';
 import type {OutboxFile} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import {optionalSecret} from '../../source/chat/directory/certificate.ts';
-import {keyDirectory, rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
+import {keyDirectory} from '../../source/chat/directory/chat-folder.ts';
 import {readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
@@ -37,7 +37,14 @@ import {
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
-import {type Context, isMemberOf, isOnOneMachine, nickOf, startAdvice} from '../cluster/cluster-flags.ts';
+import {
+	type Context,
+	clientOptionsOf,
+	isMemberOf,
+	isOnOneMachine,
+	nickOf,
+	startAdvice,
+} from '../cluster/cluster-flags.ts';
 import {dataAdvice} from '../cluster/cluster-probe.ts';
 import type {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log} from '../output.ts';
@@ -114,14 +121,12 @@ export class Application {
 	constructor(options: TuiOptions) {
 		const {context, credentials, replicas} = options;
 		const {cluster} = context;
-		const {via} = context.flags;
 		const nick = nickOf(context.flags, cluster);
 		this.#options = options;
 		this.#client = new Client({
-			cluster,
+			...clientOptionsOf(context),
 			credentials,
 			outbox: options.outbox.file,
-			...(via !== undefined && {via}),
 			onProfile: () => this.#showProfile(),
 			onConnectionStatus: ({state, description, isDenied}) => {
 				const clusterId = this.#screen && this.#client.clusterId;
@@ -135,7 +140,6 @@ export class Application {
 			},
 			subscribeFrom: options.initialView === 'batch' ? null : {recent: initialMessageCount},
 			onMismatch: this.#notify,
-			onReplicas: known => rememberReplicas(context, known),
 		});
 		const statePath = join(keyDirectory(context, credentials.identity), 'state.json');
 		this.#conversationFile = new ConversationFile(statePath, this.#client.store.correspondents);
@@ -195,7 +199,7 @@ export class Application {
 				ownsReplicas: false,
 				faultsDisabledReason: 'still starting: try again in a moment',
 				startupStatus: initialView === 'chat' ? 'looking' : null,
-				startAdvice: canRestart ? '/restart starts them again' : startAdvice(cluster, context.flags),
+				startAdvice: canRestart ? '/restart starts them again' : startAdvice(context),
 			},
 			initialState: {
 				...initialUiState({
