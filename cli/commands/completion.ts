@@ -1,6 +1,7 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {chatNamed, joinedChats} from '../../source/common/config-path.ts';
+import {attempt} from '../../source/common/system-errors.ts';
 import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';
@@ -117,14 +118,9 @@ function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candid
  * errors.
  */
 function replicaIds(given: GivenFlags): Candidates {
-	try {
-		const {replicas} = readConfig(
-			given.has('chat') ? chatNamed(given.get('chat')!).config : given.get('config'),
-		);
-		return replicas.map(({id, host, port}) => [String(id), `${host}:${port}`]);
-	} catch {
-		return [];
-	}
+	const config = given.has('chat') ? chatNamed(given.get('chat')!).config : given.get('config');
+	const replicas = attempt(() => readConfig(config).replicas) ?? [];
+	return replicas.map(({id, host, port}) => [String(id), `${host}:${port}`]);
 }
 
 const scripts = {

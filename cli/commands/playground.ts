@@ -1,4 +1,5 @@
 import {spawn} from 'node:child_process';
+import {once} from 'node:events';
 import {pathToFileURL} from 'node:url';
 import {unpack} from '../../source/common/installation.ts';
 import {fileOpener} from '../../source/common/platform.ts';
@@ -11,11 +12,8 @@ export async function playground(): Promise<number> {
 	if (!isTerminal()) return 0;
 	const browser = spawn(fileOpener, [pagePath], {detached: true, stdio: 'ignore'});
 	browser.unref();
-	await new Promise<void>(resolve => {
-		browser.once('spawn', resolve).once('error', () => {
-			log('no browser found: open this address manually, or copy the file to another machine');
-			resolve();
-		});
-	});
+	await once(browser, 'spawn').catch(() =>
+		log('no browser found: open this address manually, or copy the file to another machine'),
+	);
 	return 0;
 }

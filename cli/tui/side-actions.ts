@@ -1,4 +1,5 @@
-import {type ChildProcess, spawn} from 'node:child_process';
+import {spawn} from 'node:child_process';
+import {once} from 'node:events';
 import {mkdtemp, readFile, rm, writeFile} from 'node:fs/promises';
 import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
@@ -25,18 +26,16 @@ export async function saveFile(path: string, text: string): Promise<UiEvent> {
 }
 
 /** Edits a draft in the user's editor, which uses this terminal. Resolves when the editor has exited. */
-export async function openInEditor(
-	{conversation, text}: Effect & {type: 'edit'},
-	{VISUAL, EDITOR}: Readonly<NodeJS.ProcessEnv> = process.env,
-): Promise<UiEvent> {
-	const editor = VISUAL || EDITOR || defaultEditor;
+export async function openInEditor({conversation, text}: Effect & {type: 'edit'}): Promise<UiEvent> {
+	const editor = process.env.VISUAL || process.env.EDITOR || defaultEditor;
 	let directory: string | undefined;
 	try {
 		directory = await mkdtemp(join(tmpdir(), 'paxos-chat-draft-'));
 		const path = join(directory, 'draft.txt');
 		await writeFile(path, text, {mode: 0o600});
 		// Run through a shell, because the variable may contain arguments: EDITOR='code --wait'.
-		const code = await exitOf(spawn(`${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'}));
+		const child = spawn(`${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
+		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
 		return {type: 'edited', conversation, text: await readFile(path, 'utf8')};
 	} catch (error) {
@@ -53,15 +52,9 @@ export async function presentDemo(
 ): Promise<UiEvent> {
 	const args = ['demo', '--watch', ...(isAscii ? ['--ascii'] : []), ...(hasColor ? [] : ['--no-color'])];
 	if (scenario !== null) args.push(scenario);
-	const code = await exitOf(spawn(...ownCommand(args), {stdio: 'inherit'}));
+	const [code] = await once(spawn(...ownCommand(args), {stdio: 'inherit'}), 'exit');
 	// The demo exits with 1 for both the FAIL and the NOT SHOWN verdict.
 	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
 	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
 	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);
 }
-
-/** Resolves with the exit code of a process, or null if a signal killed it. */
-const exitOf = (child: ChildProcess): Promise<number | null> =>
-	new Promise((resolve, reject) => {
-		child.once('error', reject).once('exit', resolve);
-	});

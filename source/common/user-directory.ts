@@ -1,5 +1,6 @@
 import {homedir} from 'node:os';
 import {join} from 'node:path';
+import {attempt} from './system-errors.ts';
 
 const defaultPaths = {
 	CACHE: '.cache',
@@ -22,10 +23,4 @@ export const userDirectory = (
  * Returns the user's home directory, or `/` for a user who has no passwd entry, as under systemd's
  * `DynamicUser` without nss-systemd.
  */
-function homeOrRoot(): string {
-	try {
-		return homedir();
-	} catch {
-		return '/';
-	}
-}
+const homeOrRoot = (): string => attempt(homedir) ?? '/';

@@ -2,6 +2,7 @@ import type {Credentials} from '../chat/client/credentials.ts';
 import {decodeInvitation, identityOfInvitation, identityOfNick} from '../chat/client/invitation.ts';
 import {createIdentity} from '../chat/protocol/identity.ts';
 import {isWord} from '../chat/protocol/nonce.ts';
+import {attempt} from '../common/system-errors.ts';
 
 /**
  * Prefix of the short form of an invitation. Many clients truncate the full form, which includes the
@@ -23,12 +24,8 @@ export function credentialsOfPassword(password: string): Credentials | undefined
 function wordOf(invitation: string): string | undefined {
 	const short = invitation.startsWith(shortPrefix) ? invitation.slice(shortPrefix.length) : '';
 	if (isWord(short)) return short;
-	try {
-		const {isLink, word} = decodeInvitation(invitation).invitation;
-		return isLink ? undefined : word;
-	} catch {
-		return undefined;
-	}
+	const decoded = attempt(() => decodeInvitation(invitation).invitation);
+	return decoded?.isLink ? undefined : decoded?.word;
 }
 
 /** Returns the short IRC password for an invitation token. */

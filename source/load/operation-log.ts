@@ -2,6 +2,7 @@ import {once} from 'node:events';
 import {closeSync, createWriteStream, existsSync, openSync, readSync, type WriteStream} from 'node:fs';
 import {finished} from 'node:stream/promises';
 import * as v from 'valibot';
+import {attempt} from '../common/system-errors.ts';
 
 const operationSchema = v.strictObject({
 	client: v.string(),
@@ -53,7 +54,7 @@ export function tailOperations(path: string): (isFinished?: boolean) => Operatio
 				offset += end;
 				for (const line of buffer.toString('utf8', 0, end).replace(/\n$/, '').split('\n')) {
 					number++;
-					const operation = parseOperation(line);
+					const operation = attempt(() => v.parse(operationSchema, JSON.parse(line)));
 					if (operation === undefined) throw new Error(`${path}, line ${number}: not an operation`);
 					operations.push(operation);
 				}
@@ -66,15 +67,6 @@ export function tailOperations(path: string): (isFinished?: boolean) => Operatio
 
 /** Reads all operations from a complete `--history` file. */
 export const readOperations = (path: string): Operation[] => tailOperations(path)(true);
-
-function parseOperation(line: string): Operation | undefined {
-	try {
-		const result = v.safeParse(operationSchema, JSON.parse(line));
-		return result.success ? result.output : undefined;
-	} catch {
-		return undefined;
-	}
-}
 
 /** Writes a `--history` file with one operation per line, in order of completion. */
 export class OperationLog {

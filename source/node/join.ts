@@ -2,6 +2,7 @@ import {createHmac} from 'node:crypto';
 import {messageOf} from '../common/errors.ts';
 import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
+import {attempt} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
 import {isSameDigest, randomId} from '../replication/index.ts';
@@ -93,13 +94,8 @@ export async function handleJoinRequest(
 }
 
 /** Parses untrusted JSON. Returns an empty object if it is malformed. */
-function parseObject(text: string): Readonly<Record<string, unknown>> {
-	try {
-		return JSON.parse(text) ?? {};
-	} catch {
-		return {};
-	}
-}
+const parseObject = (text: string): Readonly<Record<string, unknown>> =>
+	attempt(() => JSON.parse(text)) ?? {};
 
 /** A transient failure that is worth retrying. Any other error needs the operator's attention. */
 class RetryLater extends Error {

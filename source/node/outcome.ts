@@ -1,4 +1,5 @@
 import {messageOf} from '../common/errors.ts';
+import {attempt} from '../common/system-errors.ts';
 import {type Fingerprint, fingerprintOf} from './fingerprint.ts';
 import {deserialize, serialize} from './serialization.ts';
 import {CommandError, NodeError} from './types.ts';
@@ -45,14 +46,10 @@ export function outcomeOf(run: () => unknown): Outcome {
  * would crash every node on each start.
  */
 function codeOfThrown(error: unknown): string | number | undefined {
-	try {
-		const {code} = error as {readonly code?: unknown};
-		if (typeof code === 'string') return code.slice(0, maxCodeLength);
-		// Adding zero turns -0 into 0, as the JSON in a snapshot does.
-		return Number.isFinite(code) ? (code as number) + 0 : undefined;
-	} catch {
-		return undefined;
-	}
+	const code = attempt(() => (error as {readonly code?: unknown}).code);
+	if (typeof code === 'string') return code.slice(0, maxCodeLength);
+	// Adding zero turns -0 into 0, as the JSON in a snapshot does.
+	return Number.isFinite(code) ? (code as number) + 0 : undefined;
 }
 
 /** Returns the result of an outcome, or throws its error. */

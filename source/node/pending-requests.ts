@@ -1,12 +1,11 @@
 import type {Cancel} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
-import {abortedError} from './node-errors.ts';
+import {abortedError, refusal} from './node-errors.ts';
 import type {Outcome} from './outcome.ts';
 import {resultOf} from './outcome.ts';
 import type {Change, SessionRequest} from './requests.ts';
 import {sizeOfChange} from './requests.ts';
 import type {CommandOutcome} from './types.ts';
-import {NodeError} from './types.ts';
 
 /**
  * The limit on the total size of in-flight requests; a larger request is sent alone. Heartbeats queue behind
@@ -53,9 +52,8 @@ export class PendingRequests {
 			if (signal?.aborted) throw abortedError(signal, 'not applied');
 			const bytes = this.#bytes + sizeOfChange(change) + overheadBytes;
 			if (this.#bytes > 0 && bytes > this.#maxBytes)
-				throw new NodeError(
+				throw refusal(
 					'QUEUE_FULL',
-					'not applied',
 					`${this.#queued.size + this.#sent.size} commands are waiting on this node: wait for their results, or raise \`queueBytes\``,
 				);
 			const cancelAbort = onAbort(signal, () => {

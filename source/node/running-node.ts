@@ -19,6 +19,7 @@ import {
 	describeClockDifference,
 	describePeerProblem,
 	diverged,
+	refusal,
 	replayDiffers,
 	stoppedError,
 	toNodeError,
@@ -35,7 +36,6 @@ import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import {isSnapshotFile} from './snapshot-files.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
-import {NodeError} from './types.ts';
 import {versionsOf} from './versions.ts';
 
 /** If a quorum read takes longer than this, the node falls back to submitting a no-op through the log. */
@@ -212,12 +212,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		if (id !== undefined && !(typeof id === 'string' && id !== '' && id.length <= maxIdLength))
 			throw new TypeError(`\`id\` must be a string of 1 to ${maxIdLength} characters`);
 		const text = serializeCommand(command);
-		if (this.#isLeaving)
-			throw new NodeError(
-				'REMOVED',
-				'not applied',
-				'this node was removed from its cluster: use another one',
-			);
+		if (this.#isLeaving) throw refusal('REMOVED', 'this node was removed from its cluster: use another one');
 		return this.#request(id === undefined ? text : {command: text, id}, signal);
 	}
 
@@ -249,7 +244,7 @@ export class RunningNode implements Node<unknown, unknown> {
 
 			waitedMs += readFallbackMs;
 			if (signal || waitedMs < readTimeoutMs) cancelTimer = clock.schedule(check, readFallbackMs);
-			else reject(new NodeError('READ_TIMEOUT', 'not applied', `cannot read: ${this.#readFailureReason}`));
+			else reject(refusal('READ_TIMEOUT', `cannot read: ${this.#readFailureReason}`));
 		};
 		let cancelTimer = clock.schedule(check, readFallbackMs);
 		await promise.finally(() => {
@@ -414,12 +409,12 @@ function serializeCommand(command: unknown): string {
 		// A command in the log that cannot be decoded would stop every node.
 		deserialize(text);
 	} catch (error) {
-		throw new NodeError('NOT_SERIALIZABLE', 'not applied', messageOf(error), {cause: error});
+		throw refusal('NOT_SERIALIZABLE', messageOf(error), {cause: error});
 	}
 
 	if (text.length <= maxCommandLength) return text;
 	const message = `the command has ${text.length} characters when serialized: the limit is ${maxCommandLength}`;
-	throw new NodeError('TOO_LARGE', 'not applied', message);
+	throw refusal('TOO_LARGE', message);
 }
 
 function rethrow(error: Error): never {

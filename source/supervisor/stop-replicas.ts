@@ -4,7 +4,7 @@ import {findChatLog, replicaPath} from '../chat/directory/paths.ts';
 import type {LocalReplica} from '../chat/directory/process-file.ts';
 import {ownerOf, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
-import {codeOf} from '../common/system-errors.ts';
+import {attempt, codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {graceMs} from './replica-process.ts';
 
@@ -53,12 +53,8 @@ export async function stopCluster(data: string, quietMs: number): Promise<readon
 	const owner = await ownerOf(data);
 	if (owner === undefined) return undefined;
 	const stopped = await stopReplicas(data, quietMs);
-	try {
-		if (owner) process.kill(owner, stoppedSignal);
-	} catch {
-		// The owner has already exited, or belongs to another user.
-	}
-
+	// The owner may have already exited, or belong to another user.
+	if (owner) attempt(() => process.kill(owner, stoppedSignal));
 	return stopped;
 }
 

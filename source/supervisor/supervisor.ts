@@ -2,23 +2,16 @@ import {replicaPath} from '../chat/directory/paths.ts';
 import {ownerOf, readProcessFile, removeOwner, runningReplicas} from '../chat/directory/process-file.ts';
 import {storageLostCode, UserError} from '../common/errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
-import {type ReplicaOutput, ReplicaProcess} from './replica-process.ts';
+import {type ReplicaOutput, ReplicaProcess, type ReplicaProcessOptions} from './replica-process.ts';
 import {killReplica, stopReplicas} from './stop-replicas.ts';
 
-export type SupervisorOptions = {
-	readonly configPath: string;
-	readonly dataDirectory: string;
-	readonly secretFile?: string | undefined;
-	/** Additional arguments for `paxos-chat replica ID`. */
-	readonly extraArguments?: readonly string[];
+export type SupervisorOptions = Omit<ReplicaProcessOptions, 'id' | 'output' | 'owner'> & {
 	readonly output: Exclude<ReplicaOutput, (line: string) => void> | ((id: ReplicaId, line: string) => void);
 	/**
 	 * Called whenever a replica started by this supervisor exits. `how` is, for example, `exit code 1` or
 	 * `SIGKILL`.
 	 */
 	readonly onExit?: (id: ReplicaId, how: string, code: number | null) => void;
-	/** The script to run as `SCRIPT replica ID …`. Default: this program's CLI. */
-	readonly script?: string;
 };
 
 /**

@@ -4,7 +4,7 @@ import {dirname} from 'node:path';
 import {countOf} from '../../common/count-of.ts';
 import {StorageError, storageLostCode, UserError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
-import {openRegular, SpecialFileError} from '../../common/regular-file.ts';
+import {openRegular, SpecialFileError, withRegularFile} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../consensus/index.ts';
 import type {LogPoint, ReplicaIdentity} from '../../replication/index.ts';
@@ -126,8 +126,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
  */
 async function redactCopy(path: string, {end: {bytes}, references}: StateSnapshot) {
 	const erased = new Set(references.erased);
-	const file = await openRegular(path, 'update');
-	try {
+	return withRegularFile(path, 'update', async file => {
 		let end = logStart;
 		const marks = [end];
 		for await (const slots of walkFile(new LogWalk(logStart), file, bytes)) {
@@ -146,9 +145,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 		}
 
 		return {end, marks};
-	} finally {
-		await file.close();
-	}
+	});
 }
 
 /** Returns the path of each replica's chat.jsonl in the source. The file itself may be missing. */

@@ -7,7 +7,7 @@ import {builtInConfigPath} from '../../common/installation.ts';
 import {attempt} from '../../common/system-errors.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {MissingCertificate, parseConfig, readConfig, readConfigText} from '../config.ts';
-import {createCertificate, serverKey, withCertificate} from '../directory/certificate.ts';
+import {createCertificate, pemOf, serverKey, withCertificate} from '../directory/certificate.ts';
 import {readSecretFile, type SecretLocation, secretPath} from '../directory/cluster-secret.ts';
 
 /** Returns the path of the configuration in a backup. */
@@ -59,9 +59,7 @@ export async function planConfig(
 			`the certificate in ${origin} is for another TLS key than ${location.secretFile}, and members accept only one of them: to return to the key of ${source}, delete "certificate" from ${origin}; if that key has leaked or was replaced, move ${location.secretFile} aside, and copy the newer secret to ${location.secretFile}; then restore again`,
 			2,
 		);
-	const privateKey = certificate
-		? key?.export({type: 'pkcs8', format: 'pem'}).toString()
-		: secret?.privateKey;
+	const privateKey = certificate ? key && pemOf(key) : secret?.privateKey;
 	return {cluster, newText, privateKey, hasSecret: secret !== undefined};
 }
 

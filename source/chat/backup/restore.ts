@@ -3,7 +3,7 @@ import {copyFile, rename} from 'node:fs/promises';
 import {resolve} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {isLoopback} from '../../common/local-address.ts';
-import {openRegular} from '../../common/regular-file.ts';
+import {withRegularFile} from '../../common/regular-file.ts';
 import {formatAddress} from '../../common/sockets/address.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import {noVoters, type ReplicaId} from '../../consensus/index.ts';
@@ -177,10 +177,10 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	const slot = end.slot + 1;
 	const line = {position: end.position, slot, state: next};
 	const text = encodeLogLine(line);
-	const file = await openRegular(path, 'append');
-	await file.appendFile(text);
-	await systemDisk.fsync(file.fd);
-	await file.close();
+	await withRegularFile(path, 'append', async file => {
+		await file.appendFile(text);
+		await systemDisk.fsync(file.fd);
+	});
 	const chat = new ReplicatedState({sessions}, state);
 	chat.replay([line], {
 		...end,
@@ -213,9 +213,7 @@ async function createReplicas(
 		else {
 			if (start.bytes > longCopyBytes) log(`writing the log of r${id}`);
 			await copyFile(copied, chatLog, constants.COPYFILE_FICLONE);
-			const file = await openRegular(chatLog, 'update');
-			await systemDisk.fsync(file.fd);
-			await file.close();
+			await withRegularFile(chatLog, 'update', ({fd}) => systemDisk.fsync(fd));
 		}
 
 		// This also fsyncs the directory, which makes the log's directory entry durable.

@@ -77,7 +77,7 @@ export async function findServerKey(
 	const file = await readSecretFile(location);
 	const key = file && serverKey(file, location);
 	if (!key || !new X509Certificate(certificate).checkPrivateKey(key)) return undefined;
-	return key.export({type: 'pkcs8', format: 'pem'}).toString();
+	return pemOf(key);
 }
 
 /**
@@ -163,8 +163,8 @@ export async function ownCertificate(directory = userDirectory('DATA')): Promise
 	const path = join(directory, ownCertificateName);
 	if (!existsSync(path)) {
 		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
-		const {key, cert} = pemOf(privateKey, await createCertificate(privateKey));
-		writeUserFile(path, key + cert, {keepExisting: true});
+		const certificate = new X509Certificate(Buffer.from(await createCertificate(privateKey), 'base64'));
+		writeUserFile(path, pemOf(privateKey) + certificate.toString(), {keepExisting: true});
 	}
 
 	return readCertificate(path);
@@ -200,10 +200,8 @@ async function readCertificate(path: string): Promise<ServerCertificate> {
 	);
 }
 
-const pemOf = (key: KeyObject, certificate: string): ServerCertificate => ({
-	key: key.export({type: 'pkcs8', format: 'pem'}).toString(),
-	cert: new X509Certificate(Buffer.from(certificate, 'base64')).toString(),
-});
+/** Encodes a private key as PKCS #8 in PEM. */
+export const pemOf = (key: KeyObject): string => key.export({type: 'pkcs8', format: 'pem'}).toString();
 
 /**
  * Creates a self-signed certificate, as base64 DER. It is valid from 1970 to 9999, so that neither expiry nor
@@ -217,7 +215,7 @@ export async function createCertificate(key: KeyObject): Promise<string> {
 		notBeforeDate: new Date(0),
 		notAfterDate: new Date('9999-12-31'),
 		keyPair: {
-			privateKey: key.export({type: 'pkcs8', format: 'pem'}).toString(),
+			privateKey: pemOf(key),
 			publicKey: createPublicKey(key).export({type: 'spki', format: 'pem'}).toString(),
 		},
 	});

@@ -323,7 +323,10 @@ class ReplicaMonitor {
 	 * Outstanding hash requests, oldest first. They are not coalesced, since each response also reports
 	 * progress.
 	 */
-	#pendingHashes: Array<{readonly slot: Slot; readonly answer: (hash: HashResponse | null) => void}> = [];
+	readonly #pendingHashes: Array<{
+		readonly slot: Slot;
+		readonly answer: (hash: HashResponse | null) => void;
+	}> = [];
 
 	constructor(
 		address: ReplicaAddress,
@@ -356,12 +359,8 @@ class ReplicaMonitor {
 	 * Requests the log hash after a slot. Resolves with null if the replica does not answer within a second.
 	 */
 	requestHash(slot: Slot): Promise<HashResponse | null> {
+		if (!this.#connection?.emit('hash', {slot})) return Promise.resolve(null);
 		return new Promise(resolve => {
-			if (this.#connection === null || !this.#connection.emit('hash', {slot})) {
-				resolve(null);
-				return;
-			}
-
 			const timer = setTimeout(() => answer(null), answerTimeoutMs);
 			const answer = (hash: HashResponse | null) => {
 				clearTimeout(timer);
@@ -454,8 +453,6 @@ class ReplicaMonitor {
 	}
 
 	#cancelPendingHashes(): void {
-		const pending = this.#pendingHashes;
-		this.#pendingHashes = [];
-		for (const {answer} of pending) answer(null);
+		for (const {answer} of this.#pendingHashes.splice(0)) answer(null);
 	}
 }

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import {steadyTime} from '../../common/steady-time.ts';
+import {attempt} from '../../common/system-errors.ts';
 import {type ClientSnapshot, ClientStore} from '../client/client-store.ts';
 import {indexOfPosition, isMessage, isOmission, isUnloaded} from '../client/message-history.ts';
 import {decodeMessagePage, encodeMessagePage} from '../protocol/client-codec.ts';
@@ -169,12 +170,8 @@ export type RecordedLine = {readonly at: number; readonly change: v.InferOutput<
 
 /** Decodes an untrusted line. Returns undefined if it is invalid or has a different format version. */
 export function decodeRecordedLine(json: string): RecordedLine | undefined {
-	try {
-		const line = decodeLine(JSON.parse(json));
-		return line && {at: line[0], change: line[1]};
-	} catch {
-		return undefined;
-	}
+	const line = attempt(() => decodeLine(JSON.parse(json)));
+	return line && {at: line[0], change: line[1]};
 }
 
 /** The state reconstructed by applying the lines of a recording. */

@@ -35,7 +35,7 @@ type Listeners<Events> = {[Name in keyof Events]: (payload: Events[Name]) => voi
 /** Public types are interfaces that extend this, so that editors show their name instead of their fields. */
 type Named<T> = T;
 /** Like `Omit`, but for each alternative of a union. */
-type Without<T, Key extends string> = T extends unknown ? Omit<T, Key> : never;
+export type Without<T, Key extends string> = T extends unknown ? Omit<T, Key> : never;
 
 type FromClient = Payloads<typeof clientEvents>;
 type FromServer = Payloads<typeof serverEvents>;

@@ -1,13 +1,9 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {describeFullDisks, writersOfReserve} from '../protocol/event-text.ts';
-import type {DiskSpaceEvent} from '../protocol/events.ts';
+import type {DiskSpaceEvent, Without} from '../protocol/events.ts';
 
 /** A `DiskSpaceEvent` without its `view`, which the caller adds. */
-export type DiskSpaceChange = DiskSpaceEvent extends infer Event
-	? Event extends DiskSpaceEvent
-		? Omit<Event, 'view'>
-		: never
-	: never;
+export type DiskSpaceChange = Without<DiskSpaceEvent, 'view'>;
 
 export type DiskSpaceOptions = {
 	readonly id: ReplicaId;
@@ -144,9 +140,7 @@ export class DiskSpace {
 	 */
 	#disksWithout(reserves: number, voters: readonly ReplicaId[]): readonly ReplicaId[] {
 		const known = voters.filter(id => this.#freeReserves.has(id));
-		const [enough = [], fewer = []] = [true, false].map(hasEnough =>
-			known.filter(id => this.#freeReserves.get(id)! >= reserves === hasEnough),
-		);
-		return enough.length > this.#options.f() ? [] : fewer.toSorted((one, other) => one - other);
+		const fewer = known.filter(id => this.#freeReserves.get(id)! < reserves);
+		return known.length - fewer.length > this.#options.f() ? [] : fewer.toSorted((one, other) => one - other);
 	}
 }

@@ -1,4 +1,5 @@
 import type {Socket} from 'socket.io-client';
+import {attempt} from '../system-errors.ts';
 
 /** The longest ping timeout that a server may announce: one day, which in effect disables it. */
 export const maxPingTimeoutMs = 86_400_000;
@@ -27,15 +28,11 @@ export function filterFrames({io: {engine}}: {readonly io: Socket['io']}, onUnex
 /** Returns whether a frame is a valid engine.io `open` packet, which must come first. */
 function isOpenFrame({type, data}: Frame): boolean {
 	if (type !== 'open' || typeof data !== 'string' || data.length > 1000) return false;
-	try {
-		const {sid, upgrades, pingInterval, pingTimeout} = JSON.parse(data);
-		if (typeof sid !== 'string' || !Array.isArray(upgrades) || upgrades.length > 0) return false;
-		return [pingInterval, pingTimeout].every(
-			ms => Number.isSafeInteger(ms) && ms > 0 && ms <= maxPingTimeoutMs,
-		);
-	} catch {
-		return false;
-	}
+	const {sid, upgrades, pingInterval, pingTimeout} = attempt(() => JSON.parse(data)) ?? {};
+	if (typeof sid !== 'string' || !Array.isArray(upgrades) || upgrades.length > 0) return false;
+	return [pingInterval, pingTimeout].every(
+		ms => Number.isSafeInteger(ms) && ms > 0 && ms <= maxPingTimeoutMs,
+	);
 }
 
 /**

@@ -1,6 +1,7 @@
 import {dirname, join} from 'node:path';
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {StorageError, storageLostError} from '../../common/errors.ts';
+import {attempt} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {decodeChecksummed, encodeChecksummed} from './checksummed-json.ts';
 import type {Disk, FileOperations} from './disk.ts';
@@ -68,11 +69,7 @@ function decode(text: string): ReplicaIdentity | undefined {
 
 /** Returns whether the file is intact but has another format. Early formats had no checksum. */
 function hasOtherFormat(text: string): boolean {
-	try {
-		const found = JSON.parse(text);
-		const isIntact = found.checksum === undefined || decodeChecksummed(text) !== undefined;
-		return isIntact && isCount(found.format) && found.format !== format;
-	} catch {
-		return false;
-	}
+	const found = attempt(() => JSON.parse(text)) ?? {};
+	const isIntact = found.checksum === undefined || decodeChecksummed(text) !== undefined;
+	return isIntact && isCount(found.format) && found.format !== format;
 }

@@ -1,6 +1,7 @@
 import {isCount} from '../../common/checks.ts';
 import type {CommandFunctions, Message, Proposal, Slot, Value, View} from '../../consensus/index.ts';
 import type {LibraryMessage, PeerMessage, Tagged} from './messages.ts';
+import {isCoreMessage, isLibraryMessage} from './messages.ts';
 import type {ValueCodec} from './value-codec.ts';
 
 /** The data of one `message` event between replicas: one row per message. */
@@ -195,20 +196,8 @@ export function createPacketCodec<Command, Transfer extends Tagged>({
 				return message.accepted.reduce((length, {value}) => length + textLengthOf(value), 0);
 			case 'request':
 				return message.requests.reduce((length, request) => length + sizeOf(request), 0);
-			case 'heartbeat':
-			case 'prepare':
-			case 'accepted':
-			case 'logRequest':
-			case 'compacted':
-			case 'logHash':
-			case 'acceptedRequest':
-			case 'acceptedSlot':
-			case 'ping':
-			case 'pong':
-			case 'receipt':
-				return 0;
 			default:
-				return transfers.lengthOf(sent as Transfer);
+				return isCoreMessage(sent) || isLibraryMessage(sent) ? 0 : transfers.lengthOf(sent as Transfer);
 		}
 	}
 

@@ -1,4 +1,5 @@
 import {isCount} from '../../common/checks.ts';
+import {attempt} from '../../common/system-errors.ts';
 import type {Value} from '../../consensus/index.ts';
 import {decodeConfiguration} from './configuration-codec.ts';
 
@@ -51,13 +52,7 @@ export function createValueCodec<Command>({
 	}
 
 	function parse(text: string): Value<Command> | undefined {
-		let parsed: unknown;
-		try {
-			parsed = JSON.parse(text);
-		} catch {
-			return undefined;
-		}
-
+		const parsed: unknown = attempt(() => JSON.parse(text));
 		if (typeof parsed !== 'object' || parsed === null) return undefined;
 		const {
 			at,
