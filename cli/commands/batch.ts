@@ -49,7 +49,7 @@ export async function batch(flags: Flags): Promise<number> {
 		onConnectionStatus: isTui ? undefined : adviseWhenOffline(context),
 		...(history === undefined ? {} : {onOperation: operation => history.append(operation)}),
 	});
-	const progress = isTui ? null : new ProgressLine(load);
+	const stopProgress = isTui ? null : startProgress(load);
 	shutdownSignal.addEventListener('abort', load.stop, {once: true});
 	if (shutdownSignal.aborted) load.stop();
 	let tuiExitCode = 0;
@@ -61,7 +61,7 @@ export async function batch(flags: Flags): Promise<number> {
 
 	const result = await load.ended;
 	shutdownSignal.removeEventListener('abort', load.stop);
-	progress?.clear();
+	stopProgress?.();
 	await history?.close().catch((error: Error) => {
 		throw new UserError(`--history: ${error.message}`, 1, {cause: error});
 	});
@@ -104,30 +104,24 @@ function exitCodeOf(
 
 /**
  * Shows batch progress: updates one line in place on a terminal, and otherwise logs a line on each change.
+ * Returns a function that stops it.
  */
-class ProgressLine {
-	readonly #timer: NodeJS.Timeout;
-	#lastLine = '';
-
-	constructor(load: RunningLoad) {
-		this.#timer = setInterval(() => this.#show(load), 1000);
-	}
-
-	#show(load: RunningLoad): void {
+function startProgress(load: RunningLoad): () => void {
+	let lastLine = '';
+	const timer = setInterval(() => {
 		const {acknowledged, currentRate, progress} = load.getMetrics();
 		const {description, view} = progress!;
 		const reason = currentRate === 0 ? `; ${description}` : '';
 		const where = view === null ? '' : `, view ${viewName(view)}`;
 		const line = `${acknowledged} of ${load.messages} acknowledged, ${currentRate} per second${where}${reason}`;
 		if (process.stderr.isTTY) showProgress(line);
-		else if (line !== this.#lastLine) log(line);
-		this.#lastLine = line;
-	}
-
-	clear(): void {
-		clearInterval(this.#timer);
+		else if (line !== lastLine) log(line);
+		lastLine = line;
+	}, 1000);
+	return () => {
+		clearInterval(timer);
 		clearProgress();
-	}
+	};
 }
 
 async function openOperationLog(path: string): Promise<OperationLog> {

@@ -61,7 +61,6 @@ const latestMessages = 10;
 class LineMode {
 	/** Settles before the input ends: with false on shutdown, or with an error such as a timeout. */
 	readonly earlyExit = Promise.withResolvers<boolean>();
-	readonly #chatName: string;
 	readonly #context: Context;
 	/** True if input and output are JSON objects, one per line. See docs/json.md. */
 	readonly #isJson: boolean;
@@ -96,7 +95,6 @@ class LineMode {
 		const {cluster, flags} = context;
 		const {json} = flags;
 		const nick = nickOf(flags, cluster);
-		this.#chatName = safeLine(context.name);
 		this.#context = context;
 		this.#isJson = json;
 		this.#adviseWhenOffline = adviseWhenOffline(context);
@@ -269,7 +267,7 @@ class LineMode {
 		if (!this.#isInteractive) return {message: {text}};
 		const {runLine} = await import('./line-commands.ts');
 		const client = this.#client.store.getSnapshot();
-		const connection = `chat ${this.#chatName}: ${connectionTextFor(client.connection, this.#isMember)}`;
+		const connection = `chat ${safeLine(this.#context.name)}: ${connectionTextFor(client.connection, this.#isMember)}`;
 		const result = runLine(text, 1 + Math.max(...this.#context.cluster.replicas.map(({id}) => id)), {
 			state: this.#state,
 			client,

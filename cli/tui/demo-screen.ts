@@ -158,18 +158,14 @@ export class DemoScreen implements Presenter, Screen {
 	#onKey(key: Key): void {
 		const names = 'text' in key ? key.text.split('') : [key.name];
 		for (const name of names) {
-			if (name === ' ') this.#hold(!this.#content.isHeld);
+			if (name === ' ') this.#update({isHeld: !this.#content.isHeld});
 			else if (name === 'right') {
-				this.#hold(false);
+				this.#update({isHeld: false});
 				this.#advance();
 			} else if (name === 'q' || name === 'ctrl+c') this.#options.onQuit();
 			else if (name === 'ctrl+l') void this.#terminal.runEffect({type: 'redraw'});
 			else if (name === 'ctrl+z') void this.#terminal.runEffect({type: 'suspend'});
 		}
-	}
-
-	#hold(isHeld: boolean): void {
-		this.#update({isHeld});
 	}
 
 	async #pause(seconds: number): Promise<void> {

@@ -993,7 +993,7 @@ const storageMutants: readonly Mutant[] = [
 		[
 			'recovery keeps the incomplete tail of the chat log',
 			'test chat/log/chat-log opens the file',
-			'await file.truncate(end.bytes);',
+			'await file.truncate(contents.end.bytes);',
 		],
 	),
 	...mutantsOf('source/replication/disk/write-at.ts', [

@@ -134,28 +134,16 @@ type ReplicaInspection = {
  * Inspects one replica's files. A long log takes minutes, so the inspection is repeated if the replica
  * started or stopped in the meantime.
  */
-async function inspectReplica(...replica: InspectedReplica): Promise<ReplicaInspection> {
-	const [data, id] = replica;
-	const path = replicaPath(data, id);
-	const isRunning = await isLocked(path);
-	const inspection = await readReplica(isRunning, ...replica);
-	return (await isLocked(path)) === isRunning ? inspection : inspectReplica(...replica);
-}
-
-type InspectedReplica = [
+async function inspectReplica(
 	data: string,
 	id: ReplicaId,
 	clusterId: string | undefined,
 	sessions: number,
 	values: JournalValues,
 	reader: FileReader,
-];
-
-async function readReplica(
-	isRunning: boolean,
-	...[data, id, clusterId, sessions, values, reader]: InspectedReplica
 ): Promise<ReplicaInspection> {
 	const path = replicaPath(data, id);
+	const isRunning = await isLocked(path);
 	const problems: string[] = [];
 	const identity = await collectProblem(problems, path, async () => {
 		const found = await readReplicaIdentity(path, systemDisk);
@@ -180,6 +168,8 @@ async function readReplica(
 	const log = await collectProblem(problems, path, async () =>
 		readChatLog(await findChatLog(path), journal, sessions, problems),
 	);
+	if ((await isLocked(path)) !== isRunning)
+		return inspectReplica(data, id, clusterId, sessions, values, reader);
 	const verification = {
 		id,
 		ok: problems.length === 0,

@@ -69,7 +69,7 @@ export class ChatLog {
 	/** The end of the data that has been written to the file and can be read. */
 	#end: LogPoint;
 	/** The positions whose texts are in `#redacted`, or were blank already. */
-	readonly #redactedPositions = new Set<number>();
+	readonly #redactedPositions: Set<number>;
 	/** The slots in `#redacted` whose latest record `redact` has not returned yet. */
 	readonly #unrecorded = new Set<Slot>();
 	/** The slots in `#redacted` that may still have texts in the file. */
@@ -85,19 +85,17 @@ export class ChatLog {
 	 */
 	static async open(
 		path: string,
-		{marks, end, redacted, erased = []}: LogContents,
+		contents: LogContents,
 		onError: (error: Error) => void,
 		files: LogFileSystem,
 	): Promise<ChatLog> {
 		const file = await files.openLog(path);
 		try {
 			const size = await file.size();
-			if (size < end.bytes) throw chatLogDamaged(path, `after byte ${size}, where it ends`);
-			await file.truncate(end.bytes);
+			if (size < contents.end.bytes) throw chatLogDamaged(path, `after byte ${size}, where it ends`);
+			await file.truncate(contents.end.bytes);
 			await files.syncDirectory(dirname(path));
-			const log = new ChatLog(path, file, [...marks], new Map(redacted), end, onError);
-			for (const position of erased) log.#redactedPositions.add(position);
-			return log;
+			return new ChatLog(path, file, contents, onError);
 		} catch (error) {
 			await file.close();
 			throw error;
@@ -107,17 +105,16 @@ export class ChatLog {
 	private constructor(
 		path: string,
 		file: LogFile,
-		marks: LogPoint[],
-		redacted: Map<Slot, RedactedSlot>,
-		end: LogPoint,
+		{marks, end, redacted, erased}: LogContents,
 		onError: (error: Error) => void,
 	) {
 		this.#path = path;
 		this.#file = file;
-		this.#marks = marks;
-		this.#redacted = redacted;
+		this.#marks = [...marks];
+		this.#redacted = new Map(redacted);
+		this.#redactedPositions = new Set(erased);
 		// Recovery has overwritten the texts up to `end`, and the journal is going to rewrite the later slots.
-		for (const slot of redacted.keys()) if (slot > end.slot) this.#pendingOverwrites.add(slot);
+		for (const slot of this.#redacted.keys()) if (slot > end.slot) this.#pendingOverwrites.add(slot);
 		this.#end = end;
 		this.#onError = onError;
 	}
@@ -367,8 +364,13 @@ export class ChatLog {
 		const writes = this.#queue;
 		this.#queue = [];
 		const bytes = writes.length === 1 ? writes[0]!.bytes : Buffer.concat(writes.map(write => write.bytes));
-		const failure = this.#write(bytes);
-		const error = failure === undefined ? (this.#finalError ?? null) : this.#fail('write', failure);
+		let error = this.#finalError ?? null;
+		try {
+			writeAt(this.#file, bytes, this.#end.bytes);
+		} catch (failure) {
+			error = this.#fail('write', failure);
+		}
+
 		if (!error)
 			for (const {end} of writes) {
 				if (!end) continue;
@@ -377,16 +379,6 @@ export class ChatLog {
 			}
 
 		for (const {done} of writes) done(error);
-	}
-
-	/** Writes at the end of the file, and returns the error instead of throwing it. */
-	#write(bytes: Buffer): unknown {
-		try {
-			writeAt(this.#file, bytes, this.#end.bytes);
-			return undefined;
-		} catch (error) {
-			return error;
-		}
 	}
 
 	/** Reports the first error, and fails all pending and later operations with it. */

@@ -1,6 +1,5 @@
 import {lookup} from 'node:dns/promises';
 import {once} from 'node:events';
-import {existsSync} from 'node:fs';
 import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
 import {toError, UserError} from '../../common/errors.ts';
@@ -9,7 +8,6 @@ import {programName} from '../../common/program-name.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {addressOf, allAddresses, type ClusterConfig} from '../cluster.ts';
-import {replicaPath} from '../directory/paths.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** Checks that a replica's address can be bound, and releases it again. Rejects like `listen`. */
@@ -17,18 +15,6 @@ export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promis
 	const server = createServer(socket => socket.destroy());
 	await listen(server, id, cluster);
 	server.close();
-}
-
-/**
- * Checks the address before a replica's first start, so that a failure to listen leaves no new storage
- * behind.
- */
-export async function checkAddressBeforeFirstStart(
-	id: ReplicaId,
-	cluster: ClusterConfig,
-	data: string,
-): Promise<void> {
-	if (!existsSync(replicaPath(data, id))) await tryToListen(id, cluster);
 }
 
 /**

@@ -1,3 +1,4 @@
+import {existsSync} from 'node:fs';
 import type {AddressInfo} from 'node:net';
 import {AccessLog} from '../../common/access-log.ts';
 import {UserError} from '../../common/errors.ts';
@@ -14,6 +15,7 @@ import {serverCertificate} from '../directory/certificate.ts';
 import {ensureFounded} from '../directory/founding.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../directory/known-replicas.ts';
 import {refuseForeignData} from '../directory/local-storage.ts';
+import {replicaPath} from '../directory/paths.ts';
 import {writeProcessFile} from '../directory/process-file.ts';
 import {loadReadMarks} from '../directory/read-marks-file.ts';
 import {openReplicaDirectory} from '../directory/replica-directory.ts';
@@ -24,7 +26,7 @@ import {SocketClientNetwork} from '../endpoint/sockets/socket-client-network.ts'
 import {ChatClients} from './chat-clients.ts';
 import type {RunningChat} from './chat-replica.ts';
 import {startChatReplica} from './chat-replica.ts';
-import {checkAddressBeforeFirstStart, listen, localDirectory} from './listen.ts';
+import {listen, localDirectory, tryToListen} from './listen.ts';
 import {answerMonitoringRequest} from './monitoring/metrics.ts';
 import type {ServerOptions} from './server-options.ts';
 
@@ -53,7 +55,8 @@ export async function startServer(options: ServerOptions): Promise<Server> {
 	const connectionLimits = chooseConnectionLimits(cluster, log);
 	const location = {data: dataDirectory, secretFile};
 	refuseForeignData(cluster, dataDirectory, id);
-	await checkAddressBeforeFirstStart(id, cluster, dataDirectory);
+	// Check the address before the first start, so that a failure to listen leaves no new storage behind.
+	if (!existsSync(replicaPath(dataDirectory, id))) await tryToListen(id, cluster);
 	await ensureFounded(location, cluster);
 	const certificate = await serverCertificate(address, location);
 

@@ -8,15 +8,9 @@ export class Lifecycle {
 	isStopped = false;
 	/** True if an error has stopped the replica. */
 	hasFailed = false;
+	readonly #failure = Promise.withResolvers<Error>();
 	/** Resolves with the error that has stopped the replica. Stays pending after a normal stop. */
-	readonly failure: Promise<Error>;
-	readonly #onFailure: (error: Error | Promise<Error>) => void;
-
-	constructor() {
-		const {promise, resolve} = Promise.withResolvers<Error>();
-		this.failure = promise;
-		this.#onFailure = resolve;
-	}
+	readonly failure = this.#failure.promise;
 
 	readonly fail = (error: unknown): void => this.failWith(toError(error));
 
@@ -25,7 +19,7 @@ export class Lifecycle {
 		if (this.isStopped) return;
 		this.isStopped = true;
 		this.hasFailed = true;
-		this.#onFailure(error);
+		this.#failure.resolve(error);
 	}
 
 	readonly guard: Guard =
