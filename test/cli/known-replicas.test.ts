@@ -1,6 +1,7 @@
 import {mkdirSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/cluster-flags.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
@@ -10,6 +11,7 @@ import {
 	readKnownReplicas,
 	writeKnownReplicas,
 } from '../../source/chat/directory/known-replicas.ts';
+import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {newWord} from '../../source/chat/protocol/identity.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -30,13 +32,21 @@ function flagsFor(name: string, more: object = {}): Flags {
 
 const idsOf = async (flags: Flags) => (await loadContext(flags)).cluster.replicas.map(({id}) => id);
 
-test('a replica that is catching up does not overwrite a newer replica list', () => {
-	const path = knownReplicasPath(join(home, 'data'));
-	writeKnownReplicas(path, known(8, 4));
-	writeKnownReplicas(path, known(5, 3));
-	expect(readKnownReplicas(path)).toEqual(known(8, 4));
-	writeKnownReplicas(path, known(9, 5));
-	expect(readKnownReplicas(path)).toEqual(known(9, 5));
+test('the newest replica list is kept until a cluster is founded or restored', () => {
+	const write = fc.tuple(fc.nat(4), fc.nat(4), fc.constantFrom('1', '2'));
+	fc.assert(
+		fc.property(fc.array(write), writes => {
+			const path = knownReplicasPath(temporaryDirectory());
+			let lists: KnownReplicas[] = [];
+			for (const [slot, id, digit] of writes) {
+				const list = {...known(slot, id), cluster: digit.repeat(32)};
+				if (slot === 0 || list.cluster !== lists[0]?.cluster) lists = [];
+				lists.push(list);
+				writeKnownReplicas(path, list);
+				expect(readKnownReplicas(path)).toEqual(lists.toSorted((one, other) => one.slot - other.slot).at(-1));
+			}
+		}),
+	);
 });
 
 test('a new chat ignores the replica list of an earlier chat at the same addresses', async () => {

@@ -1,6 +1,7 @@
 import {EventEmitter} from 'node:events';
 import type {Socket} from 'node:net';
 import {beforeEach, describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {ConnectionQuota} from '../../source/common/connection-quota.ts';
 
 let closed: string[];
@@ -53,9 +54,48 @@ describe('ConnectionQuota', () => {
 		expect(closed.at(-1)).toBe('ada');
 	});
 
-	test('closed and freed connections do not count', () => {
-		for (let count = 0; count < 20; count++) quota.free(connect('10.0.0.1'));
-		for (let count = 0; count < 20; count++) connect('10.0.0.1').emit('close');
-		expect(closed).toEqual([]);
+	test('evicts only while over the limit, and then the heaviest connection of the heaviest user', () => {
+		const step = fc.record({
+			action: fc.constantFrom('use', 'use', 'use', 'free', 'close'),
+			id: fc.nat(5),
+			user: fc.constantFrom('ada', 'bob', 'eve'),
+			weight: fc.integer({min: 1, max: 5}),
+		});
+		fc.assert(
+			fc.property(fc.array(step, {minLength: 20}), steps => {
+				quota = new ConnectionQuota(8);
+				const model = new Map<number, {socket: Socket; user: string; weight: number}>();
+				const weightOf = (user?: string) =>
+					[...model.values()].reduce((sum, each) => sum + (!user || each.user === user ? each.weight : 0), 0);
+				const evict = (id: number) => {
+					const {user, weight} = model.get(id)!;
+					expect(weightOf()).toBeGreaterThan(8);
+					for (const other of model.values()) {
+						expect(weightOf(other.user)).toBeLessThanOrEqual(weightOf(user));
+						if (other.user === user) expect(other.weight).toBeLessThanOrEqual(weight);
+					}
+
+					model.delete(id);
+				};
+				for (const {action, id, user, weight} of steps) {
+					// A connection has no user until it is assigned, so the model admits it only if it fits.
+					if (!model.has(id) && weightOf() === 8) continue;
+					const socket = model.get(id)?.socket ?? connect('10.0.0.1');
+					model.delete(id);
+					if (action === 'free') quota.free(socket);
+					else if (action === 'close') socket.emit('close');
+					else {
+						model.set(id, {socket, user, weight});
+						quota.assign(socket, [user], () => evict(id));
+						quota.resize(socket, weight);
+					}
+
+					expect(weightOf()).toBeLessThanOrEqual(8);
+				}
+
+				expect(closed).toEqual([]);
+			}),
+			{numRuns: 30},
+		);
 	});
 });

@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
 import {createDevicesFile} from './devices-file.ts';
 
@@ -49,13 +50,42 @@ describe('Devices', () => {
 		{received: 6, sent: 8},
 	];
 
-	test('remembers across a crash what was acknowledged and what may have arrived', async () => {
-		const file = await createSavedFile();
-		expect(await loadFrom(file)).toEqual(saved);
-		// Simulate a write torn by the crash.
-		file.append('{"sent":9');
-		expect(await loadFrom(file)).toEqual(saved);
-		expect(await loadFrom(file, false)).toEqual([undefined, undefined]);
+	test('remembers across any crashes what was acknowledged and what may have arrived', async () => {
+		const step = fc.tuple(fc.constantFrom('acknowledge', 'disconnect', 'send', 'crash'), fc.nat(1));
+		await fc.assert(
+			fc.asyncProperty(fc.array(step, {minLength: 10}), async steps => {
+				const file = await createSavedFile();
+				let devices = await createDevices(file);
+				let position = 8;
+				let model = [...saved];
+				const afterCrash = () =>
+					model.map(({received, sent}) => ({received, sent: Math.min(sent, position)}));
+				for (const [action, index] of steps) {
+					if (action === 'crash') {
+						file.append('{"sent":9');
+						devices = await createDevices(file);
+						model = afterCrash();
+					} else {
+						devices.setSent(++position);
+					}
+
+					if (action === 'acknowledge' || action === 'disconnect') {
+						const device = devices.get(index === 0 ? 'laptop' : 'phone');
+						model[index] =
+							action === 'acknowledge'
+								? {received: position, sent: Number.POSITIVE_INFINITY}
+								: {...model[index]!, sent: position};
+						device.rooms.set('#main', {...model[index]});
+						devices.save([device]);
+					}
+
+					expect(await loadFrom(file)).toEqual(afterCrash());
+				}
+
+				expect(await loadFrom(file, false)).toEqual([undefined, undefined]);
+			}),
+			{numRuns: 40},
+		);
 	});
 
 	test('remembers devices if the gateway crashed before the first message', async () => {

@@ -1,7 +1,14 @@
-import {chmodSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync} from 'node:fs';
+import {chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, test} from '@jest/globals';
-import {readIdentity, readStoredIdentity} from '../../../source/chat/directory/identity-file.ts';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
+import fc from 'fast-check';
+import {
+	readIdentity,
+	readStoredIdentity,
+	replaceIdentity,
+} from '../../../source/chat/directory/identity-file.ts';
+import {createIdentity} from '../../../source/chat/protocol/identity.ts';
+import {onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 let home: string;
@@ -47,4 +54,26 @@ describe('readIdentity', () => {
 		mkdirSync(path);
 		await expect(readIdentity(undefined, home)).rejects.toThrow('is a directory');
 	});
+});
+
+test('the latest identity is in use, and no replaced one is lost', async () => {
+	let nowMs = 0;
+	const clock = jest.spyOn(Date, 'now').mockImplementation(() => nowMs++);
+	onCleanup(() => clock.mockRestore());
+	await fc.assert(
+		fc.asyncProperty(fc.array(fc.constantFrom('read', 'replace')), async actions => {
+			const directory = temporaryDirectory();
+			const words: string[] = [];
+			for (const action of actions) {
+				const identity = action === 'read' ? await readStoredIdentity(directory) : createIdentity();
+				if (action === 'replace') replaceIdentity(directory, identity);
+				if (action === 'replace' || words.length === 0) words.push(identity.word);
+				else expect(identity.word).toBe(words.at(-1));
+			}
+
+			const stored = readdirSync(directory).map(name => readFileSync(join(directory, name), 'utf8').trim());
+			expect(stored.toSorted()).toEqual(words.toSorted());
+		}),
+		{numRuns: 20},
+	);
 });

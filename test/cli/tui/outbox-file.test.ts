@@ -1,6 +1,7 @@
 import {mkdirSync, readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {openOutbox} from '../../../cli/tui/outbox-file.ts';
 import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';
@@ -31,6 +32,38 @@ function setUp() {
 }
 
 describe('openOutbox', () => {
+	test('offers every unsent message to exactly one window, however windows come and go', async () => {
+		const step = fc.record({
+			window: fc.nat(2),
+			adopts: fc.boolean(),
+			delivered: fc.nat(2),
+			texts: fc.array(fc.string(), {maxLength: 2}),
+			closes: fc.boolean(),
+		});
+		await fc.assert(
+			fc.asyncProperty(fc.array(step, {minLength: 10, maxLength: 10}), async steps => {
+				const {open, problems} = setUp();
+				const windows = new Map<number, Awaited<ReturnType<typeof open>>>();
+				const abandoned: OutboxEntry[] = [];
+				for (const {window, adopts, delivered, texts, closes} of steps) {
+					const file = windows.get(window) ?? (await open(adopts));
+					if (!windows.has(window))
+						expect(new Set(file.entries)).toEqual(new Set(adopts ? abandoned.splice(0) : []));
+					const entries = [...file.entries.slice(delivered), ...texts.map(entryOf)];
+					if (delivered > 0 || texts.length > 0) file.write(entries);
+					windows.set(window, {...file, entries});
+					if (!closes) continue;
+					await file.unlock();
+					windows.delete(window);
+					abandoned.push(...entries);
+				}
+
+				expect(problems).toEqual([]);
+			}),
+			{numRuns: 20},
+		);
+	});
+
 	test('gives the messages of closed windows to one of two that start at once', async () => {
 		const {directory, open, dataFiles} = setUp();
 		const entries = ['one', 'still open', 'three'].map(entryOf);

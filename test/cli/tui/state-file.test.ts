@@ -1,6 +1,7 @@
-import {lstatSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
+import {lstatSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
 import {SettingsFile} from '../../../cli/tui/settings-file.ts';
 import {StateFile} from '../../../cli/tui/state-file.ts';
@@ -8,6 +9,7 @@ import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {userDirectory} from '../../../source/common/user-directory.ts';
 import {writeUserFile} from '../../../source/common/user-file.ts';
 import {emptyLine, withText} from '../../../source/screen/line-editor.ts';
+import type {Screen} from '../../../source/screen/screen-controller.ts';
 import {initialUiState, newConversation} from '../../../source/screen/state.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
@@ -62,5 +64,84 @@ describe('one bad entry costs only that entry', () => {
 	test('in the settings', () => {
 		writeUserFile(join(userDirectory('STATE'), 'settings.json'), '{"theme":"plaid","hasSidebar":false}');
 		expect(new SettingsFile().read()).toEqual({hasSidebar: false});
+	});
+});
+
+describe('several windows', () => {
+	const options = {nick: 'ann', view: 'chat', theme: 'dark'} as const;
+
+	test('keep all input history, and clear only their own drafts', () => {
+		const names = ['#main', '@bob'];
+		const step = fc.tuple(fc.nat(1), fc.nat(1), fc.constantFrom('type', 'send', 'restart'));
+		fc.assert(
+			fc.property(fc.array(step, {minLength: 10}), steps => {
+				const path = join(temporaryDirectory(), 'state.json');
+				const open = () => {
+					const file = new ConversationFile(path, new ClientStore().correspondents);
+					return {
+						file,
+						conversations: [...(file.read()?.conversations ?? names.map(name => newConversation(name)))],
+					};
+				};
+				const windows = [open(), open()];
+				const model = names.map(() => ({draft: '', history: [] as string[]}));
+				for (const [index, [window, room, action]] of steps.entries()) {
+					if (action === 'restart') {
+						windows[window] = open();
+						continue;
+					}
+
+					const {file, conversations} = windows[window]!;
+					const before = conversations[room]!;
+					const text = `line ${index}`;
+					conversations[room] =
+						action === 'type'
+							? {...before, line: withText(emptyLine, text)}
+							: {...before, line: emptyLine, inputHistory: [...before.inputHistory, text]};
+					file.write(initialUiState({...options, conversations: [...conversations]}));
+
+					const expected = model[room]!;
+					if (action === 'send') expected.history = [...expected.history, text].toSorted();
+					if (expected.draft === before.line.text) expected.draft = '';
+					for (const [each, {line}] of conversations.entries()) if (line.text) model[each]!.draft = line.text;
+					const saved = open().conversations.map(({line, inputHistory}) => ({
+						draft: line.text,
+						history: inputHistory.toSorted(),
+					}));
+					expect(saved).toEqual(model);
+				}
+			}),
+			{numRuns: 25},
+		);
+	});
+
+	test('save the latest change to each setting, and no defaults', () => {
+		const step = fc.tuple(fc.nat(1), fc.constantFrom('hasNotices', 'hasSidebar'), fc.boolean());
+		const open = () => {
+			const screen = {
+				state: initialUiState(options),
+				notify() {},
+				subscribe(listener: () => void) {
+					screen.notify = listener;
+				},
+			};
+			new SettingsFile().saveChangesOf(screen as unknown as Screen);
+			return screen;
+		};
+		fc.assert(
+			fc.property(fc.array(step, {minLength: 10}), steps => {
+				rmSync(join(userDirectory('STATE'), 'settings.json'), {force: true});
+				const screens = [open(), open()];
+				const model: Record<string, boolean> = {};
+				for (const [window, name, value] of steps) {
+					const screen = screens[window]!;
+					if (screen.state[name] !== value) model[name] = value;
+					screen.state = {...screen.state, [name]: value};
+					screen.notify();
+					expect(new SettingsFile().read()).toEqual(model);
+				}
+			}),
+			{numRuns: 25},
+		);
 	});
 });
