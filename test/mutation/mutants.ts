@@ -622,11 +622,26 @@ const peopleMutants: readonly Mutant[] = [
 		'{...range, messages: messagesFor(subscriber, range.messages)}',
 		'range',
 	]),
-	...mutantsOf('source/chat/client/requests-in-flight.ts', [
-		'a gateway subscribes before it has attached its people',
+	...mutantsOf(
+		'source/chat/client/requests-in-flight.ts',
+		[
+			'a gateway subscribes before it has attached its people',
+			'simulation people',
+			'.filter(({session}) => session.credentials)',
+			'.filter(() => false)',
+		],
+		[
+			'a client stays with a replica that keeps answering busy',
+			'simulation people',
+			'entry.busyUntil) continue;',
+			'entry.busyUntil) continue; entry.sentAt = null;',
+		],
+	),
+	...mutantsOf('source/chat/client/outbox.ts', [
+		'an outbox offers a message that is in the chat',
 		'simulation people',
-		'.filter(({session}) => session.credentials)',
-		'.filter(() => false)',
+		"if (messages.some(isSame)) return 'applied';",
+		'if (messages.some(isSame)) break;',
 	]),
 	...mutantsOf('source/chat/client/subscription.ts', [
 		'a page that overlaps the last one is delivered whole',
@@ -1168,7 +1183,7 @@ const networkMutants: readonly Mutant[] = [
 		],
 		[
 			'a throttled page includes the private messages of others',
-			'test chat/endpoint/subscriptions sends a throttled subscriber only its own',
+			['test chat/endpoint/subscriptions sends a throttled subscriber only its own', 'simulation people'],
 			'(subscriber, visible, range.end)',
 			'(subscriber, hasOwnPage ? messages : visible, range.end)',
 		],

@@ -291,7 +291,7 @@ async function simulatePeople(config: ResolvedRunConfig<'people'>, random: Rando
 	return {
 		...outcome,
 		healthyReplicas: simulation.ids.filter(id => id !== lostReplica),
-		permanentFaults: lostReplica === undefined ? [] : [`r${lostReplica} dead or isolated`],
+		permanentFaults: lostReplica === undefined ? [] : [`r${lostReplica} dead, isolated or busy`],
 		messages: simulation.sentCount,
 		slots: simulation.checker.decided.size,
 		lines: simulation.community.transcript.entries.length,

@@ -3,6 +3,7 @@ import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
 import {readStateCache} from '../../source/chat/log/state-cache.ts';
 import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
+import type {ChatClients} from '../../source/chat/server/chat-clients.ts';
 import type {ChatReplica, ChatReplicaOptions, RunningChat} from '../../source/chat/server/chat-replica.ts';
 import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
@@ -45,7 +46,7 @@ export class RunningChatReplica {
 	readonly #machine: ReplicaMachine;
 	readonly #process: SimulatedProcess;
 	#chat: ChatReplica | undefined;
-	#status: StatusReporter | undefined;
+	#clients: ChatClients | undefined;
 	/** How far each journal segment has been read for the checker. */
 	readonly #segmentOffsets = new Map<string, number>();
 	readonly #promises = new ReceivedPromises();
@@ -80,7 +81,12 @@ export class RunningChatReplica {
 	}
 
 	get status(): StatusReporter {
-		return this.#status!;
+		return this.#clients!.status;
+	}
+
+	/** Makes the replica answer `busy` to every new request, while it goes on voting and serving reads. */
+	refuseRequests(): void {
+		this.#clients!.quiesce();
 	}
 
 	/** The whole chat log. */
@@ -167,7 +173,7 @@ export class RunningChatReplica {
 			endpointLimits,
 		);
 		this.#chat = chat;
-		this.#status = clients.status;
+		this.#clients = clients;
 		this.#interceptSubmissions(chat);
 		checker.statesAreEqual(id, chat.state.state());
 		if (!simulation.hasVoterPolicy) chat.voters.quiesce();

@@ -32,6 +32,7 @@ export const defaultEndpointLimits: EndpointLimits = {
 	stallMs: 10_000,
 	pageMessages: 200,
 	pageBytes: 262_144,
+	minBurstBytes: 16_384,
 	// Broadcasting to this many connections takes about 2 ms.
 	connectionsPerTurn: 64,
 };

@@ -145,7 +145,7 @@ class LogSimulation {
 			onError: error => {
 				throw error;
 			},
-			limits: {pageMessages: 3, pageBytes: 500, connectionsPerTurn: 2},
+			limits: {pageMessages: 3, pageBytes: 500, minBurstBytes: 16_384, connectionsPerTurn: 2},
 		});
 	}
 
@@ -362,7 +362,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 		lastPosition: () => 9,
 		readMessages: () => Promise.resolve(rangeOf([messageAt(1), messageAt(2), messageAt(4)])),
 		onError: () => {},
-		limits: {pageMessages: 10, pageBytes: 1000, connectionsPerTurn: 1},
+		limits: {pageMessages: 10, pageBytes: 1000, minBurstBytes: 16_384, connectionsPerTurn: 1},
 	});
 	const socket = {emit: (_: string, rows: EncodedMessagePage) => received.push(decodeMessagePage(rows)!)};
 	const connection = {isSlow: false, sharePath: [], nonce: '', socket, mayRead: () => true};

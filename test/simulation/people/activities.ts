@@ -1,8 +1,10 @@
 import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
+import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
+import {intrude, monitor} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
 import {demand, type Entry, isFor, isShown} from './transcript.ts';
 
@@ -21,6 +23,12 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 			Promise.all(community.seats.map(seat => random.pick([post, whisper])(community, seat, random))),
 	],
 	paste: [2, (...context) => Promise.all([post, whisper, post].map(activity => activity(...context)))],
+	'post a load message': [
+		2,
+		(_community, seat) => seat.terminal.say(seat, {kind: 'public', room: loadRoom}, 'load'),
+	],
+	'watch load tests': [1, (_community, {terminal}) => terminal.client.subscribeToLoads()],
+	'paste a document': [1, pasteDocument],
 	reply: [6, refer('reply')],
 	edit: [10, refer('edit')],
 	delete: [3, refer('delete')],
@@ -37,6 +45,14 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 	'mark as read': [3, (_community, {terminal}) => terminal.markRead()],
 	rename: [3, rename],
 	restart: [3, (community, seat) => community.restart(seat)],
+	'quit while sending': [2, quitWhileSending],
+	'ask in vain': [3, (community, seat) => community.askInVain(seat)],
+	intrude: [
+		1,
+		({simulation, terminals}, _seat, random) =>
+			intrude(simulation, 'gateway', random.pick(terminals).device.credentials.invitation),
+	],
+	monitor: [1, ({simulation, transcript}) => monitor(simulation, transcript)],
 	link: [2, (community, seat) => community.link(seat)],
 	'remove a device': [6, (community, seat) => community.removeDevice(seat)],
 	recover: [1, (community, {device}) => community.recover(device.person)],
@@ -53,6 +69,12 @@ function randomText(random: Random): string {
 
 function post(_community: Community, seat: Seat, random: Random): Promise<unknown> {
 	return seat.terminal.say(seat, {kind: 'public', room: random.pick(rooms)}, randomText(random));
+}
+
+/** Lengthens the log, so that a search has to read several sections of it. */
+function pasteDocument(_community: Community, seat: Seat): Promise<unknown> {
+	const say = () => seat.terminal.say(seat, {kind: 'public', room: '#main'}, '.'.repeat(3900));
+	return Promise.all(Array.from({length: 3}, say));
 }
 
 function whisper({people}: Community, seat: Seat, random: Random): Promise<unknown> {
@@ -77,6 +99,14 @@ function refer(kind: 'reply' | 'edit' | 'delete' | 'react'): Activity {
 			randomText(random),
 		);
 	};
+}
+
+async function quitWhileSending(community: Community, seat: Seat, random: Random): Promise<void> {
+	community.start(random.pick([post, whisper, refer('reply'), refer('edit')])(community, seat, random));
+	await new Promise<void>(resolve =>
+		community.simulation.eventQueue.schedule(random.between(1, 10), resolve),
+	);
+	if (seat.terminal.seats.has(seat)) await community.restart(seat);
 }
 
 function withdraw({simulation}: Community, {session, terminal}: Seat, random: Random): void {

@@ -5,6 +5,7 @@ import type {AdminChange, DeviceChange, Invite} from '../../../source/chat/state
 import {clusterSecret} from '../founding.ts';
 import type {Simulation} from '../simulation.ts';
 import {type Device, Person} from './people.ts';
+import {intrude} from './strangers.ts';
 import {evictsSessions, type Seat, Terminal} from './terminal.ts';
 import {demand, type Entry, Transcript} from './transcript.ts';
 
@@ -65,7 +66,15 @@ export class Community {
 		const {cluster, random} = this.simulation;
 		const isGuest = cluster.open && !this.transcript.ownerOf(nick) && random.chance(0.5);
 		if (isGuest) this.simulation.cover('a guest joined without an invitation');
+		// After an eviction, a late copy of the first invitation could replace the second.
+		const isInvitedTwice = !isGuest && !evictsSessions(this.simulation) && random.chance(0.2);
+		const replaced = isInvitedTwice ? await this.#invite(nick, 'write') : undefined;
 		const invitation = isGuest ? undefined : await this.#invite(nick, 'write');
+		if (replaced) {
+			await intrude(this.simulation, nick, replaced);
+			this.simulation.cover('a replaced invitation was refused');
+		}
+
 		const device = this.#newDevice(this.#newPerson(nick), {invitation});
 		await this.#enter(gateway ?? this.#open(device), device);
 	}
@@ -137,6 +146,29 @@ export class Community {
 	async redact({position}: Entry): Promise<void> {
 		if (!(await this.#ask(this.#operator, {type: 'redact', position}, 'root')))
 			this.simulation.cover('a message was redacted');
+	}
+
+	/** Makes a request that must be refused, as the person or as the operator. */
+	async askInVain({device, session, terminal}: Seat): Promise<void> {
+		const operator = this.#operator;
+		const invitation = invitationHashOf(this.#newWord());
+		const invite = {type: 'invite', access: 'write', invitation, validForMs: invitationValidForMs} as const;
+		const requests = {
+			'inviting a taken nick': () => this.#ask(operator, invite, 'gateway'),
+			'inviting a reserved nick': () => this.#ask(operator, invite, 'system'),
+			'recovering nobody': () => this.#ask(operator, {...invite, access: 'recovery'}, 'nobody'),
+			'revoking nobody': () => this.#ask(operator, {type: 'revoke'}, 'nobody'),
+			'redacting a future message': () => this.#ask(operator, {type: 'redact', position: 1_000_000}, 'root'),
+			'revoking without the secret': () => this.#ask(this.#gateway!, {type: 'revoke'}, 'root'),
+			'linking a gateway': () => this.#ask(this.#gateway!, {type: 'link', invitation}, 'gateway'),
+			'removing the gateway': () =>
+				this.#ask(terminal, {type: 'removeDevice', removed: this.#gateway!.device.id}, device.person.nick),
+			'renaming to a taken nick': () => terminal.call('rename to gateway', session.rename('gateway')),
+			'renaming to an invalid nick': () => terminal.call('rename to two words', session.rename('two words')),
+		};
+		const [name, ask] = this.simulation.random.pick(Object.entries(requests));
+		demand(await ask(), 'privacy', () => `${name} has succeeded`);
+		this.simulation.cover('a forbidden request was refused');
 	}
 
 	async #change(person: Person, change: () => Promise<void>): Promise<void> {

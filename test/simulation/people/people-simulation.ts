@@ -1,5 +1,6 @@
 import type {EndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import type {ApplyResult} from '../../../source/chat/state/replicated-state.ts';
+import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatValue} from '../../../source/chat/state/types.ts';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
@@ -40,6 +41,8 @@ const quietUnits = 1000;
 const randomLimits = (random: Random): Partial<EndpointLimits> => ({
 	pageMessages: random.pick([3, 10, 200]),
 	pageBytes: random.pick([1000, 4000, 262_144]),
+	minBurstBytes: random.pick([0, 0, 16_384]),
+	requestsPerConnection: random.pick([1, 8192, 8192]),
 	softPackets: random.pick([1, 2, 5, 256]),
 	searchedBytes: random.pick([1, 16_777_216]),
 	connectionsPerTurn: random.pick([2, 64]),
@@ -48,7 +51,7 @@ const randomLimits = (random: Random): Partial<EndpointLimits> => ({
 /** A simulation in which people chat through real clients; see "People" in docs/testing.md. */
 export class PeopleSimulation extends Simulation {
 	readonly community: Community;
-	/** The replica that stays dead or cut off from its peers after the faults have stopped, if any. */
+	/** The replica that stays dead, busy or cut off from its peers after the faults have stopped, if any. */
 	lostReplica: ReplicaId | undefined;
 	/** The time that the last round of calls took, in ticks. */
 	slowestTicks = 0;
@@ -78,12 +81,13 @@ export class PeopleSimulation extends Simulation {
 		community.start(community.gather());
 		await this.#requireSettled();
 		await this.#chatAmidFaults();
-		this.#heal();
+		await this.#heal();
 		await this.#requireSettled();
 		// Check before anybody speaks again, because a new message would make a stuck subscriber notice its gap.
 		await this.#requireUpToDate();
 		await this.#requireService();
 		await this.#requireUpToDate();
+		for (const terminal of community.terminals) terminal.checkOutbox();
 	}
 
 	get #openTerminals(): readonly Terminal[] {
@@ -126,16 +130,25 @@ export class PeopleSimulation extends Simulation {
 		}
 	}
 
-	#heal(): void {
+	async #heal(): Promise<void> {
 		const {community, ids, random} = this;
 		heal(this, ids);
 		for (const {host} of community.terminals) host.heal();
 		this.trace.add('replica', () => 'healed');
-		if (ids.length === 1 || random.chance(0.5)) return;
+		if (ids.length === 1 || random.chance(0.4)) return;
 		const id = random.pick(ids);
 		this.lostReplica = id;
-		if (random.chance(0.5)) this.links.isolate(id);
+		if (random.chance(0.4)) await this.#overload(id);
+		else if (random.chance(0.5)) this.links.isolate(id);
 		else this.eventQueue.schedule(1, () => this.crash(id, {isNoticed: false}));
+	}
+
+	async #overload(id: ReplicaId): Promise<void> {
+		const machine = this.machines[id]!;
+		await this.#eventually(healingUnits, () => demand(machine.core, 'liveness', () => `r${id} never starts`));
+		machine.currentRun!.refuseRequests();
+		if (this.#openTerminals.some(({client}) => client.store.getSnapshot().connection.replica === id))
+			this.cover('the replica of a client stayed busy');
 	}
 
 	async #requireSettled(): Promise<void> {
@@ -185,15 +198,16 @@ export class PeopleSimulation extends Simulation {
 		});
 	}
 
-	#checkUpToDate({checker, client, device: own, name, seats}: Terminal): void {
+	#checkUpToDate({checker, client, device: own, name, notifiedPosition, seats}: Terminal): void {
 		const {people, transcript} = this.community;
 		const snapshot = client.store.getSnapshot();
 		checker.checkUpToDate(snapshot);
 		const expect = (isCurrent: boolean, subject: string) =>
 			demand(isCurrent, 'liveness', () => `${name} is out of date about ${subject}`);
 		expect(!snapshot.isLoading && snapshot.pending.every(({completedAt}) => completedAt), 'its own calls');
+		expect(notifiedPosition === client.store.receivedPosition, 'its own store');
 		for (const {audience} of transcript.entries)
-			if (typeof audience === 'string' && audience !== '#main')
+			if (typeof audience === 'string' && audience !== '#main' && audience !== loadRoom)
 				expect(
 					snapshot.rooms.some(room => room.name === audience),
 					audience,

@@ -1,4 +1,5 @@
 import type {Credentials} from '../../../source/chat/client/credentials.ts';
+import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 
@@ -25,7 +26,7 @@ export class Person {
 
 	addDevice(credentials: Credentials): Device {
 		const id = deviceIdOf(credentials.identity.publicKey);
-		const device = {id, person: this, credentials, isThreatened: false, lostAt: undefined};
+		const device = {id, person: this, credentials, isThreatened: false, lostAt: undefined, outbox: []};
 		this.devices.push(device);
 		return device;
 	}
@@ -40,6 +41,8 @@ export type Device = {
 	isThreatened: boolean;
 	/** The slot in which the device lost access. */
 	lostAt: Slot | undefined;
+	/** The content of the outbox file, which outlives a terminal. */
+	outbox: readonly OutboxEntry[];
 };
 
 export const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;

@@ -1,5 +1,6 @@
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
 import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
+import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {type Device, hasAccessAt} from './people.ts';
@@ -168,7 +169,8 @@ export class ReaderChecker {
 	}
 
 	#isOwed(entry: Entry): boolean {
-		if (typeof entry.audience === 'string') return true;
+		// Subscriptions and searches leave out load tests unless they ask for them.
+		if (typeof entry.audience === 'string') return entry.audience !== loadRoom;
 		return [...this.owedAfter].some(
 			([{lostAt, person}, after]) => lostAt === undefined && entry.position > after && isFor(entry, person),
 		);

@@ -32,4 +32,10 @@ export const peopleSituations = [
 	'a store loaded older messages',
 	'a client was closed with calls pending',
 	'a client was denied with calls pending',
+	'the replica of a client stayed busy',
+	'an outbox offered an unsent message',
+	'an outbox found its message in the chat',
+	'a replaced invitation was refused',
+	'a forbidden request was refused',
+	'a monitor received a status',
 ] as const;

@@ -1,12 +1,15 @@
 import {Client} from '../../../source/chat/client/client.ts';
 import {ClientError} from '../../../source/chat/client/client-error.ts';
+import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
 import type {Session, SubmitResult} from '../../../source/chat/client/session.ts';
+import type {SubscriptionStart} from '../../../source/chat/client/subscription.ts';
 import type {
 	EncodedMessagePage,
 	ReadMarks,
 	ReadRequest,
 	Welcome,
 } from '../../../source/chat/protocol/events.ts';
+import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {ClientHost} from '../client-network/client-host.ts';
 import type {Simulation} from '../simulation.ts';
@@ -28,6 +31,14 @@ export type Seat = {
 /** What a replica has told the client on one connection. */
 type ConnectionFacts = {readonly welcomeSlot: number; isLive: boolean};
 
+/** The ways to start a subscription, each with the number of old messages that it must deliver. */
+const starts: ReadonlyArray<readonly [start: SubscriptionStart, backlog?: number]> = [
+	['now', 0],
+	[{last: 5}, 5],
+	[{after: 0}, Number.POSITIVE_INFINITY],
+	[{recent: 20}],
+];
+
 /** One run of a chat program: a real `Client`, whose every call and received event is checked. */
 export class Terminal {
 	readonly name: string;
@@ -41,30 +52,41 @@ export class Terminal {
 	isClosed = false;
 	/** A room that only this device marks as read, named after the person and the device. */
 	markedRoom: string | undefined;
+	/** The position that the store had received when it last notified its listeners. */
+	notifiedPosition = 0;
 	readonly #simulation: Simulation;
 	readonly #transcript: Transcript;
 	readonly #connections = new Map<unknown, ConnectionFacts>();
-	/** How many old messages the subscription starts with. */
-	readonly #backlog: number;
+	/** How many old messages the subscription starts with; undefined if that depends on the link. */
+	readonly #backlog: number | undefined;
+	/** What the device's previous terminal has left in the outbox. */
+	readonly #inherited: readonly OutboxEntry[];
 	/** The position of the last message that `onMessages` has reported. */
 	#seenPosition = 0;
 	#wasDenied = false;
 
 	constructor(simulation: Simulation, transcript: Transcript, device: Device, number: number) {
 		const {clientNetwork, cluster, random} = simulation;
-		const withAmendments = random.chance(0.5);
+		const [subscribeFrom, backlog] = random.pick(starts);
+		// Recent messages come from a read, which omits amendments.
+		const withAmendments = backlog !== undefined && random.chance(0.5);
 		this.name = `${device.person.nick}/${number}`;
 		this.device = device;
 		this.#simulation = simulation;
 		this.#transcript = transcript;
-		this.#backlog = random.pick([0, 5, Number.POSITIVE_INFINITY]);
+		this.#backlog = backlog;
+		this.#inherited = device.outbox;
 		this.checker = new ReaderChecker(this.name, transcript, {isOpen: cluster.open, withAmendments});
 		this.checker.devices.add(device);
 		this.host = clientNetwork.addHost(`10.${number}.0.1`);
+		if (random.chance(0.2)) this.host.downlink.kilobitsPerSecond = 64;
 		this.host.onSent = (event, data, {replica}) => {
 			const json = JSON.stringify(data);
 			this.#trace(() => `to r${replica}: ${event} ${json}`);
 			for (const [, nonce] of json.matchAll(/"nonce":"(\w+)"/g)) transcript.sentNonces.push(nonce!);
+			// Recent messages are delivered right after this request, and the first of them marks the start.
+			if (event === 'subscribe')
+				queueMicrotask(() => this.checker.startAfter((data as {after: number}).after));
 		};
 		this.host.onReceived = (event, data, connection) =>
 			this.#guard(() => this.#onWire(event, data, connection));
@@ -73,7 +95,14 @@ export class Terminal {
 			environment: this.host.environment,
 			credentials: device.credentials,
 			via: chooseReplica(simulation),
-			subscribeFrom: Number.isFinite(this.#backlog) ? {last: this.#backlog} : {after: 0},
+			subscribeFrom,
+			readTimeoutMs: random.pick([1000, 10_000]),
+			outbox: {
+				entries: device.outbox,
+				write: entries => {
+					device.outbox = entries;
+				},
+			},
 			withAmendments,
 			onMessages: messages => {
 				for (const message of messages) this.#guard(() => this.#onMessage(message));
@@ -88,6 +117,9 @@ export class Terminal {
 				simulation.cover('a gateway learned that one of its people had lost access');
 				for (const seat of this.seats) if (devices.includes(seat.device.id)) this.leave(seat);
 			},
+		});
+		this.client.store.subscribe(() => {
+			this.notifiedPosition = this.client.store.receivedPosition;
 		});
 		void this.call('untilProfile', this.client.untilProfile());
 	}
@@ -185,6 +217,22 @@ export class Terminal {
 		return true;
 	}
 
+	/** Checks that each inherited message is in the chat or still offered, and is called unsent only if it is. */
+	checkOutbox(): void {
+		const {pending} = this.client.store.getSnapshot();
+		const inherited = this.#inherited.flatMap(({text}) => this.#transcript.quotedIn(text));
+		for (const {entry, number, text} of inherited) {
+			const offered = pending.find(each => each.text === text);
+			if (offered?.isUnknown || (!offered && this.client.outbox!.heldCount > 0)) continue;
+			if (offered)
+				demand(!entry, 'delivery', () => `${this.name} calls <${number}> unsent, but it is in the chat`);
+			else demand(entry, 'delivery', () => `${this.name} has lost <${number}> from its outbox`);
+			this.#simulation.cover(
+				offered ? 'an outbox offered an unsent message' : 'an outbox found its message in the chat',
+			);
+		}
+	}
+
 	/** Whether the user has given the chat a reason not to take a message. */
 	#isJustified(
 		seat: Seat,
@@ -212,6 +260,7 @@ export class Terminal {
 		}
 
 		const {original} = intent;
+		if (original.audience === loadRoom) return denial === 'messageUnknown';
 		if (!isFor(original, person)) {
 			simulation.cover('a reference to a private message of others was declined');
 			return true;
@@ -228,7 +277,7 @@ export class Terminal {
 		if (event === 'welcome') {
 			const {appliedSlot, position} = (data as Welcome).serviceState;
 			this.#connections.set(connection, {welcomeSlot: appliedSlot, isLive: false});
-			this.checker.startAfter(Math.max(0, position - this.#backlog));
+			if (this.#backlog !== undefined) this.checker.startAfter(Math.max(0, position - this.#backlog));
 			if (position < this.#seenPosition)
 				this.#simulation.cover('a client moved to a replica that was behind it');
 		}
@@ -260,6 +309,7 @@ export class Terminal {
 
 	#onMessage(message: ChatMessage): void {
 		demand(!this.isClosed, 'delivery', () => `${this.name} got a message after it was closed`);
+		this.checker.startAfter(message.position - 1);
 		const entry = this.checker.onMessage(message);
 		this.#seenPosition = entry.position;
 		if (this.device.person.nick === 'reader') this.#simulation.cover('a read-only guest received a message');
