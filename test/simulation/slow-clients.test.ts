@@ -90,6 +90,19 @@ describe('a client on a slow link', () => {
 		expect(seen.dials).toBe(1);
 	});
 
+	test('delivers no recent messages if it is closed just as they arrive', async () => {
+		const {join, timeUntil} = await startChat(1);
+		const {client, host, seen} = join('bob', 32, {recent: 50});
+		let hasArrived = false;
+		host.onReceived = event => {
+			if (event !== 'read') return;
+			hasArrived = true;
+			queueMicrotask(() => client.close());
+		};
+		await timeUntil(() => hasArrived);
+		expect(seen.positions).toEqual([]);
+	});
+
 	test.each([16, 64])('catches up at %i kbit/s, with every message once and in order', async rate => {
 		const {join, timeUntil} = await startChat(20);
 		const {seen} = join('bob', rate, {after: 0});

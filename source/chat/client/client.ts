@@ -386,6 +386,7 @@ export class Client {
 			},
 			onAnswered: ({messages}, ms) => this.#failover.connection?.pageSize.onPage(messages, ms),
 			onMessages: range => {
+				if (this.#closeError) return;
 				this.#ownMessages?.onMessages(range);
 				this.store.append(range);
 				const {onMessages, withAmendments} = this.#options;

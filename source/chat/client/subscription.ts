@@ -104,7 +104,7 @@ export class Subscription {
 				if (now() >= deadline) break;
 			}
 		} catch {
-			// Deliver no messages, because the client may have been closed. `LogReads` reports other failures.
+			// Start without old messages. `LogReads` reports the failure.
 			recent = emptyRange(end);
 		}
 
