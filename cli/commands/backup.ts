@@ -49,7 +49,7 @@ export async function backup([directory = '']: readonly string[], flags: Flags):
 	const privateKey = certificate ? await findServerKey(certificate, flags) : secret.privateKey;
 	if (!(certificate ? privateKey : isAnswering || (await mayBeStopped(context))))
 		throw new UserError(
-			`${flags.config} does not belong to the cluster in ${data}: pass the cluster.json of its replicas with --config`,
+			`${flags.config} does not match the cluster in ${data}: pass the cluster.json of its replicas with --config`,
 			2,
 		);
 

@@ -80,7 +80,7 @@ describe('a special file in the data directory', () => {
 			const problem = plant(name, kind);
 			expect(await run('verify')).toMatchObject({code: 1, stdout: expect.stringContaining(problem)});
 			const refusal = {code: 2, stderr: expect.stringContaining(problem)};
-			expect(await run('backup', 'copy')).toMatchObject(refusal);
+			expect(await run('backup', 'copy', '--config', 'cluster.json')).toMatchObject(refusal);
 			expect(await run('restore', 'data', '--data', 'copy')).toMatchObject(refusal);
 		},
 	);
