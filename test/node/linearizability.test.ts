@@ -256,7 +256,7 @@ test('an upgrade under load, with a kill and a rollback on the way, is lineariza
 	await second.kill();
 	second.version = 1;
 	await second.start();
-	expect(await until(() => second.stopped)).toMatch(/has version 2, but this code implements only version 1/);
+	expect(await until(() => second.stopped)).toBe('INCOMPATIBLE_CODE');
 	second.stopped = undefined;
 	await deploy(second, 2);
 	await load.check(nodes);
