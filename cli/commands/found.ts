@@ -23,7 +23,10 @@ export async function foundRunningCluster(flags: Flags): Promise<number> {
 	};
 	const unreachable = await pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	if (unreachable !== undefined)
-		throw new UserError(`${unreachable}; nothing was founded: start all replicas, and try again`, 3);
+		throw new UserError(
+			`${unreachable}; nothing was founded: start all replicas with this secret, and try again`,
+			3,
+		);
 	const obstacle = await withMonitor(context, monitor =>
 		pollUntilClear(flags, () =>
 			monitor.leader?.voters.length === ids.length ? undefined : 'not all replicas vote yet',
