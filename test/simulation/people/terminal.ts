@@ -59,7 +59,7 @@ export class Terminal {
 	readonly #connections = new Map<unknown, ConnectionFacts>();
 	/** How many old messages the subscription starts with; undefined if that depends on the link. */
 	readonly #backlog: number | undefined;
-	/** What the device's previous terminal has left in the outbox. */
+	/** The messages that the device's previous terminal has left in the outbox. */
 	readonly #inherited: readonly OutboxEntry[];
 	/** The position of the last message that `onMessages` has reported. */
 	#seenPosition = 0;
