@@ -6,6 +6,7 @@ import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientError} from './client-error.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {Credentials} from './credentials.ts';
+import type {ClientLimits} from './limits.ts';
 import type {LogReadsOptions} from './log-reads.ts';
 import type {OutboxFile} from './outbox.ts';
 import type {SubscriptionStart} from './subscription.ts';
@@ -14,6 +15,7 @@ export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
 	/** The clock, randomness and network. Default: the system's. */
 	readonly environment?: ClientEnvironment;
+	readonly limits?: ClientLimits;
 	/**
 	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.
 	 */

@@ -15,6 +15,7 @@ import {type Room, Rooms} from '../state/rooms.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import type {ServerEvent} from './connection.ts';
 import {Correspondents} from './correspondents.ts';
+import {type ClientLimits, defaultClientLimits} from './limits.ts';
 import {emptyRange, type ReadPart, readAll} from './log-reads.ts';
 import {
 	type ChatPart,
@@ -122,11 +123,6 @@ export type ClientSnapshot = {
 	readonly pending: readonly PendingMessage[];
 };
 
-/**
- * The maximum number of history entries: while the user is at the end of the chat, and while scrolled back.
- */
-const keptMessages = 5000;
-const keptHistoryMessages = 20_000;
 /** The number of messages requested per page of history. */
 const pageMessages = 500;
 /**
@@ -134,9 +130,6 @@ const pageMessages = 500;
  */
 const minNewMessages = 50;
 const maxPages = 100;
-/** How far the history may exceed its limit before it is trimmed, so that trimming is amortized. */
-const trimSlackMessages = 1000;
-const keptCompleted = 200;
 const keptReplicas = 4;
 
 type OutboxLink = {readonly remove: (key: number) => void};
@@ -181,15 +174,18 @@ export class ClientStore extends Store<ClientSnapshot> {
 	/** Reads messages from the log without adding them to the store. */
 	readonly read: ReadPart;
 	readonly #outbox: OutboxLink | undefined;
+	readonly #limits: ClientLimits;
 
 	constructor(
 		read: ReadPart = ({after}) => Promise.resolve(emptyRange(after)),
 		clock?: Clock,
 		outbox?: OutboxLink,
+		limits = defaultClientLimits,
 	) {
 		super(clock);
 		this.read = read;
 		this.#outbox = outbox;
+		this.#limits = limits;
 	}
 
 	/**
@@ -396,7 +392,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 
 		this.#entries = null;
 		this.#lastPosition = Math.max(this.#lastPosition, range.end);
-		this.#trim(trimSlackMessages);
+		this.#trim(this.#limits.trimSlackMessages);
 		// Skip throttling for the first page, because the user is waiting for it.
 		if (isFirst) this.notifyNow();
 		else this.notifySoon();
@@ -472,7 +468,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		// resend. Those in an outbox must stay until they are forgotten.
 		const isLimited = change.state === 'decided' || this.#outbox === undefined;
 		const same = [...this.#pending.values()].filter(({state}) => state === change.state);
-		if (isLimited && same.length > keptCompleted) this.#pending.delete(same[0]!.key);
+		if (isLimited && same.length > this.#limits.keptCompleted) this.#pending.delete(same[0]!.key);
 		this.notifyNow();
 	}
 
@@ -504,8 +500,9 @@ export class ClientStore extends Store<ClientSnapshot> {
 	}
 
 	#trim(slack: number): void {
+		const {keptAtEnd, keptHistoryMessages, keptMessages} = this.#limits;
 		const limit = this.#readPosition === null ? keptMessages : keptHistoryMessages;
 		if (this.#history.entries.length > limit + slack)
-			this.#history.trim(limit, this.#readPosition ?? undefined);
+			this.#history.trim(limit, keptAtEnd, this.#readPosition ?? undefined);
 	}
 }

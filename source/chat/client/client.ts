@@ -12,6 +12,7 @@ import type {ClientOptions} from './client-options.ts';
 import {ClientStore} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {Failover} from './failover.ts';
+import {defaultClientLimits} from './limits.ts';
 import {LogReads, readMatching} from './log-reads.ts';
 import {Outbox} from './outbox.ts';
 import {OwnMessages} from './own-messages.ts';
@@ -58,6 +59,7 @@ export class Client {
 
 	constructor(options: ClientOptions) {
 		const {environment = systemClientEnvironment, requestTimeoutMs = 1500} = options;
+		const limits = options.limits ?? defaultClientLimits;
 		const credentials = options.credentials ?? {
 			identity: createIdentity(newWord(environment.randomBytes(32))),
 		};
@@ -69,18 +71,20 @@ export class Client {
 			request => this.#unlessClosed(() => this.#reads.read(request)),
 			environment.clock,
 			options.outbox && {remove: key => this.outbox?.remove(key)},
+			limits,
 		);
 		this.outbox =
 			options.outbox &&
 			new Outbox(options.outbox, {
 				store: this.store,
+				limits,
 				newNonce: () => randomId(environment),
 				time: () => environment.clock.time(),
 				reopen: (nick, secret) => this.#reopen(nick, secret),
 			});
 		this.#profiles = new Profiles(credentials, profile => this.#onOwnProfile(profile));
 		this.#ownMessages = options.subscribeFrom
-			? new OwnMessages(reason => options.onMismatch?.(reason))
+			? new OwnMessages(reason => options.onMismatch?.(reason), limits)
 			: null;
 		this.#subscription = options.subscribeFrom
 			? this.#createSubscription(options.subscribeFrom, environment.clock)

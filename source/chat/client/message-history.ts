@@ -82,8 +82,6 @@ const keptOriginals = 1000;
  * lagging replica.
  */
 const keptAmendments = 1000;
-/** How many of the newest entries always survive trimming. */
-const keptAtEnd = 500;
 
 /**
  * The in-memory chat history. Its entries cover every position from 1 to the last, with omissions for the
@@ -219,7 +217,7 @@ export class MessageHistory {
 	 * Trims the history to `count` entries. Drops the oldest entries, unless position `near` is in the older
 	 * half; in that case, drops newer entries but keeps the last `keptAtEnd`.
 	 */
-	trim(count: number, near = this.lastPosition): void {
+	trim(count: number, keptAtEnd: number, near = this.lastPosition): void {
 		const surplus = this.#entries.length - count;
 		if (surplus <= 0) return;
 		const isNearEnd = indexOfPosition(this.#entries, near) > this.#entries.length / 2;

@@ -4,6 +4,7 @@ import {isAmendment} from '../state/amendments.ts';
 import type {ChatMessage, Destination} from '../state/types.ts';
 import {ClientError} from './client-error.ts';
 import type {ClientStore} from './client-store.ts';
+import type {ClientLimits} from './limits.ts';
 import {readParts} from './log-reads.ts';
 
 /** A request without a result. If it was applied, its position is higher than `after`. */
@@ -46,6 +47,7 @@ export function mergeOutboxes(own: OutboxFile, abandoned: readonly OutboxFile[])
 
 type OutboxClient = {
 	readonly store: ClientStore;
+	readonly limits: ClientLimits;
 	readonly newNonce: () => string;
 	readonly time: () => number;
 	/** Reopens a session, which fences its late requests. Resolves with undefined if that is denied. */
@@ -56,9 +58,6 @@ const notSent: Failure = {state: 'failed', reason: 'not sent before the window c
 const declined: Failure = {state: 'failed', reason: 'rejected by the chat as the window closed'};
 const maybeSent: Failure = {state: 'unknown', reason: 'may have been sent'};
 const checking: Failure = {state: 'unknown', reason: 'may have been sent, still checking'};
-
-/** The most messages that are read to find one whose result was lost. */
-const maxSearchedMessages = 5000;
 
 /**
  * Keeps a client's pending messages in a file, and offers those that an earlier client left there as failed
@@ -171,7 +170,7 @@ export class Outbox {
 	}
 
 	async #outcomeOf(entry: OutboxEntry, {secret, sequence, after}: Attempt): Promise<Failure | 'applied'> {
-		const {reopen, store} = this.#client;
+		const {limits, reopen, store} = this.#client;
 		const reopened = await reopen(entry.nick, secret);
 		if (reopened === undefined) return maybeSent;
 		// An evicted session restarts at 0, and a restored one at whatever the backup held.
@@ -181,7 +180,7 @@ export class Outbox {
 		// Only the log tells applied from declined, or a new session from an evicted one. Reads omit amendments.
 		if (isAmendment(entry)) return maybeSent;
 		const {end, slot} = await store.read({slot: reopened.slot, after: 0, by: 1, limit: 1});
-		const last = Math.min(end, after + maxSearchedMessages);
+		const last = Math.min(end, after + limits.searchedMessages);
 		const client = sessionIdOf(secret);
 		const isSame = (message: ChatMessage) => message.client === client && message.sequence === sequence;
 		for await (const {messages} of readParts(store.read, {after, before: last + 1, by: 1, limit: 100}))

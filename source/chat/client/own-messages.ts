@@ -2,9 +2,7 @@ import {programName} from '../../common/program-name.ts';
 import type {MessageRange} from '../protocol/events.ts';
 import {isLoad} from '../state/rooms.ts';
 import type {ChatMessage, ClientMessage} from '../state/types.ts';
-
-/** How many received messages are kept for comparison with results that arrive after them. */
-const keptMessages = 1000;
+import type {ClientLimits} from './limits.ts';
 
 /**
  * Checks this client's acknowledged messages against the log at the same positions, so that an impostor
@@ -21,9 +19,11 @@ export class OwnMessages {
 	/** Messages up to this position are not retained. Null before the first range. */
 	#droppedPosition: number | null = null;
 	readonly #onMismatch: (reason: string) => void;
+	readonly #limits: ClientLimits;
 
-	constructor(onMismatch: (reason: string) => void) {
+	constructor(onMismatch: (reason: string) => void, limits: ClientLimits) {
 		this.#onMismatch = onMismatch;
+		this.#limits = limits;
 	}
 
 	/** Records that a replica acknowledged `request` at `position`. */
@@ -46,7 +46,7 @@ export class OwnMessages {
 		}
 
 		for (const position of this.#messages.keys()) {
-			if (this.#messages.size <= keptMessages) return;
+			if (this.#messages.size <= this.#limits.comparedMessages) return;
 			this.#messages.delete(position);
 			this.#droppedPosition = position;
 		}

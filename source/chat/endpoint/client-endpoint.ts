@@ -221,42 +221,39 @@ export class ClientEndpoint {
 	constructor(options: EndpointOptions) {
 		this.#options = options;
 		this.#handlers = options.handlers;
-		this.#limits = {...defaultEndpointLimits, ...options.limits};
+		const limits = {...defaultEndpointLimits, ...options.limits};
+		this.#limits = limits;
 		const {host, network} = options;
 		const scheduler = new WorkScheduler(host.clock, () => network.dispatched());
 		this.#admission = new Admission({...options, ...this.#handlers, newSalt: () => randomId(host)});
 		const gate = new MessageGate(network, this.#handlers.onPrivacyViolation);
-		this.#subscriptions = new SubscriberGroups({
-			gate,
-			...this.#handlers,
-			scheduler,
-			limits: this.#limits,
-		});
+		this.#subscriptions = new SubscriberGroups({gate, ...this.#handlers, scheduler, limits});
 		this.#logReader = new LogReader({
 			gate,
 			...this.#handlers,
 			scheduler,
-			limits: this.#limits,
+			limits,
 			ownerOf: nick => this.#handlers.chat().members.ownerOf(nameKeyOf(nick)),
 		});
 		this.#presence = new PresenceExchange({
 			...options.handlers,
 			network,
 			scheduler,
-			limits: this.#limits,
+			limits,
 			clock: host.clock,
 			subscribers: () => this.#subscriptions.connections,
 		});
 		this.#profiles = new ProfilePublisher({
 			network,
+			limits,
 			isOpen: options.isOpen,
 			chat: this.#handlers.chat,
 			appliedSlot: () => this.#handlers.serviceState().appliedSlot,
 		});
-		this.readMarks = new ReadMarkExchange(options.handlers);
-		this.publisher = new Publisher({...this.#handlers, network, connections: this.#connections});
-		this.#sessionRouter = new SessionRouter(this.#limits, this.#admission);
-		network.listen(socket => this.#accept(socket), scheduler, this.#limits);
+		this.readMarks = new ReadMarkExchange({...options.handlers, limits});
+		this.publisher = new Publisher({...this.#handlers, network, limits, connections: this.#connections});
+		this.#sessionRouter = new SessionRouter(limits, this.#admission);
+		network.listen(socket => this.#accept(socket), scheduler, limits);
 		this.#scheduleSweep();
 	}
 

@@ -1,4 +1,4 @@
-import {maxSessionsPerConnection} from '../protocol/limits.ts';
+import {maxReaders, maxSessionsPerConnection} from '../protocol/limits.ts';
 import type {NetworkLimits} from './client-network.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
@@ -15,6 +15,12 @@ export type EndpointLimits = NetworkLimits &
 		readonly searchedBytes: number;
 		/** Interval between checks for slow and silent connections. */
 		readonly sweepIntervalMs: number;
+		/** Capacity of a write budget, in seconds of refill. It allows bursts such as a pasted file. */
+		readonly writeBurstSeconds: number;
+		/** Bandwidth for each broadcast list that strangers can inflate. Updates are delayed to stay within it. */
+		readonly listCharactersPerMs: number;
+		/** Maximum number of devices whose read marks are kept. Peers accept no more than the default. */
+		readonly readers: number;
 	};
 
 export const defaultEndpointLimits: EndpointLimits = {
@@ -25,6 +31,9 @@ export const defaultEndpointLimits: EndpointLimits = {
 	requestsPerConnection: 8192,
 	searchedBytes: 16_777_216,
 	sweepIntervalMs: 1000,
+	writeBurstSeconds: 1024,
+	listCharactersPerMs: 10_000,
+	readers: maxReaders,
 	softPackets: 256,
 	softBytes: 1_048_576,
 	hardPackets: 1000,
@@ -33,12 +42,7 @@ export const defaultEndpointLimits: EndpointLimits = {
 	pageMessages: 200,
 	pageBytes: 262_144,
 	minBurstBytes: 16_384,
+	bufferedMessages: 4096,
 	// Broadcasting to this many connections takes about 2 ms.
 	connectionsPerTurn: 64,
 };
-
-/**
- * Bandwidth budget for broadcasting the room list or the presence list, both of which strangers can inflate.
- * Updates are delayed to stay within it.
- */
-export const maxListCharactersPerMs = 10_000;

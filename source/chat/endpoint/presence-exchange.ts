@@ -5,7 +5,7 @@ import type {Members} from '../state/members.ts';
 import {mayMultiplex} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
-import {type EndpointLimits, maxListCharactersPerMs} from './limits.ts';
+import type {EndpointLimits} from './limits.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
@@ -16,7 +16,7 @@ type PresenceExchangeOptions = {
 	readonly network: Pick<ClientNetwork, 'publish'>;
 	readonly clock: Pick<Clock, 'now'>;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
-	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn'>;
+	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn' | 'listCharactersPerMs'>;
 	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
 };
@@ -77,8 +77,8 @@ export class PresenceExchange {
 		);
 		if (receivers.length === 0) return;
 		for (const connection of receivers) this.#received.set(connection, this.#all);
-		this.#pausedUntil = now + (allText.length * receivers.length) / maxListCharactersPerMs;
 		const {limits, network, scheduler} = this.#options;
+		this.#pausedUntil = now + (allText.length * receivers.length) / limits.listCharactersPerMs;
 		const list = this.#all;
 		const ids = receivers.map(({socket}) => socket.id);
 		while (ids.length > 0) {

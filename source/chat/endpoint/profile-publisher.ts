@@ -4,9 +4,10 @@ import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
-import {maxListCharactersPerMs} from './limits.ts';
+import type {EndpointLimits} from './limits.ts';
 
 type ProfilePublisherOptions = {
+	readonly limits: Pick<EndpointLimits, 'listCharactersPerMs'>;
 	readonly network: Pick<ClientNetwork, 'publish'>;
 	readonly isOpen: boolean;
 	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
@@ -69,7 +70,7 @@ export class ProfilePublisher {
 	 * number of clients. `now` is in milliseconds on a monotonic clock.
 	 */
 	publishRoster(clients: number, now: number): boolean {
-		const {appliedSlot, chat, network} = this.#options;
+		const {appliedSlot, chat, limits, network} = this.#options;
 		const {members} = chat();
 		// Compare versions rather than contents: a client may have been greeted between a change and its reversal.
 		const current = {members, version: members.rosterVersion};
@@ -77,7 +78,7 @@ export class ProfilePublisher {
 		if (now < this.#pausedUntil) return false;
 		const roster = rosterOf(members);
 		network.publish(['clients'], 'roster', {...roster, slot: appliedSlot()});
-		this.#pausedUntil = now + (JSON.stringify(roster).length * clients) / maxListCharactersPerMs;
+		this.#pausedUntil = now + (JSON.stringify(roster).length * clients) / limits.listCharactersPerMs;
 		this.#rosterVersion = current;
 		return true;
 	}

@@ -5,13 +5,14 @@ import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Rooms} from '../state/rooms.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
-import {maxListCharactersPerMs} from './limits.ts';
+import type {EndpointLimits} from './limits.ts';
 
 /** How many recent redactions to send on connect, since the client may still have the originals cached. */
 const latestRedactions = 100;
 const maxRecentEvents = 100;
 
 type PublisherOptions = {
+	readonly limits: Pick<EndpointLimits, 'listCharactersPerMs'>;
 	readonly network: Pick<ClientNetwork, 'publish' | 'isOccupied'>;
 	readonly connections: ReadonlySet<ClientConnection>;
 	/** Returns the replicated state. Do not keep its parts: applying a slot may replace them. */
@@ -121,7 +122,8 @@ export class Publisher {
 		if (isSent || now < this.#pausedUntil) return;
 		const list = rooms.state();
 		this.#options.network.publish(['clients'], 'rooms', list);
-		this.#pausedUntil = now + (JSON.stringify(list).length * clients) / maxListCharactersPerMs;
+		this.#pausedUntil =
+			now + (JSON.stringify(list).length * clients) / this.#options.limits.listCharactersPerMs;
 		this.#sentRooms = rooms;
 		this.#sentVersion = rooms.version;
 	}

@@ -1,9 +1,10 @@
 import {isDeepStrictEqual} from 'node:util';
 import type {DeviceReadMarks, ReadMarks} from '../protocol/events.ts';
-import {maxReaders, maxReadMarks} from '../protocol/limits.ts';
+import {maxReadMarks} from '../protocol/limits.ts';
 import type {Members} from '../state/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
+import type {EndpointLimits} from './limits.ts';
 
 const publishIntervalMs = 3000;
 /** How far one update may raise a room's count of joins and leaves, so that nobody can exhaust the count. */
@@ -12,6 +13,7 @@ const maxNewChanges = 1000;
 type Reader = Pick<Visitor, 'device' | 'person'>;
 
 type ReadMarkExchangeOptions = {
+	readonly limits: Pick<EndpointLimits, 'readers'>;
 	/** Sends the changed read marks to the other replicas. */
 	readonly sendToPeers: (event: 'readMarks', marks: DeviceReadMarks) => void;
 	/** Persists all read marks. Never called again before the previous promise has resolved. */
@@ -69,7 +71,7 @@ export class ReadMarkExchange {
 			if (isDeepStrictEqual(merged, before)) continue;
 			this.#marks.set(device, merged);
 			this.#changed.add(device);
-			if (this.#marks.size > maxReaders) this.#evictReaders();
+			if (this.#marks.size > this.#options.limits.readers) this.#evictReaders();
 		}
 	}
 
@@ -122,7 +124,8 @@ export class ReadMarkExchange {
 			(one, other) =>
 				one.regular - other.regular || one.position - other.position || (one.device < other.device ? -1 : 1),
 		);
-		for (const {device} of devices.slice(0, maxReaders / 10)) this.#marks.delete(device);
+		const count = Math.ceil(this.#options.limits.readers / 10);
+		for (const {device} of devices.slice(0, count)) this.#marks.delete(device);
 	}
 }
 

@@ -8,10 +8,12 @@ import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {FairQueue} from './fair-queue.ts';
 import {isNetwork, isNewcomerShare, type Standings, shareOf} from './fair-share.ts';
+import type {EndpointLimits} from './limits.ts';
 import {WriteRateLimiter} from './write-rate-limiter.ts';
 
 export type RequestIntakeOptions = {
 	readonly cluster: Pick<ClusterConfig, 'batchBytes' | 'queueRequests' | 'writeBytesPerSecond'>;
+	readonly limits: Pick<EndpointLimits, 'writeBurstSeconds'>;
 	/** See `ChatReplica.submit`. */
 	submit(
 		requests: readonly Request[],
@@ -85,10 +87,10 @@ const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
  */
 const lookupBytes = 2048;
 /**
- * The cost of a removal to a member's device, in seconds of its budget for removals. A burst of 32 takes
+ * The number of removals that exhaust the separate budget that a member's device has for them. They take
  * less room in the log than was charged for linking that device.
  */
-const removalSeconds = 32;
+const removalsPerBurst = 32;
 /** The fair-queue share for everyone who holds the cluster secret. Its write budget is unlimited. */
 const trustedShare = 'trusted';
 
@@ -141,7 +143,8 @@ export class RequestIntake {
 
 	constructor(options: RequestIntakeOptions) {
 		this.#options = options;
-		this.#writeRate = new WriteRateLimiter(options.cluster.writeBytesPerSecond, options.now);
+		const {cluster, limits, now} = options;
+		this.#writeRate = new WriteRateLimiter(cluster.writeBytesPerSecond, limits.writeBurstSeconds, now);
 	}
 
 	/** Whether any requests are queued. They may be waiting only for time to pass, so ticks must continue. */
@@ -297,7 +300,7 @@ export class RequestIntake {
 			}
 
 			const cost = isRemovalByMember(request, payer)
-				? removalSeconds * writeBytesPerSecond
+				? (this.#options.limits.writeBurstSeconds / removalsPerBurst) * writeBytesPerSecond
 				: loggedBytes(request) + lookupBytesOf(request);
 			this.#writeRate.add(payer, cost);
 			if (this.#mayWrite(payer)) continue;

@@ -3,11 +3,6 @@ import type {ClientConnection} from './client-connection.ts';
 import {Subscriptions, type SubscriptionsOptions} from './subscriptions.ts';
 
 /**
- * Maximum number of messages buffered for waiting groups. A group that falls further behind reads from disk.
- */
-const maxKeptMessages = 4096;
-
-/**
  * Partitions a replica's subscribers into groups, so a large broadcast does not block the event loop. The
  * first group gets new messages immediately. The others each wait for a scheduler turn and then get all
  * messages published in the meantime, so batches grow with the number of subscribers.
@@ -54,7 +49,8 @@ export class SubscriberGroups {
 		if (this.#waiting.size === 0) return;
 		// The buffer holds consecutive messages. A waiting group reads those that it no longer holds from disk.
 		const isNext = this.#messages.at(-1)?.position === messages[0]!.position - 1;
-		this.#messages = isNext ? [...this.#messages, ...messages].slice(-maxKeptMessages) : messages;
+		const {bufferedMessages} = this.#options.limits;
+		this.#messages = isNext ? [...this.#messages, ...messages].slice(-bufferedMessages) : messages;
 	}
 
 	/** See `Subscriptions.sweep`. */

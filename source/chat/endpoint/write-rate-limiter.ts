@@ -1,22 +1,21 @@
-/** Bucket capacity, in seconds of refill. It allows bursts such as a pasted file or a lively conversation. */
-const burstSeconds = 1024;
-
 /** Limits the bytes written per share with a token bucket, since the log keeps everything forever. */
 export class WriteRateLimiter {
 	readonly #bytesPerSecond: number;
+	readonly #burstSeconds: number;
 	readonly #now: () => number;
 	/** The time in milliseconds at which each bucket will be full again, least recently used first. */
 	readonly #fullAt = new Map<string, number>();
 
 	/** A `bytesPerSecond` of 0 disables the limit. `now` returns milliseconds on a monotonic clock. */
-	constructor(bytesPerSecond: number, now: () => number) {
+	constructor(bytesPerSecond: number, burstSeconds: number, now: () => number) {
 		this.#bytesPerSecond = bytesPerSecond;
+		this.#burstSeconds = burstSeconds;
 		this.#now = now;
 	}
 
 	/** Whether the named bucket is not overdrawn. */
 	mayWrite(name: string): boolean {
-		return (this.#fullAt.get(name) ?? 0) <= this.#now() + burstSeconds * 1000;
+		return (this.#fullAt.get(name) ?? 0) <= this.#now() + this.#burstSeconds * 1000;
 	}
 
 	/** Charges `bytes` to the named bucket, which may overdraw it. */

@@ -4,6 +4,7 @@ import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 import {ClientEndpoint, type EndpointOptions} from '../endpoint/client-endpoint.ts';
+import {defaultEndpointLimits} from '../endpoint/limits.ts';
 import {RequestIntake} from '../endpoint/request-intake.ts';
 import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
@@ -131,6 +132,7 @@ export class ChatClients {
 		const {replica, state} = chat;
 		return new RequestIntake({
 			cluster: this.#options.cluster,
+			limits: {...defaultEndpointLimits, ...this.#parts.limits},
 			submit: (requests, refusal) => chat.submit(requests, refusal),
 			queue: replica.core.requests,
 			lookups: chat.lookups,

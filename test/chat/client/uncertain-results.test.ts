@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {defaultClientLimits} from '../../../source/chat/client/limits.ts';
 import {OwnMessages} from '../../../source/chat/client/own-messages.ts';
 import {Session} from '../../../source/chat/client/session.ts';
 
@@ -27,7 +28,7 @@ describe('OwnMessages', () => {
 		['@bob', 0],
 	])('counts a withheld message to %s as %d mismatches', (room, count) => {
 		const mismatches: string[] = [];
-		const own = new OwnMessages(reason => mismatches.push(reason));
+		const own = new OwnMessages(reason => mismatches.push(reason), defaultClientLimits);
 		own.onAcknowledged(
 			{type: 'message', client: 'a', session: 1, sequence: 1, nick: 'ada', text: 'hi', target: {room}},
 			1,

@@ -1,6 +1,7 @@
 import {expect, jest, test} from '@jest/globals';
 import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ProfilePublisher} from '../../../source/chat/endpoint/profile-publisher.ts';
 import type {RenamedPeople} from '../../../source/chat/protocol/events.ts';
 import {Members} from '../../../source/chat/state/members.ts';
@@ -13,6 +14,7 @@ function startPublisher() {
 	const members = new Members();
 	const lists: Array<ReadonlyArray<string | null>> = [];
 	const publisher = new ProfilePublisher({
+		limits: defaultEndpointLimits,
 		network: {
 			publish: (_rooms, _event, roster) => lists.push((roster as RenamedPeople).people.map(({nick}) => nick)),
 		},
@@ -56,6 +58,7 @@ test('a list of renamed people that is held back is not rebuilt for every messag
 test('a profile is sent again after a rename that was undone', () => {
 	let members = new Members();
 	const publisher = new ProfilePublisher({
+		limits: defaultEndpointLimits,
 		network: {publish() {}},
 		isOpen: true,
 		chat: () => ({members}),

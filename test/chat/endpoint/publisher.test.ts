@@ -1,4 +1,5 @@
 import {expect, test} from '@jest/globals';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {Publisher} from '../../../source/chat/endpoint/publisher.ts';
 import {type Room, Rooms} from '../../../source/chat/state/rooms.ts';
 import {statusOf} from '../client/fake-replica.ts';
@@ -10,6 +11,7 @@ test('throttles a long room list for many clients, but eventually sends the late
 	});
 	const rooms = new Rooms(list);
 	const publisher = new Publisher({
+		limits: defaultEndpointLimits,
 		network: {publish: (_rooms, _event, list) => sent.push(list as readonly Room[]), isOccupied: () => true},
 		connections: new Set(),
 		chat: () => ({rooms, redacted: new Map()}),

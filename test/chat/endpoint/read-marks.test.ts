@@ -1,6 +1,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
 import type {DeviceReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
@@ -14,6 +15,7 @@ const createExchange = (
 ) => {
 	const sent: DeviceReadMarks[] = [];
 	const exchange = new ReadMarkExchange({
+		limits: defaultEndpointLimits,
 		chat: () => chat,
 		lastPosition: () => 100,
 		sendToPeers: (_event, marks) => sent.push(marks),

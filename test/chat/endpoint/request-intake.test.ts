@@ -1,6 +1,7 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {RequestIntake, type RequestIntakeOptions} from '../../../source/chat/endpoint/request-intake.ts';
 import type {Rejection} from '../../../source/chat/protocol/events.ts';
 import type {SubmittedRequest, Target} from '../../../source/chat/state/types.ts';
@@ -54,6 +55,7 @@ beforeEach(() => {
 		},
 		submit,
 		queue: requests,
+		limits: defaultEndpointLimits,
 		lookups: {size: 0},
 		appliedSlot: () => 1,
 		members: () => ({

@@ -2,6 +2,7 @@ import {setImmediate as nextTurn} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {MessageGate} from '../../../source/chat/endpoint/message-gate.ts';
 import {SubscriberGroups} from '../../../source/chat/endpoint/subscriber-groups.ts';
 import {Subscriptions} from '../../../source/chat/endpoint/subscriptions.ts';
@@ -145,7 +146,7 @@ class LogSimulation {
 			onError: error => {
 				throw error;
 			},
-			limits: {pageMessages: 3, pageBytes: 500, minBurstBytes: 16_384, connectionsPerTurn: 2},
+			limits: {...defaultEndpointLimits, pageMessages: 3, pageBytes: 500, connectionsPerTurn: 2},
 		});
 	}
 
@@ -362,7 +363,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 		lastPosition: () => 9,
 		readMessages: () => Promise.resolve(rangeOf([messageAt(1), messageAt(2), messageAt(4)])),
 		onError: () => {},
-		limits: {pageMessages: 10, pageBytes: 1000, minBurstBytes: 16_384, connectionsPerTurn: 1},
+		limits: {...defaultEndpointLimits, pageMessages: 10, pageBytes: 1000, connectionsPerTurn: 1},
 	});
 	const socket = {emit: (_: string, rows: EncodedMessagePage) => received.push(decodeMessagePage(rows)!)};
 	const connection = {isSlow: false, sharePath: [], nonce: '', socket, mayRead: () => true};

@@ -1,4 +1,5 @@
 import {expect, test} from '@jest/globals';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {WriteRateLimiter} from '../../../source/chat/endpoint/write-rate-limiter.ts';
 
 const mebibyte = 1_048_576;
@@ -6,7 +7,7 @@ const mebibyte = 1_048_576;
 test('WriteRateLimiter allows a burst, then a fixed number of bytes per second', () => {
 	let now = 5000;
 	// This rate allows a burst of 1 MiB.
-	const rate = new WriteRateLimiter(1024, () => now);
+	const rate = new WriteRateLimiter(1024, defaultEndpointLimits.writeBurstSeconds, () => now);
 	const write = (bytes: number) => {
 		const mayWrite = rate.mayWrite('ada');
 		if (mayWrite) rate.add('ada', bytes);
@@ -24,7 +25,7 @@ test('WriteRateLimiter allows a burst, then a fixed number of bytes per second',
 });
 
 test('WriteRateLimiter is disabled by a rate of 0', () => {
-	const rate = new WriteRateLimiter(0, () => 0);
+	const rate = new WriteRateLimiter(0, 1, () => 0);
 	rate.add('ada', 1e15);
 	expect(rate.mayWrite('ada')).toBe(true);
 });
