@@ -45,6 +45,7 @@ export type SimulationOptions = Partial<Settings> & {
 	readonly founders?: number;
 	/** Whether anyone may read and write without an invitation. Default: true. */
 	readonly open?: boolean;
+	readonly writeBytesPerSecond?: number;
 	readonly endpointLimits?: Partial<EndpointLimits>;
 	/** See `InvariantChecker.checksClients`. Default: true. */
 	readonly checksClients?: boolean;
@@ -94,6 +95,7 @@ export class Simulation extends World {
 			sessions = 100,
 			founders = replicas,
 			open = true,
+			writeBytesPerSecond = defaults.writeBytesPerSecond,
 			endpointLimits = {},
 			checksClients = true,
 			...settings
@@ -110,6 +112,7 @@ export class Simulation extends World {
 			f: (replicas - 1) / 2,
 			replicas: this.ids.map(id => ({id, host: hostOf(id), port: 1, bind: hostOf(id)})),
 			open,
+			writeBytesPerSecond,
 		};
 		const voters = this.ids.slice(0, founders).map(id => ({id, storageId: storageIdOf(id, 0)}));
 		const next = {epoch: 0, voters};

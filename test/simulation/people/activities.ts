@@ -1,12 +1,13 @@
+import {isUnloaded} from '../../../source/chat/client/message-history.ts';
 import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
 import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
-import {intrude, monitor} from './strangers.ts';
+import {intrude, knock, monitor} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
-import {demand, type Entry, isFor, isShown} from './transcript.ts';
+import {demand, type Entry, isFor, isShown, isTopic} from './transcript.ts';
 
 const rooms = ['#main', '#ops', '#ops2'];
 const words = ['red', 'fox', 'naïve', '"quoted"', '[x]'];
@@ -29,6 +30,7 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 	],
 	'watch load tests': [1, (_community, {terminal}) => terminal.client.subscribeToLoads()],
 	'paste a document': [1, pasteDocument],
+	'set a topic': [3, setTopic],
 	reply: [6, refer('reply')],
 	edit: [10, refer('edit')],
 	delete: [3, refer('delete')],
@@ -42,6 +44,7 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 	],
 	'read a slot': [3, readSlot],
 	scroll: [8, scroll],
+	'scroll to the end': [2, (_community, {terminal}) => terminal.client.store.releaseHistory()],
 	'mark as read': [3, (_community, {terminal}) => terminal.markRead()],
 	rename: [3, rename],
 	restart: [3, (community, seat) => community.restart(seat)],
@@ -52,6 +55,7 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 		({simulation, terminals}, _seat, random) =>
 			intrude(simulation, 'gateway', random.pick(terminals).device.credentials.invitation),
 	],
+	knock: [1, ({simulation}) => knock(simulation)],
 	monitor: [1, ({simulation, transcript}) => monitor(simulation, transcript)],
 	link: [2, (community, seat) => community.link(seat)],
 	'remove a device': [6, (community, seat) => community.removeDevice(seat)],
@@ -69,6 +73,14 @@ function randomText(random: Random): string {
 
 function post(_community: Community, seat: Seat, random: Random): Promise<unknown> {
 	return seat.terminal.say(seat, {kind: 'public', room: random.pick(rooms)}, randomText(random));
+}
+
+function setTopic(_community: Community, seat: Seat, random: Random): Promise<unknown> {
+	return seat.terminal.say(
+		seat,
+		{kind: 'public', room: random.pick(rooms), isTopic: true},
+		random.pick(words),
+	);
 }
 
 /** Lengthens the log, so that a search has to read several sections of it. */
@@ -134,8 +146,8 @@ async function readSlot({transcript}: Community, {terminal}: Seat, random: Rando
 
 async function scroll({simulation}: Community, {terminal}: Seat, random: Random): Promise<void> {
 	const {store} = terminal.client;
-	const [gap] = store.getSnapshot().entries;
-	if (!gap || !('omitted' in gap)) return;
+	const gap = random.pick(store.getSnapshot().entries.filter(isUnloaded));
+	if (!gap) return;
 	const position = random.between(1, gap.position);
 	const room = random.pick(rooms);
 	const part = {name: room, room, includes: ({target}: ChatMessage) => (target?.room ?? '#main') === room};
@@ -165,7 +177,8 @@ async function rename(
 }
 
 async function redact(community: Community, _seat: Seat, random: Random): Promise<void> {
-	const entry = random.pick(community.transcript.entries.filter(isShown));
+	const {entries} = community.transcript;
+	const entry = random.chance(0.3) ? entries.findLast(isTopic) : random.pick(entries.filter(isShown));
 	if (entry) await community.redact(entry);
 }
 

@@ -2,10 +2,11 @@ import type {Credentials} from '../../../source/chat/client/credentials.ts';
 import type {OpenFailure} from '../../../source/chat/client/session.ts';
 import {createIdentity, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import type {AdminChange, DeviceChange, Invite} from '../../../source/chat/state/types.ts';
+import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {clusterSecret} from '../founding.ts';
 import type {Simulation} from '../simulation.ts';
 import {type Device, Person} from './people.ts';
-import {intrude} from './strangers.ts';
+import {flood, intrude} from './strangers.ts';
 import {evictsSessions, type Seat, Terminal} from './terminal.ts';
 import {demand, type Entry, Transcript} from './transcript.ts';
 
@@ -99,7 +100,7 @@ export class Community {
 		const {person} = device;
 		return this.#change(person, async () => {
 			if (terminal.device !== device || device.isThreatened) return;
-			const word = this.#newWord();
+			const word = this.newWord();
 			if (await this.#ask(terminal, {type: 'link', invitation: invitationHashOf(word)}, person.nick)) return;
 			await this.#addDevice(person, word);
 			this.simulation.cover('a device was linked');
@@ -148,10 +149,15 @@ export class Community {
 			this.simulation.cover('a message was redacted');
 	}
 
+	/** Lets the holder of a read-only invitation flood a replica. */
+	async flood(id: ReplicaId): Promise<void> {
+		flood(this.simulation, id, await this.#invite('flooder', 'read'));
+	}
+
 	/** Makes a request that must be refused, as the person or as the operator. */
 	async askInVain({device, session, terminal}: Seat): Promise<void> {
 		const operator = this.#operator;
-		const invitation = invitationHashOf(this.#newWord());
+		const invitation = invitationHashOf(this.newWord());
 		const invite = {type: 'invite', access: 'write', invitation, validForMs: invitationValidForMs} as const;
 		const requests = {
 			'inviting a taken nick': () => this.#ask(operator, invite, 'gateway'),
@@ -182,7 +188,7 @@ export class Community {
 		const invitation = await this.#invite('gateway', 'gateway');
 		const gateway = this.#open(this.#newDevice(this.#newPerson('gateway'), {invitation}));
 		const session = gateway.client.session('gateway');
-		while (await gateway.call('open', session.open())) await this.#pause();
+		while (await gateway.call('open', session.open())) await this.pause();
 		this.#gateway = gateway;
 	}
 
@@ -202,7 +208,7 @@ export class Community {
 			const isKnown = this.people.includes(device.person);
 			if (isKnown && (device.isThreatened || !terminal.seats.has(seat))) return;
 			terminal.leave(seat);
-			await this.#pause();
+			await this.pause();
 			return this.#enter(terminal, device);
 		}
 
@@ -216,13 +222,13 @@ export class Community {
 	async #addDevice(person: Person, invitation: string): Promise<void> {
 		const device = this.#newDevice(person, {invitation});
 		const terminal = this.#open(device);
-		while (await this.#ask(terminal, {type: 'addDevice', name: 'phone'}, person.nick)) await this.#pause();
+		while (await this.#ask(terminal, {type: 'addDevice', name: 'phone'}, person.nick)) await this.pause();
 		terminal.close();
 		this.#open(device).seat(device);
 	}
 
 	async #invite(nick: string, access: Invite['access']): Promise<string> {
-		const word = this.#newWord();
+		const word = this.newWord();
 		const invitation = invitationHashOf(word);
 		await this.#administer(
 			{type: 'invite', access, invitation, validForMs: invitationValidForMs, reissues: true},
@@ -259,14 +265,14 @@ export class Community {
 	}
 
 	#newDevice(person: Person, rights: Omit<Credentials, 'identity'>): Device {
-		return person.addDevice({identity: createIdentity(this.#newWord()), ...rights});
+		return person.addDevice({identity: createIdentity(this.newWord()), ...rights});
 	}
 
-	#newWord(): string {
+	newWord(): string {
 		return newWord(Uint8Array.from({length: 32}, () => this.simulation.random.below(256)));
 	}
 
-	#pause(): Promise<void> {
+	pause(): Promise<void> {
 		return new Promise(resolve => this.simulation.eventQueue.schedule(retryUnits, resolve));
 	}
 }

@@ -10,8 +10,9 @@ import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {Simulation, type SimulationOptions} from '../simulation.ts';
 import {activities, randomRead} from './activities.ts';
 import {Community} from './community.ts';
-import type {Terminal} from './terminal.ts';
-import {demand} from './transcript.ts';
+import {excesses} from './excesses.ts';
+import {evictsSessions, type Terminal} from './terminal.ts';
+import {demand, isTopic} from './transcript.ts';
 
 /** Faults that mostly leave a majority at work, so that clients meet replicas which have fallen behind. */
 const faults: FaultProfile = {
@@ -32,6 +33,8 @@ const faults: FaultProfile = {
 };
 
 const activityCount = 200;
+/** The number of activities after which a flood begins. */
+const floodStart = 150;
 /** The time within which every call must settle once the faults have stopped, in time units (a minute). */
 const healingUnits = 12_000;
 /** The time that clients then get to leave a dead replica and to hear of the last changes (five seconds). */
@@ -46,6 +49,10 @@ const randomLimits = (random: Random): Partial<EndpointLimits> => ({
 	softPackets: random.pick([1, 2, 5, 256]),
 	searchedBytes: random.pick([1, 16_777_216]),
 	connectionsPerTurn: random.pick([2, 64]),
+	bufferedMessages: random.pick([1, 4096]),
+	listCharactersPerMs: random.pick([10, 10_000]),
+	readers: random.pick([2, 1000, 1000]),
+	protocolErrors: random.pick([2, 10]),
 });
 
 /** A simulation in which people chat through real clients; see "People" in docs/testing.md. */
@@ -56,20 +63,25 @@ export class PeopleSimulation extends Simulation {
 	/** The time that the last round of calls took, in ticks. */
 	slowestTicks = 0;
 	#appliedSlot: Slot = 0;
+	readonly #hasSmallBudgets: boolean;
 
 	constructor(seed: number, replicas: number, options: SimulationOptions, random: Random) {
+		// Small budgets refill quickly, or else a single deletion would silence its author for most of the run.
+		const hasSmallBudgets = random.chance(0.3);
 		super(
 			seed,
 			replicas,
 			{...faults, checkpointBytes: random.pick([Number.POSITIVE_INFINITY, 10_000])},
 			{
+				...(hasSmallBudgets && {writeBytesPerSecond: 32_768, queueRequests: 8}),
 				...options,
 				sessions: options.sessions ? 8 : 1000,
 				open: random.chance(0.5),
 				checksClients: false,
-				endpointLimits: randomLimits(random),
+				endpointLimits: {...randomLimits(random), ...(hasSmallBudgets && {writeBurstSeconds: 0.25})},
 			},
 		);
+		this.#hasSmallBudgets = hasSmallBudgets;
 		this.community = new Community(this);
 		this.onApplied = (...applied) => this.#onApplied(...applied);
 	}
@@ -83,6 +95,8 @@ export class PeopleSimulation extends Simulation {
 		await this.#chatAmidFaults();
 		await this.#heal();
 		await this.#requireSettled();
+		// A terminal that has opened since the healing may have a slow link, for which `quietUnits` is too short.
+		for (const {host} of community.terminals) host.heal();
 		// Check before anybody speaks again, because a new message would make a stuck subscriber notice its gap.
 		await this.#requireUpToDate();
 		await this.#requireService();
@@ -122,7 +136,15 @@ export class PeopleSimulation extends Simulation {
 			Array.from({length: weight * random.pick([0, 1, 1, 1, 2])}, () => activity),
 		);
 		const pauseUnits = random.pick([15, 30]);
+		// After an eviction, a request may take effect twice or have no known outcome, which would spoil the count.
+		if (!evictsSessions(this) && random.chance(0.6))
+			community.start(
+				random.pick(excesses)(community, community.seats.find(({device}) => device.credentials.secret)!),
+			);
 		for (let count = 0; count < activityCount; count++) {
+			// A large budget would let the flood fill thousands of slots.
+			if (count === floodStart && this.#hasSmallBudgets)
+				community.start(community.flood(random.pick(this.ids)));
 			const seat = random.pick(community.seats.filter(({device}) => !device.lostAt || random.chance(0.3)));
 			community.start(random.pick(choices)(community, seat, random));
 			await this.advance(random.below(pauseUnits), faultInjector);
@@ -212,6 +234,13 @@ export class PeopleSimulation extends Simulation {
 					snapshot.rooms.some(room => room.name === audience),
 					audience,
 				);
+		for (const [room, topics] of Map.groupBy(transcript.entries.filter(isTopic), ({audience}) => audience)) {
+			const {isRedacted, text} = topics.at(-1)!;
+			const shown = snapshot.rooms.find(each => each.name === room)?.topic;
+			expect(shown === (isRedacted ? '' : text), `the topic of ${room}`);
+			this.cover(isRedacted ? 'a topic was redacted' : 'a topic was set');
+		}
+
 		for (const {isRevoked, nick, nicks} of people)
 			if (!isRevoked) expect(snapshot.renames.nickOf(nicks[0]!) === nick, `the nick ${nick}`);
 		for (const {device, session, terminal} of seats) {
@@ -223,11 +252,13 @@ export class PeopleSimulation extends Simulation {
 			expect(!isOwn || session.nick === person.nick, 'its own nick');
 		}
 
+		const readers = new Set(this.community.terminals.flatMap(({markedRoom}) => markedRoom ?? []));
+		const keepsAllMarks = readers.size <= this.endpointLimits.readers!;
 		const online = snapshot.people?.map(({nick}) => nick) ?? [];
 		for (const {device, terminal} of this.community.seats) {
 			if (device.isThreatened || device !== terminal.device) continue;
 			expect(online.includes(device.person.nick), `the presence of ${device.person.nick}`);
-			if (terminal.markedRoom && device.person === own.person && !own.isThreatened)
+			if (keepsAllMarks && terminal.markedRoom && device.person === own.person && !own.isThreatened)
 				expect(
 					snapshot.readMarks.some(([room]) => room === terminal.markedRoom),
 					`the read marks of ${terminal.name}`,

@@ -24,14 +24,20 @@ export class ReaderChecker {
 	readonly #transcript: Transcript;
 	readonly #isOpen: boolean;
 	readonly #withAmendments: boolean;
+	readonly #maxEntries: number;
 	/** The position that the subscription has reached; undefined until it has started. */
 	#position: number | undefined;
 
-	constructor(name: string, transcript: Transcript, options: {isOpen: boolean; withAmendments: boolean}) {
+	constructor(
+		name: string,
+		transcript: Transcript,
+		options: {isOpen: boolean; withAmendments: boolean; maxEntries: number},
+	) {
 		this.#name = name;
 		this.#transcript = transcript;
 		this.#isOpen = options.isOpen;
 		this.#withAmendments = options.withAmendments;
+		this.#maxEntries = options.maxEntries;
 	}
 
 	/** Sets the position after which the subscription starts, unless it has started already. */
@@ -93,8 +99,9 @@ export class ReaderChecker {
 		this.#demand(!missed, `missed #${missed?.position} ${where}`);
 	}
 
-	/** Checks that the store accounts for every position, and reflects the amendments that it has passed. */
+	/** Checks that the store is bounded, accounts for every position, and reflects the amendments that it has passed. */
 	checkStore({entries, originals}: ClientSnapshot): void {
+		this.#demand(entries.length <= this.#maxEntries, `stores ${entries.length} entries`);
 		const received = entries.at(-1)?.position ?? 0;
 		let last = 0;
 		for (const stored of entries) {

@@ -1,5 +1,6 @@
 import {Client} from '../../../source/chat/client/client.ts';
 import {ClientError} from '../../../source/chat/client/client-error.ts';
+import {type ClientLimits, defaultClientLimits} from '../../../source/chat/client/limits.ts';
 import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
 import type {Session, SubmitResult} from '../../../source/chat/client/session.ts';
 import type {SubscriptionStart} from '../../../source/chat/client/subscription.ts';
@@ -9,13 +10,23 @@ import type {
 	ReadRequest,
 	Welcome,
 } from '../../../source/chat/protocol/events.ts';
-import {loadRoom} from '../../../source/chat/state/rooms.ts';
+import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
+import {loadRoom, targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {ClientHost} from '../client-network/client-host.ts';
 import type {Simulation} from '../simulation.ts';
 import type {Device, Person} from './people.ts';
 import {ReaderChecker} from './reader-checker.ts';
-import {demand, type Entry, type Intent, isFor, type Submission, type Transcript} from './transcript.ts';
+import {
+	demand,
+	type Entry,
+	editCountOf,
+	type Intent,
+	isFor,
+	isTopic,
+	type Submission,
+	type Transcript,
+} from './transcript.ts';
 
 /** A person at a terminal. A gateway has several. */
 export type Seat = {
@@ -38,6 +49,17 @@ const starts: ReadonlyArray<readonly [start: SubscriptionStart, backlog?: number
 	[{after: 0}, Number.POSITIVE_INFINITY],
 	[{recent: 20}],
 ];
+
+/** Limits that a short chat reaches. Most terminals keep the defaults, so that their whole history is checked. */
+const smallLimits: ClientLimits = {
+	keptMessages: 8,
+	keptHistoryMessages: 16,
+	trimSlackMessages: 4,
+	keptAtEnd: 3,
+	keptCompleted: 2,
+	comparedMessages: 1,
+	searchedMessages: 1,
+};
 
 /** One run of a chat program: a real `Client`, whose every call and received event is checked. */
 export class Terminal {
@@ -64,19 +86,25 @@ export class Terminal {
 	/** The position of the last message that `onMessages` has reported. */
 	#seenPosition = 0;
 	#wasDenied = false;
+	#hasTimedOut = false;
 
 	constructor(simulation: Simulation, transcript: Transcript, device: Device, number: number) {
 		const {clientNetwork, cluster, random} = simulation;
 		const [subscribeFrom, backlog] = random.pick(starts);
 		// Recent messages come from a read, which omits amendments.
 		const withAmendments = backlog !== undefined && random.chance(0.5);
+		const limits = random.chance(0.3) ? smallLimits : defaultClientLimits;
 		this.name = `${device.person.nick}/${number}`;
 		this.device = device;
 		this.#simulation = simulation;
 		this.#transcript = transcript;
 		this.#backlog = backlog;
 		this.#inherited = device.outbox;
-		this.checker = new ReaderChecker(this.name, transcript, {isOpen: cluster.open, withAmendments});
+		this.checker = new ReaderChecker(this.name, transcript, {
+			isOpen: cluster.open,
+			withAmendments,
+			maxEntries: limits.keptHistoryMessages + limits.trimSlackMessages,
+		});
 		this.checker.devices.add(device);
 		this.host = clientNetwork.addHost(`10.${number}.0.1`);
 		if (random.chance(0.2)) this.host.downlink.kilobitsPerSecond = 64;
@@ -96,6 +124,9 @@ export class Terminal {
 			credentials: device.credentials,
 			via: chooseReplica(simulation),
 			subscribeFrom,
+			limits,
+			timeoutMs: random.pick([500, 5000]),
+			onTimeout: () => this.#guard(() => this.#onTimeout()),
 			readTimeoutMs: random.pick([1000, 10_000]),
 			outbox: {
 				entries: device.outbox,
@@ -260,15 +291,30 @@ export class Terminal {
 		}
 
 		const {original} = intent;
-		if (original.audience === loadRoom) return denial === 'messageUnknown';
+		if (original.audience === loadRoom || isTopic(original)) return denial === 'messageUnknown';
 		if (!isFor(original, person)) {
 			simulation.cover('a reference to a private message of others was declined');
 			return true;
 		}
 
+		if (denial === 'tooManyEdits') {
+			simulation.cover('a message reached the limit on edits');
+			return editCountOf(original) === maxEditsPerMessage;
+		}
+
 		if (denial === 'nameUnknown')
 			return typeof original.audience !== 'string' && original.audience.some(({isRevoked}) => isRevoked);
 		return denial === 'messageRedacted' || (denial === 'notAuthor' && original.author !== person);
+	}
+
+	#onTimeout(): void {
+		demand(
+			this.calls.size > 0 && !this.#hasTimedOut,
+			'liveness',
+			() => `${this.name} reports a false timeout`,
+		);
+		this.#hasTimedOut = true;
+		this.#simulation.cover('a client reported a timeout');
 	}
 
 	#onWire(event: string, data: unknown, connection: {readonly replica: number}): void {
@@ -291,6 +337,8 @@ export class Terminal {
 			demand(areOwn, 'privacy', () => `${this.name} was sent the read marks of somebody else`);
 		}
 
+		if (event === 'results' && json.includes('sending too fast'))
+			this.#simulation.cover('a person exhausted their write budget');
 		if (event === 'messages') this.#coverPage(data as EncodedMessagePage, facts!);
 	}
 
@@ -355,7 +403,7 @@ export function chooseReplica({ids, machines, random}: Simulation): number {
 function send(session: Session, {intent, text}: Submission): Promise<SubmitResult> {
 	switch (intent.kind) {
 		case 'public':
-			return session.submit(text, intent.room === '#main' ? undefined : {room: intent.room});
+			return session.submit(text, targetOf(intent.room, intent.isTopic && {isTopic: true}));
 		case 'private':
 			return session.submit(text, {room: `@${intent.nick}`});
 		case 'reply':

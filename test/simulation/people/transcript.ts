@@ -1,4 +1,5 @@
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
+import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
 import type {ChatMessage, EmojiName, Request} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
@@ -6,7 +7,7 @@ import {type Device, hasAccessAt, type Person} from './people.ts';
 
 /** What a user wants to say, and to whom. */
 export type Intent =
-	| {readonly kind: 'public'; readonly room: string}
+	| {readonly kind: 'public'; readonly room: string; readonly isTopic?: true}
 	/** `known` is the person whom the sender knows by that nick. Without one, the nick's owner is meant. */
 	| {readonly kind: 'private'; readonly nick: string; readonly known: Person | undefined}
 	| {readonly kind: 'reply' | 'edit' | 'delete'; readonly original: Entry}
@@ -43,6 +44,11 @@ export function demand(condition: unknown, rule: Rule, problem: () => string): a
 
 /** Whether an entry is a message of its own, as opposed to a change to another. */
 export const isShown = ({intent}: Entry): boolean => ['public', 'private', 'reply'].includes(intent.kind);
+
+export const isTopic = ({intent}: Entry): boolean => 'isTopic' in intent;
+
+export const editCountOf = ({amendments}: Entry): number =>
+	amendments.filter(({intent}) => intent.kind === 'edit').length;
 
 export const isFor = ({audience}: Entry, person: Person): boolean =>
 	typeof audience === 'string' || audience.includes(person);
@@ -140,6 +146,11 @@ export class Transcript {
 		const mayAmend = intent.kind === 'react' || intent.original.author === person;
 		demand(mayAmend, 'delivery', () => `<${number}> changes somebody else's message`);
 		intent.original.amendments.push(entry);
+		demand(
+			editCountOf(intent.original) <= maxEditsPerMessage,
+			'delivery',
+			() => `<${number}> is one edit too many`,
+		);
 	}
 
 	/** Records the meaning of a request other than a message, which has succeeded in `slot`. */
