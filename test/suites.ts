@@ -15,7 +15,6 @@ export const slowFiles: readonly string[] = [
 	'demo/scenarios.test.ts',
 	'simulation/directed-runs.test.ts',
 	'cli/end-to-end.test.ts',
-	'demo/assignment.test.ts',
 	'cli/tui/screen.e2e.test.ts',
 	'cli/commands/machines.test.ts',
 	'cli/erased-texts.test.ts',
@@ -44,7 +43,6 @@ export const slowFiles: readonly string[] = [
 	'chat/client/connecting.test.ts',
 	'cli/installed.test.ts',
 	'cli/executable.test.ts',
-	'web/lesson.test.ts',
 	'simulation/partial-connectivity.test.ts',
 	'simulation/diagnosis.test.ts',
 	'simulation/slow-clients.test.ts',
@@ -76,6 +74,7 @@ export const nightlyPatterns: readonly string[] = [
 	'cli/special-files.test.ts',
 	'chat/endpoint/client-endpoint-fuzz.test.ts',
 	'tools/**',
+	'simulation/directed-variations.test.ts',
 	// Last, because it keeps two cores busy, which would disturb tests that run in real time.
 	'mutation/mutants.test.ts',
 ];

@@ -20,6 +20,8 @@ export type DirectedRun = {
 	/** Upper bounds: the longest wait of a client in ticks, and the final view. */
 	readonly wait?: number;
 	readonly views?: number;
+	/** Whether the run repeats another with more replicas or other ids, and is left to the nightly suite. */
+	readonly isVariation?: boolean;
 	/** Injects the fault and drives the simulation. Throws if the outcome is not as expected. */
 	readonly run: (simulation: Simulation) => void | Promise<void>;
 };
@@ -55,13 +57,14 @@ const allIds = (n: number) => Array.from({length: n}, (_, id) => id);
 export const directedRuns: readonly DirectedRun[] = [
 	...[3, 5].flatMap(n => [
 		...[0, 1, n - 1].flatMap(at => unresponsiveLeader(n, at)),
-		// The next replica in line to lead, and the last one.
-		...(n === 3 ? [1, 2] : [4]).flatMap(id => weakFollower(n, id)),
 		...suspicions(n),
 		...returningReplicas(n),
 		...pendingWork(n),
-		...brokenLinks(n),
 	]),
+	// The next replica in line to lead, and the last one.
+	...[1, 2].flatMap(id => weakFollower(3, id)),
+	...brokenLinks(3),
+	...[...weakFollower(5, 4), ...brokenLinks(5)].map(run => ({...run, isVariation: true})),
 	...partiallyConnected(),
 ];
 
@@ -317,21 +320,21 @@ function partiallyConnected(): DirectedRun[] {
 	};
 	return [
 		...[0, 1, 2, 4].map(hub => {
-			const bounds = {at: five, views: 4, wait: 120};
+			const bounds = {at: five, views: 4, wait: 120, isVariation: hub !== 4};
 			return linked(`quorum loss: every replica reaches only ${hub}`, 5, bounds, star(hub, five));
 		}),
 		...[1, 2, 4].map(hub => {
 			const at = five.filter(id => id !== hub && id > 0);
 			const name = `constrained election: 0 is unreachable, and the others reach only ${hub}, which is behind`;
-			return directedRun(name, 5, {at, views: 4, wait: 120}, async simulation => {
+			return directedRun(name, 5, {at, views: 4, wait: 120, isVariation: hub !== 4}, async simulation => {
 				simulation.links.isolate(hub);
 				await chat(simulation, 5 * unitsPerSecond);
 				simulation.links.connectOnly(...star(hub, at));
 				await chat(simulation, 40 * unitsPerSecond);
 			});
 		}),
-		...['0-1-2-3-4', '2-1-0-3-4', '4-3-2-1-0', '1-2-0-4-3', '3-0-4-1-2'].map(order =>
-			chained(order, {views: 3, wait: 150}),
+		...['0-1-2-3-4', '2-1-0-3-4', '4-3-2-1-0', '1-2-0-4-3', '3-0-4-1-2'].map((order, index) =>
+			chained(order, {views: 3, wait: 150, isVariation: index > 0}),
 		),
 		...['0-1-2', '1-0-2', '0-2-1'].map(order => chained(order, {views: 1, wait: 60})),
 		linked('ring', 5, {at: five, views: 3, wait: 150}, chain([0, 1, 2, 3, 4, 0])),
@@ -365,4 +368,18 @@ export async function runDirected(
 	if (wait !== undefined && slowest > wait) return `a client waited ${slowest} ticks`;
 	if (views !== undefined && simulation.highestView > views) return `view ${simulation.highestView}`;
 	return undefined;
+}
+
+/** Set `RUN_SEEDS=10` to try more seeds, for example after a change to the core. */
+export const seeds = Array.from({length: Number(process.env.RUN_SEEDS ?? 1)}, (_, index) => index + 1);
+
+/** Executes a directed run with each of `seeds`, and resolves with its failures. */
+export async function failuresOf(run: DirectedRun): Promise<string[]> {
+	const failures: string[] = [];
+	for (const seed of seeds) {
+		const failure = await runDirected(run, seed);
+		if (failure !== undefined) failures.push(`seed ${seed}: ${failure}`);
+	}
+
+	return failures;
 }
