@@ -81,6 +81,13 @@ describe('the chats of a device', () => {
 			expect(await closeAfterTest(await connect({chat})).untilProfile()).toMatchObject({nick: chat});
 	});
 
+	test('a cluster.json still means the member rather than the bot after a recovery', async () => {
+		await enter('sue', work, 'sue');
+		await enter('sue', work, 'alarm', '--chat', 'alarm');
+		await run('sue', ['join', '--chat', 'local'], (await work.run(['invite', 'sue', '--recover'])).stdout);
+		await expectNick('sue', 'sue', '--config', join(work.path, 'cluster.json'));
+	});
+
 	test('a configuration in the place that unreleased versions used is refused, with a way out', async () => {
 		await enter('ann', work, 'ann', '--chat', 'original');
 		const unsupported = join(root, 'ann/.config/paxos-chat/cluster.json');

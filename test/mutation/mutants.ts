@@ -1503,6 +1503,30 @@ const regressionMutants: readonly Mutant[] = [
 			'if (fromByte !== this.#findNextByte()) return;',
 		],
 	),
+	...mutantsOf('source/chat/client/message-history.ts', [
+		'the oldest amendments are kept instead of the latest',
+		'test chat/client/store the latest of very many edits',
+		'splice(0, this.#amendments.length - keptAmendments)',
+		'splice(keptAmendments)',
+	]),
+	...mutantsOf('source/chat/endpoint/profile-publisher.ts', [
+		'a greeting counts as a broadcast of the roster',
+		'test chat/endpoint/profile-publisher a new client has been greeted',
+		'this.#rosterVersion ??=',
+		'this.#rosterVersion =',
+	]),
+	...mutantsOf('source/chat/state/members.ts', [
+		'a recovery leaves an earlier recovery link valid',
+		'test chat/state/devices that a later one has replaced',
+		'linksOf(person));\n\t\tthis.#invitations.add({',
+		'linksOf(person).filter(({madeBy}) => madeBy !== null));\n\t\tthis.#invitations.add({',
+	]),
+	...mutantsOf('source/chat/log/chat-log.ts', [
+		'only the first erasure in a slot is recorded',
+		'test simulation/erasure one after the other',
+		'this.#unrecorded.add(record.slot);',
+		'if (record.texts.length === 1) this.#unrecorded.add(record.slot);',
+	]),
 	...mutantsOf('source/node/open-node.ts', [
 		'a node uses storage whose directory entry is not durable',
 		'test node/first-start',

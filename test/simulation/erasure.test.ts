@@ -92,6 +92,23 @@ describe('a deleted text', () => {
 	});
 });
 
+test('a log stays valid when the texts of one slot are erased one after the other', async () => {
+	const {simulation, clients} = await startChat(12);
+	for (const [index, client] of clients.entries()) client.submit(`${password} ${index}`, {room: '#ops'});
+	await until(simulation, () => clients.every(client => !client.isWaiting));
+	const slots = [...simulation.checker.decided.values()].filter(value => value.includes(password));
+	expect(slots.length).toBeLessThan(clients.length);
+	for (const client of clients) {
+		await deleteLastMessage(simulation, client);
+		await simulation.advance(5 * second);
+	}
+
+	await restart(simulation, 0);
+	await simulation.advance(10 * second);
+	expect(simulation.machines[0]!.currentRun!.log).toBe(simulation.machines[1]!.currentRun!.log);
+	expect(replicasWithPassword(simulation)).toEqual([]);
+});
+
 test('a vote beyond the end of an idle log does not block a linearizable read', async () => {
 	const {simulation} = await voteBeyondLog();
 	simulation.links.rejoin(0);

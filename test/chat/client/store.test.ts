@@ -143,6 +143,15 @@ describe('ClientStore', () => {
 		expect([originals.get(8), originals.get(9)?.text, messages.length]).toEqual([null, '', 5]);
 	});
 
+	test('applies the latest of very many edits to a message from a lagging replica', async () => {
+		const store = new ClientStore(async request => readFrom(messagesFrom(1, 10), request));
+		const target = {reference: {kind: 'edit', position: 7}} as const;
+		const edits = messagesFrom(11, 2500).map(each => ({...each, text: `edit ${each.position}`, target}));
+		store.append(rangeOf(edits));
+		await store.loadOriginal(7);
+		expect(store.getSnapshot().originals.get(7)?.text).toBe('edit 2510');
+	});
+
 	test('applies a redaction to messages that arrive after it', async () => {
 		const stale = messagesFrom(1, 12);
 		const store = new ClientStore(async request => readFrom(stale, request));

@@ -41,6 +41,14 @@ test('the roster is sent again after a rename that was undone, but not for a new
 	expect(lists).toEqual([['robert'], ['robert']]);
 });
 
+test('a change of the roster is sent although a new client has been greeted with it', () => {
+	const {lists, publisher, rename} = startPublisher();
+	rename('robert');
+	publisher.greet({socket: {emit() {}}} as unknown as ClientConnection);
+	publisher.publishRoster(2, 0);
+	expect(lists).toEqual([['robert']]);
+});
+
 test('a list of renamed people that is held back is not rebuilt for every message', () => {
 	const {lists, members, publisher, rename} = startPublisher();
 	const clients = 10_000;

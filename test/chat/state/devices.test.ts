@@ -202,6 +202,12 @@ function testDevices(kind: 'open' | 'closed'): void {
 		expect(chat.open('new', 'bob').say()?.author).toBe(bob);
 	});
 
+	test('cannot be added with a recovery link that a later one has replaced', () => {
+		const chat = createChat(kind);
+		for (const word of ['leaked', 'back']) expect(chat.invite('bob', word, 'recovery')).toBeUndefined();
+		expect([chat.add('new', 'back'), chat.add('thief', 'leaked')]).toEqual([undefined, 'invitationUnknown']);
+	});
+
 	test('are limited to eight, and a flood of links evicts only links of the same person', () => {
 		const chat = createChat(kind);
 		chat.link('desk', 'of ann');
