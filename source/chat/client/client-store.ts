@@ -387,6 +387,7 @@ export class ClientStore extends Store<ClientSnapshot> {
 		this.#history.append(range);
 		for (const message of range.messages) {
 			if (message.target) this.#rooms.apply(message);
+			if (this.#history.redacted.has(message.position)) this.#rooms.redact(message.position);
 			this.correspondents.add(message, true);
 		}
 

@@ -165,6 +165,13 @@ describe('ClientStore', () => {
 		expect(originals.get(3)?.text).toBe('');
 	});
 
+	test('does not show a topic that arrives after its redaction', () => {
+		const store = new ClientStore();
+		store.onServerEvent({name: 'redacted', data: [[1, 'root']]});
+		store.append(rangeOf([{...messagesFrom(1, 1)[0]!, target: {room: '#ops', isTopic: true}}]));
+		expect(store.getSnapshot().rooms).toMatchObject([{name: '#ops', topic: ''}]);
+	});
+
 	test('stops loading when a read fails', async () => {
 		const store = new ClientStore(() => Promise.reject(new Error('no answer')));
 		store.append(rangeOf(messagesFrom(1001, 5)));
