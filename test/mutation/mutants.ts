@@ -1527,6 +1527,12 @@ const regressionMutants: readonly Mutant[] = [
 		'this.#unrecorded.add(record.slot);',
 		'if (record.texts.length === 1) this.#unrecorded.add(record.slot);',
 	]),
+	...mutantsOf('source/chat/client/outbox.ts', [
+		'an outbox takes a withheld message for an unsent one',
+		'test simulation/outbox removed during the search',
+		' && !mayBeWithheld(entry.target)',
+		'',
+	]),
 	...mutantsOf('source/node/open-node.ts', [
 		'a node uses storage whose directory entry is not durable',
 		'test node/first-start',

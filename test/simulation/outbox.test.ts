@@ -1,4 +1,4 @@
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
 import {invitationHashOf} from '../../source/chat/protocol/identity.ts';
@@ -178,11 +178,29 @@ describe('the outbox', () => {
 	test.each([
 		['applied', true, undefined, []],
 		['lost', false, undefined, [{isUnknown: false, reason: 'not sent before the window closed'}]],
-		['declined', true, declinedReply, [{isUnknown: false, reason: expect.stringContaining('rejected')}]],
-	])('finds out that a message in flight was %s', async (_, isReceived, target, expected) => {
+		['declined', true, declinedReply, [{isUnknown: true, reason: 'may have been sent'}]],
+	])('settles a message in flight that was %s', async (_, isReceived, target, expected) => {
 		const {open, closeWhileSending} = await startChat();
 		await closeWhileSending(isReceived, target);
 		expect(await open().settled()).toMatchObject(expected);
+	});
+
+	test('does not call a private message unsent because its device is removed during the search', async () => {
+		const {simulation, log, open, closeWhileSending} = await startChat();
+		await closeWhileSending(true, {room: '@bob'});
+		const operator = open({identity: simulation.clientNetwork.addHost('desk').newIdentity()});
+		const window = open();
+		const {read} = window.client.store;
+		jest.spyOn(window.client.store, 'read').mockImplementationOnce(async request => {
+			const invitation = invitationHashOf('a'.repeat(32));
+			await operator.client.administer(
+				{type: 'invite', invitation, access: 'recovery', validForMs: 60_000},
+				'amy',
+			);
+			return read(request);
+		});
+		expect(await window.settled()).toMatchObject([{text: 'second', isUnknown: true}]);
+		expect(log.at(-1)!.text).toBe('second');
 	});
 
 	test('does not trust the sequence number of an evicted session', async () => {

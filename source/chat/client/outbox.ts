@@ -6,6 +6,7 @@ import {ClientError} from './client-error.ts';
 import type {ClientStore} from './client-store.ts';
 import type {ClientLimits} from './limits.ts';
 import {readParts} from './log-reads.ts';
+import {mayBeWithheld} from './own-messages.ts';
 
 /** A request without a result. If it was applied, its position is higher than `after`. */
 type Attempt = {readonly secret: string; readonly sequence: number; readonly after: number};
@@ -55,7 +56,6 @@ type OutboxClient = {
 };
 
 const notSent: Failure = {state: 'failed', reason: 'not sent before the window closed'};
-const declined: Failure = {state: 'failed', reason: 'rejected by the chat as the window closed'};
 const maybeSent: Failure = {state: 'unknown', reason: 'may have been sent'};
 const checking: Failure = {state: 'unknown', reason: 'may have been sent, still checking'};
 
@@ -187,8 +187,7 @@ export class Outbox {
 			if (messages.some(isSame)) return 'applied';
 		// A slot has no lines at a replica that has not applied it yet.
 		const isComplete = last === end && slot !== undefined && slot.kinds.length > 0;
-		if (!isIntact || !isComplete) return maybeSent;
-		return isUsed ? declined : notSent;
+		return isIntact && isComplete && !mayBeWithheld(entry.target) ? notSent : maybeSent;
 	}
 }
 

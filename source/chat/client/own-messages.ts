@@ -1,8 +1,15 @@
 import {programName} from '../../common/program-name.ts';
 import type {MessageRange} from '../protocol/events.ts';
 import {isLoad} from '../state/rooms.ts';
-import type {ChatMessage, ClientMessage} from '../state/types.ts';
+import type {ChatMessage, ClientMessage, Destination} from '../state/types.ts';
 import type {ClientLimits} from './limits.ts';
+
+/**
+ * Whether a message may be private, so that its absence from a page proves nothing: it is withheld from a sender
+ * who has lost access since, or has left their gateway.
+ */
+export const mayBeWithheld = (target: Destination | undefined): boolean =>
+	target?.reference !== undefined || target?.room?.startsWith('@') === true;
 
 /**
  * Checks this client's acknowledged messages against the log at the same positions, so that an impostor
@@ -54,8 +61,7 @@ export class OwnMessages {
 
 	#compare({client, sequence, text, target}: ClientMessage, position: number): void {
 		const message = this.#messages.get(position);
-		// A private message is withheld from a sender who has lost access since, or has left their gateway.
-		if (!message && (target?.reference || target?.room?.startsWith('@'))) return;
+		if (!message && mayBeWithheld(target)) return;
 		const isSame =
 			client === message?.client &&
 			sequence === message.sequence &&
