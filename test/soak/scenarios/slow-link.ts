@@ -58,6 +58,11 @@ export const slowLink = singleClusterScenario({
 			'the lagging replica follows the leader',
 			() => cluster.status(laggingReplica)?.leader === 0,
 		);
+		// Otherwise the leader would briefly lack a quorum, and its clients would move to the lagging replica.
+		await cluster.waitUntil(
+			'the leader hears from the lagging replica',
+			() => cluster.status(0)?.activeVoters.includes(laggingReplica) === true,
+		);
 		const neededSince = await cluster.kill(killedReplica);
 		const own = cluster.status(laggingReplica)?.messages ?? 0;
 		assume('it is still behind when its votes are needed', own < messages, own);
