@@ -32,6 +32,7 @@ export const jest = {
 		const {mock} = nodeMock.method(object, name);
 		return {
 			mockImplementation: (run: (...args: unknown[]) => unknown) => mock.mockImplementation(run),
+			mockImplementationOnce: (run: (...args: unknown[]) => unknown) => mock.mockImplementationOnce(run),
 			mockRestore: () => mock.restore(),
 			get mock() {
 				return {
