@@ -421,7 +421,10 @@ export const commands = {
 			['paxos-chat join --chat clock', 'join with a new key under this name, for example for a bot'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
 		],
-		notes: ['A directory with its own cluster.json keeps using that cluster.'],
+		notes: [
+			'A directory with its own cluster.json keeps using that cluster.',
+			'With join, --chat may be a new name, and $PAXOS_CHAT_CHAT is ignored.',
+		],
 		run: async (args, flags) => (await import('../commands/join.ts')).join(args, flags),
 	},
 	link: {
