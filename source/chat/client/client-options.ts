@@ -15,6 +15,7 @@ export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;
 	/** The clock, randomness and network. Default: the system's. */
 	readonly environment?: ClientEnvironment;
+	/** How many messages the client keeps and searches. Default: `defaultClientLimits`. */
 	readonly limits?: ClientLimits;
 	/**
 	 * The user's identity and rights. Default: a new identity or, with `connect`, the current user's identity.

@@ -87,7 +87,7 @@ const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
  */
 const lookupBytes = 2048;
 /**
- * The number of removals that exhaust the separate budget that a member's device has for them. They take
+ * A member's device has a separate budget for removals, which allows a burst of this many. Such a burst takes
  * less room in the log than was charged for linking that device.
  */
 const removalsPerBurst = 32;

@@ -5,7 +5,7 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
-import {intrude, knock, monitor} from './strangers.ts';
+import {intrude, monitor, skipHello} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
 import {demand, type Entry, isFor, isShown, isTopic} from './transcript.ts';
 
@@ -55,7 +55,7 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 		({simulation, terminals}, _seat, random) =>
 			intrude(simulation, 'gateway', random.pick(terminals).device.credentials.invitation),
 	],
-	knock: [1, ({simulation}) => knock(simulation)],
+	'skip the hello': [1, ({simulation}) => skipHello(simulation)],
 	monitor: [1, ({simulation, transcript}) => monitor(simulation, transcript)],
 	link: [2, (community, seat) => community.link(seat)],
 	'remove a device': [6, (community, seat) => community.removeDevice(seat)],

@@ -41,16 +41,16 @@ export function flood(simulation: Simulation, id: ReplicaId, invitation: string)
 		if (event === 'results' && JSON.stringify(data).includes('too many requests are queued'))
 			simulation.cover('a flood filled the queue of a replica');
 	};
-	const insist = async () => {
+	const keepOpening = async () => {
 		const session = client.session('gateway');
 		for (;;) demand(await session.open(), 'privacy', () => 'a flood has taken the nick gateway');
 	};
 	for (let count = 0; count < 2 * simulation.cluster.queueRequests; count++)
-		insist().catch(error => simulation.fail(error));
+		keepOpening().catch(error => simulation.fail(error));
 }
 
 /** Connects without a hello, and sends a few requests or none. The replica must serve none of them. */
-export function knock(simulation: Simulation): void {
+export function skipHello(simulation: Simulation): void {
 	const {clientNetwork, cluster, random} = simulation;
 	const {environment} = clientNetwork.addHost(address);
 	const channel = environment.dial(
