@@ -1453,7 +1453,7 @@ const regressionMutants: readonly Mutant[] = [
 	...mutantsOf('source/chat/client/message-history.ts', [
 		'a page that was read before a redaction brings the text back',
 		'test chat/client/store messages that arrive after it',
-		'position <= last)\n\t\t\t\t.map(message => this.#applyRedaction(message));',
+		'position <= last)\n\t\t\t\t.map(message => applyRedactions(message, this.#redacted));',
 		'position <= last);',
 	]),
 	...mutantsOf('source/chat/state/members.ts', [

@@ -4,7 +4,7 @@ import type {ClusterConfig} from '../cluster.ts';
 import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protocol/events.ts';
 import {createIdentity, newWord} from '../protocol/identity.ts';
 import {maxSessionsPerConnection} from '../protocol/limits.ts';
-import {isAmendment} from '../state/amendments.ts';
+import {applyRedactions, isAmendment} from '../state/amendments.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {ClientError} from './client-error.ts';
@@ -395,7 +395,8 @@ export class Client {
 				this.store.append(range);
 				const {onMessages, withAmendments} = this.#options;
 				const messages = withAmendments ? range.messages : range.messages.filter(each => !isAmendment(each));
-				if (messages.length > 0) onMessages?.(messages);
+				if (messages.length > 0)
+					onMessages?.(messages.map(each => applyRedactions(each, this.store.redacted)));
 			},
 		});
 	}

@@ -1,5 +1,5 @@
 import type {MessageRange, Redactions} from '../protocol/events.ts';
-import {amend, isAmendment, withoutContent} from '../state/amendments.ts';
+import {amend, applyRedactions, isAmendment, withoutContent} from '../state/amendments.ts';
 import {loadRoom} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 
@@ -118,7 +118,7 @@ export class MessageHistory {
 			this.#entries.push({omitted: 'unloaded', first: 1, position: range.after});
 		const messages = range.messages
 			.filter(message => !isAmendment(message))
-			.map(message => this.#applyRedaction(message));
+			.map(message => applyRedactions(message, this.#redacted));
 		addRange(this.#entries, range.after + 1, range.end, messages);
 		if (messages.length === range.messages.length) return;
 		for (const amendment of range.messages.filter(isAmendment)) {
@@ -144,7 +144,7 @@ export class MessageHistory {
 
 	/** Keeps the result of reading one position, without adding it to the entries. */
 	addOriginal(position: number, message: ChatMessage | null): void {
-		const original = message && this.#applyRedaction(message);
+		const original = message && applyRedactions(message, this.#redacted);
 		this.#originals = new Map([...this.#originals, [position, original] as const].slice(-keptOriginals));
 		this.#repeatAmendments(position - 1, position);
 	}
@@ -183,7 +183,7 @@ export class MessageHistory {
 
 			const found = range.messages
 				.filter(({position}) => position >= first && position <= last)
-				.map(message => this.#applyRedaction(message));
+				.map(message => applyRedactions(message, this.#redacted));
 			if (entry.first < first) add(entries, {...entry, position: first - 1});
 			addRange(entries, first, last, found, part && {omitted: entry.omitted, without: part.name});
 			if (last < entry.position) add(entries, {...entry, first: last + 1});
@@ -204,13 +204,10 @@ export class MessageHistory {
 	/** Clears the texts of these messages, whether they are loaded now or arrive later. */
 	redact(redactions: Redactions): void {
 		this.#redacted = new Map([...this.#redacted, ...redactions]);
-		this.#entries = this.#entries.map(entry => (isMessage(entry) ? this.#applyRedaction(entry) : entry));
+		this.#entries = this.#entries.map(entry =>
+			isMessage(entry) ? applyRedactions(entry, this.#redacted) : entry,
+		);
 		for (const [position] of redactions) this.#changeOriginal(position, withoutContent);
-	}
-
-	/** Clears the text of a redacted message, which may come from an earlier read or a lagging replica. */
-	#applyRedaction(message: ChatMessage): ChatMessage {
-		return this.#redacted.has(message.position) ? withoutContent(message) : message;
 	}
 
 	/**

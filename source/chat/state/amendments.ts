@@ -61,6 +61,16 @@ export const withoutContent = ({
 	text: '',
 });
 
+/**
+ * Clears the text of a message, or of an edit of a message, whose position is in `redacted`. Such a text can
+ * still arrive from an earlier read or a lagging replica.
+ */
+export function applyRedactions(message: ChatMessage, redacted: ReadonlyMap<number, string>): ChatMessage {
+	const reference = message.target?.reference;
+	const {position} = reference?.kind === 'edit' ? reference : message;
+	return redacted.has(position) ? withoutContent(message) : message;
+}
+
 /** Applies a reaction amendment to a list of reactions, adding or removing one entry. Idempotent. */
 function applyReaction(
 	reactions: readonly Reaction[],

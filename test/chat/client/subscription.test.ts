@@ -5,7 +5,7 @@ import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {type FakeBehavior, startFakeCluster, until} from './fake-replica.ts';
-import {createClient, messagesFrom} from './fixtures.ts';
+import {createClient, messageAt, messagesFrom} from './fixtures.ts';
 
 const upTo = (last: number): number[] => Array.from({length: last}, (_, index) => index + 1);
 const positions = (messages: readonly ChatMessage[]): number[] => messages.map(({position}) => position);
@@ -45,6 +45,26 @@ describe('Client with a subscription', () => {
 		r1.say('live');
 		await until('the live one is here', () => received.length === 27);
 		expect(received).toEqual(upTo(27));
+	});
+
+	test('delivers no text of a message whose redaction arrived first', async () => {
+		const {cluster, r0} = await startWithHistory(1, 1);
+		const texts: string[] = [];
+		createClient({
+			cluster,
+			subscribeFrom: {after: 0},
+			withAmendments: true,
+			onMessages: messages => texts.push(...messages.map(({text}) => text)),
+		});
+		await until('the history is here', () => texts.length === 1);
+		for (const socket of r0.sockets) socket.emit('redacted', [[2, 'root']]);
+		r0.publish([
+			messageAt(2, {text: 'secret'}),
+			messageAt(3, {text: 'edited secret', target: {reference: {kind: 'edit', position: 2}}}),
+			messageAt(4, {text: 'a reply', target: {reference: {kind: 'reply', position: 2}}}),
+		]);
+		await until('all messages are here', () => texts.length === 4);
+		expect(texts).toEqual(['m0', '', '', 'a reply']);
 	});
 
 	test('receives no message twice from a replica that is behind', async () => {
