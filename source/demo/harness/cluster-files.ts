@@ -1,4 +1,6 @@
 import {randomInt} from 'node:crypto';
+import {createSocket} from 'node:dgram';
+import {once} from 'node:events';
 import {cp, mkdir, rename, rm, writeFile} from 'node:fs/promises';
 import {createServer} from 'node:net';
 import {join} from 'node:path';
@@ -125,14 +127,29 @@ export class ClusterFiles {
  * and a client that dials that port cannot end up connected to itself.
  */
 export async function freePorts(count: number): Promise<number[]> {
-	const ports = new Set<number>();
-	while (ports.size < count) {
+	const ports: number[] = [];
+	while (ports.length < count) {
 		// Tests seed `Math.random`, which would give the same ports to those that run in parallel.
 		const port = randomInt(10_000, 30_000);
-		if (!ports.has(port) && (await isFree(port))) ports.add(port);
+		if ((await reserve(port)) && (await isFree(port))) ports.push(port);
 	}
 
-	return [...ports];
+	return ports;
+}
+
+/**
+ * Holds the UDP port of the same number until this process exits, as a lock: `freePorts` then skips the TCP
+ * port in every process, even while its replica is stopped. Returns false if the lock is taken.
+ */
+async function reserve(port: number): Promise<boolean> {
+	const socket = createSocket('udp4').unref();
+	try {
+		await once(socket.bind(port, '127.0.0.1'), 'listening');
+		return true;
+	} catch {
+		socket.close();
+		return false;
+	}
 }
 
 const isFree = (port: number): Promise<boolean> =>
