@@ -18,6 +18,8 @@ const nick = fc.constantFrom('ta', 'Jörg_2');
 const text = fc.string({unit: 'binary', maxLength: 40});
 /** Decoding sanitizes reasons for terminals, so generate only reasons that are already safe. */
 const reason = text.map(each => safeLine(each));
+/** In a refused result, a single camel-case word is a code rather than free text. */
+const freeTextReason = reason.filter(each => !/^[a-z]+[A-Z][A-Za-z]*$/.test(each));
 const identity = {cluster: fc.string({minLength: 1, maxLength: 64}), rules: digest};
 const version = fc.constant(1);
 const nonce = client;
@@ -190,7 +192,8 @@ const events: Record<
 					fc.constant('nameTaken'),
 				),
 				fc.tuple(count, count, count, fc.constant('opened'), sessionNonce),
-				fc.tuple(count, count, count, fc.constantFrom('busy', 'refused'), reason),
+				fc.tuple(count, count, count, fc.constant('busy'), reason),
+				fc.tuple(count, count, count, fc.constant('refused'), freeTextReason),
 			),
 			{maxLength: 5},
 		),
@@ -573,4 +576,12 @@ test('a malicious replica cannot inject terminal escapes or out-of-range numbers
 		expect(wire.serverDecoders.commandResult({ok: false, reason: text})).toEqual({ok: false, reason: line});
 		expect(wire.decodeResults([[0, 1, 1, 'refused', text]])).toMatchObject([{reason: line}]);
 	}
+});
+
+test.each([
+	['refused', 'aA', 'unrecognized'],
+	['refused', 'nameTaken', 'nameTaken'],
+	['busy', 'aA', 'aA'],
+])('decodes the reason of a %s result from %s to %s', (status, sent, decoded) => {
+	expect(wire.decodeResults([[0, 1, 1, status, sent]])).toMatchObject([{status, reason: decoded}]);
 });
