@@ -126,7 +126,7 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is also the address of replicas[0]'],
 		[
 			{...validFile, invitation: {cluster: 'c'.repeat(32), word: newWord(), isUsedInIrc: true}},
-			'invitation.isUsedInIrc: is from an earlier version: move this file aside, and join again with the same invitation',
+			'invitation.isUsedInIrc: is from an earlier version: move this file aside, and join with a line from `paxos-chat invite NAME --recover`',
 		],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
 		[{...validFile, electionTimeout: 5}, 'electionTimeout: unknown key; did you mean electionTimeoutMs?'],

@@ -1,4 +1,4 @@
-import {mkdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
@@ -6,8 +6,11 @@ import {
 	decodeInvitation,
 	encodeInvitation,
 	identityOfInvitation,
+	inviteeConfig,
 } from '../../source/chat/client/invitation.ts';
 import {connect} from '../../source/chat/index.ts';
+import {newWord} from '../../source/chat/protocol/identity.ts';
+import {writeUserFile} from '../../source/common/user-file.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {failure, success} from './results.ts';
@@ -139,13 +142,54 @@ describe('the chats of a device', () => {
 		const {cluster, invitation} = decodeInvitation(line.trim());
 		const credentials = {identity: identityOfInvitation(invitation.word), invitation: invitation.word};
 		await closeAfterTest(new Client({cluster, credentials})).session('mallory').open();
-		await run('sue', ['join'], line);
+		// Earlier versions of `join` stored that key.
+		writeUserFile(pathOf('ida', 'chats/local/identity'), credentials.identity.word);
+		writeUserFile(
+			pathOf('ida', 'chats/local/cluster.json'),
+			JSON.stringify(inviteeConfig(cluster, invitation)),
+		);
+		await expectNick('ida', 'mallory', '--chat', 'local');
 		await club.run(['revoke', 'mallory']);
-		await enter('sue', club, 'sue');
-		await expectNick('sue', 'sue');
-		expect(readFileSync(pathOf('sue', 'chats/local/identity'), 'utf8')).not.toContain(
+		await enter('ida', club, 'ida');
+		await expectNick('ida', 'ida', '--chat', 'local');
+		expect(readFileSync(pathOf('ida', 'chats/local/identity'), 'utf8')).not.toContain(
 			credentials.identity.word,
 		);
+	});
+
+	test('a key that a failed join of an earlier version has left is not adopted', async () => {
+		const planted = newWord();
+		writeUserFile(pathOf('ted', 'chats/team/identity'), planted);
+		await enter('ted', club, 'ted', '--chat', 'team');
+		await expectNick('ted', 'ted', '--chat', 'team');
+		expect(readFileSync(pathOf('ted', 'chats/team/identity'), 'utf8')).not.toContain(planted);
+	});
+
+	test("a bot's folder without its key refuses to open, until a recovery brings the bot back", async () => {
+		const runAsOperator = (args: readonly string[], input = 'hello\n') =>
+			runCommand(args, {cwd: work.path, environment: {HOME: join(root, 'oli'), USER: 'oli'}, input});
+		await runAsOperator([]);
+		await runAsOperator(['join', '--chat', 'timer'], (await work.run(['invite', 'timer'])).stdout);
+		const key = pathOf('oli', 'chats/timer/identity');
+		rmSync(key);
+		expect(await runAsOperator(['--chat', 'timer'])).toEqual(
+			failure(2, /identity is missing: .* join --chat timer` .* invite timer --recover`/),
+		);
+		expect(existsSync(key)).toBe(false);
+		await runAsOperator(
+			['join', '--chat', 'timer'],
+			(await work.run(['invite', 'timer', '--recover'])).stdout,
+		);
+		expect(await runAsOperator(['--chat', 'timer'])).toEqual(success(/ timer: hello/));
+		expect(await runAsOperator([])).toEqual(success(/ oli: hello/));
+	});
+
+	test("a recovery gives a member's folder a new key in place of a lost one", async () => {
+		await enter('uma', club, 'uma');
+		rmSync(pathOf('uma', 'chats/local/identity'));
+		await run('uma', ['join'], (await club.run(['invite', 'uma', '--recover'])).stdout);
+		await expectNick('uma', 'uma');
+		expect(existsSync(pathOf('uma', 'chats/local/identity'))).toBe(true);
 	});
 
 	test('a removed device returns with a new key', async () => {

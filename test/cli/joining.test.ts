@@ -1,9 +1,9 @@
 import {once} from 'node:events';
 import {existsSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
-import {type AddressInfo, connect, createServer} from 'node:net';
+import {type AddressInfo, connect, createServer, type NetConnectOpts, type Server} from 'node:net';
 import {join} from 'node:path';
-import {pipeline} from 'node:stream';
-import {beforeAll, expect, test} from '@jest/globals';
+import {pipeline, Transform} from 'node:stream';
+import {beforeAll, beforeEach, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/cluster-flags.ts';
@@ -30,6 +30,28 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 let nickCount = 0;
 const newNick = () => `user${nickCount++}`;
 
+/** A hostile inviter's relay, which can end a join at any of its steps. */
+class Relay {
+	/** How many more pieces of data are passed on, in either direction, before every connection is cut. */
+	remaining = Number.POSITIVE_INFINITY;
+	readonly #server: Server;
+
+	constructor(target: NetConnectOpts) {
+		const pass = () =>
+			new Transform({
+				transform: (data, _, done) => (this.remaining-- > 0 ? done(null, data) : done(new Error('cut'))),
+			});
+		this.#server = closeAfterTest(
+			createServer(socket => pipeline(socket, pass(), connect(target), pass(), socket, () => {})),
+		);
+	}
+
+	async listen(): Promise<number> {
+		await once(this.#server.listen(0, '127.0.0.1'), 'listening');
+		return (this.#server.address() as AddressInfo).port;
+	}
+}
+
 /** Starts a chat with TLS, and a relay through which a forged invitation can reach it. */
 async function startChat(open: boolean) {
 	const replicas = await InProcessCluster.create(0);
@@ -40,13 +62,13 @@ async function startChat(open: boolean) {
 	await ensureCertificate(replicas.configPath, {data});
 	const cluster = readConfig(replicas.configPath);
 	await replicas.start(0, {cluster});
-	const relay = closeAfterTest(createServer(socket => pipeline(socket, connect(address!), socket, () => {})));
-	await once(relay.listen(0, '127.0.0.1'), 'listening');
+	const relay = new Relay(address!);
 	const credentials = await replicas.operator();
 	const operator = replicas.connect({cluster, credentials});
 	return {
 		cluster,
-		relayPort: (relay.address() as AddressInfo).port,
+		relay,
+		relayPort: await relay.listen(),
 		derivedName: shortHash(pinOf(cluster.replicas[0]!.certificate!)),
 		operatorSelection: {directory: replicas.path, flags: {data: [data]}},
 		async invite(nick: string, access: 'write' | 'read' | 'recovery'): Promise<DecodedInvitation> {
@@ -102,17 +124,20 @@ const steps = fc.record({
 	forgeries: fc.subarray(['relay', 'host', 'nick', 'word', 'link'] as const, {maxLength: 2}),
 	name: fc.constantFrom(undefined, undefined, undefined, 'local', 'clock'),
 	isInOperatorsDirectory: fc.boolean(),
+	/** If set, the join goes through the relay, which fails after this many pieces of data. */
+	failsAfter: fc.option(fc.nat(40), {nil: undefined, freq: 2}),
 });
 type Step = typeof steps extends fc.Arbitrary<infer Value> ? Value : never;
 
 /** Falsifies parts of an invitation. `ownNick` is the nick that its recipient already has in the chat. */
 function forge(
 	{cluster, invitation}: DecodedInvitation,
-	{chat, forgeries}: Step,
+	{chat, failsAfter, forgeries}: Step,
 	ownNick: string,
 ): DecodedInvitation {
 	const [real] = cluster.replicas;
-	const replicas = [forgeries.includes('relay') ? {...real!, port: chats[chat]!.relayPort} : real!];
+	const isRelayed = forgeries.includes('relay') || failsAfter !== undefined;
+	const replicas = [isRelayed ? {...real!, port: chats[chat]!.relayPort} : real!];
 	if (forgeries.includes('host'))
 		replicas.unshift(...[1, 2].map(id => ({...real!, id, host: chats[(chat + id) % 3]!.derivedName})));
 	const forged = {
@@ -133,6 +158,8 @@ class Home {
 	readonly #seen = new Map<string, Awaited<ReturnType<typeof observe>>>();
 	readonly #lastInvitations = new Map<Chat, DecodedInvitation>();
 	readonly #removedKeys = new Set<string>();
+	/** The keys that somebody who has seen the invitations can compute. */
+	readonly #knownKeys = new Set<string>();
 
 	async setUp(): Promise<void> {
 		process.env.HOME = this.#path;
@@ -150,11 +177,18 @@ class Home {
 		const {directory, flags} = step.isInOperatorsDirectory
 			? chats[0]!.operatorSelection
 			: {directory: this.#path, flags: {}};
-		const selection = {directory, flags: {...flags, ...(step.name && {chat: [step.name]})}};
+		const timeout = step.failsAfter !== undefined && {timeout: ['1']};
+		const selection = {directory, flags: {...flags, ...timeout, ...(step.name && {chat: [step.name]})}};
+		const {word} = invited.invitation;
+		this.#knownKeys.add(word).add(identityOfInvitation(word).word);
 		const before = this.#addresses();
+		const {relay} = chats[step.chat]!;
+		relay.remaining = step.failsAfter ?? Number.POSITIVE_INFINITY;
 		const result = await acceptInvitation(invited, flagsOf(selection, false)).catch((error: unknown) => {
 			if (!(error instanceof UserError)) throw error;
 		});
+		relay.remaining = Number.POSITIVE_INFINITY;
+		expect(this.#contentsOf(/identity/).filter(key => this.#knownKeys.has(key.trim()))).toEqual([]);
 		if (earlier) expect(this.#addresses()).toEqual(before);
 		return result !== undefined;
 	}
@@ -190,21 +224,27 @@ class Home {
 		return invited;
 	}
 
+	#contentsOf(names: RegExp): readonly string[] {
+		return readdirSync(this.#path, {recursive: true, encoding: 'utf8'})
+			.filter(name => names.test(name))
+			.map(name => readFileSync(join(this.#path, name), 'utf8'));
+	}
+
 	/** Returns the hosts and ports that any file mentions, other than the genuine ones. */
 	#addresses(): ReadonlySet<string> {
-		const files = readdirSync(this.#path, {recursive: true, encoding: 'utf8'}).filter(name =>
-			name.endsWith('.json'),
-		);
-		const text = files.map(name => readFileSync(join(this.#path, name), 'utf8')).join();
+		const text = this.#contentsOf(/\.json$/).join();
 		const forged = chats.flatMap(({relayPort, derivedName}) => [`${relayPort}`, derivedName]);
 		return new Set(forged.filter(each => new RegExp(`"(host|port)": ?"?${each}\\b`).test(text)));
 	}
 }
 
-test('no sequence of joins changes what an earlier selection means', async () => {
+beforeEach(() => {
 	replaceResolver(() => failLookup('ENOTFOUND'));
 	const start = process.cwd();
 	onCleanup(() => process.chdir(start));
+});
+
+test('no sequence of joins changes what an earlier selection means, or stores a key that others know', async () => {
 	const accepted = new Set<string>();
 	const property = fc.asyncProperty(fc.array(steps, {minLength: 1, maxLength: 10}), async sequence => {
 		const home = new Home();
@@ -215,5 +255,27 @@ test('no sequence of joins changes what an earlier selection means', async () =>
 		}
 	});
 	await fc.assert(property, {numRuns: 25});
-	expect([...accepted]).toEqual(expect.arrayContaining(['write', 'read', 'repeated', 'usedOverIrc']));
+	expect([...accepted]).toEqual(expect.arrayContaining(['write', 'read', 'repeated']));
 }, 300_000);
+
+test.each(['write', 'recovery'] as const)(
+	'a join with access %s can be repeated wherever it has failed',
+	async access => {
+		const chat = chats[2]!;
+		const directory = temporaryDirectory();
+		process.env.HOME = directory;
+		for (let failsAfter = 0, hasFailed = true; hasFailed; failsAfter += 3) {
+			const nick = newNick();
+			const accept = (invited: DecodedInvitation, timeout = '30') =>
+				acceptInvitation(invited, flagsOf({directory, flags: {chat: [nick], timeout: [timeout]}}, false));
+			if (access === 'recovery') await accept(await chat.invite(nick, 'write'));
+			const invited = await chat.invite(nick, access);
+			const replicas = [{...chat.cluster.replicas[0]!, port: chat.relayPort}];
+			chat.relay.remaining = failsAfter;
+			hasFailed = !(await accept({...invited, cluster: {...invited.cluster, replicas}}, '1').catch(() => {}));
+			chat.relay.remaining = Number.POSITIVE_INFINITY;
+			await accept(invited);
+			expect(await observe({directory, flags: {chat: [nick]}})).toMatchObject({nick});
+		}
+	},
+);

@@ -1,3 +1,5 @@
+import type {Denial} from '../state/types.ts';
+
 /** Why a connection has failed or ended. Programs decide by `kind`, and `reason` is for people. */
 export type ConnectionFailure = {
 	/** `denied` means that the user has no read access, and `slowLookup` that DNS may still answer. */
@@ -13,6 +15,8 @@ export type ConnectionFailure = {
 		| 'other';
 	/** A phrase that follows the replica's name or address. */
 	readonly reason: string;
+	/** Why the user has no read access, if `kind` is `denied`. */
+	readonly denial?: Denial;
 };
 
 /** Whether the replica is running, but will refuse every attempt of this user or this program. */

@@ -1,15 +1,23 @@
-import type {ChatContext} from '../directory/chat-folder.ts';
-import {readIdentity} from '../directory/identity-file.ts';
+import {UserError} from '../../common/errors.ts';
+import {programName} from '../../common/program-name.ts';
+import {type ChatContext, hasLostKey} from '../directory/chat-folder.ts';
+import {identityPath, readIdentity} from '../directory/identity-file.ts';
 import type {Credentials} from './credentials.ts';
 
 /**
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
- * user keeps their names across runs. For `secret`, see `Credentials`.
+ * user keeps their names across runs. For `secret`, see `Credentials`. Rejects with a UserError if the key is
+ * damaged, or if the folder has lost it.
  */
 export async function readCredentials(
-	{cluster, identityDirectory}: ChatContext,
+	{cluster, folder, identityDirectory}: ChatContext,
 	secret?: Credentials['secret'],
 ): Promise<Credentials> {
+	if (hasLostKey(folder))
+		throw new UserError(
+			`${identityPath(folder.path)} is missing: restore it from a copy, or run \`${programName} join --chat ${folder.name}\` and paste a line from \`paxos-chat invite ${cluster.invitation?.nick ?? 'NAME'} --recover\` (a reader pastes their invitation again)`,
+			2,
+		);
 	const identity = await readIdentity(secret, identityDirectory);
 	return {identity, invitation: cluster.invitation?.word, secret};
 }
