@@ -1,4 +1,4 @@
-import {cpSync, existsSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import {readConfig} from '../../../source/chat/config.ts';
@@ -82,6 +82,21 @@ describe('a backup of a chat with TLS', () => {
 			code: 4,
 			stderr: expect.stringContaining('another cluster answers'),
 		});
+	});
+
+	test('does not write its cluster.json through a link', async () => {
+		const machine = new TestDirectory();
+		symlinkSync('profile', configOf(machine));
+		expect(await machine.run(['restore', monday])).toEqual(failure(2, /is a link to a missing file/));
+		expect(existsSync(join(machine.path, 'profile'))).toBe(false);
+	});
+
+	test('says so if it restores an open chat', async () => {
+		const closed = await TestDirectory.create(0, {tls: true, open: false});
+		expect((await closed.run(['restore', monday])).stdout).not.toContain('open');
+		expect((await new TestDirectory().run(['restore', monday])).stdout).toMatch(
+			/open to everybody .* set "open": false in cluster.json/,
+		);
 	});
 
 	test('adds only its certificate to a retyped configuration', async () => {
