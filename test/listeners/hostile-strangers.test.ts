@@ -1,9 +1,11 @@
 /** Runs one table of hostile behaviors against every listener, and counts the work that they cause. */
 import * as crypto from 'node:crypto';
+import {subscribe, unsubscribe} from 'node:diagnostics_channel';
 import * as tls from 'node:tls';
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {onCleanup} from '../support/cleanup.ts';
 import type {Listener} from './listeners.ts';
+import {sendRecords, type TlsRecord} from './raw-records.ts';
 import {frame, httpRequest, type Step, Stranger} from './stranger.ts';
 
 // Every check of a signature, proof or key ends in one of these two functions.
@@ -145,4 +147,96 @@ describe.each(['peers', 'clients'] as const)('the socket.io server for %s', name
 		await stranger.follow(steps.with(2, {...steps[2]!, bytes: bytes + steps[2]!.bytes}));
 		expect([challengesTo(stranger), checks()]).toEqual([1, 0]);
 	});
+});
+
+describe('the socket.io server for peers', () => {
+	test.each([
+		['a WebSocket ping', frame('', 0x89)],
+		['a WebSocket pong', frame('', 0x8a)],
+		['a heartbeat that was not asked for', frame('3')],
+		['a noop', frame('6')],
+		['an upgrade packet', frame('5')],
+		['an open packet', frame('0')],
+	])('reads no hello after %s', async (_, bytes) => {
+		const {steps} = listeners.peers;
+		const stranger = new Stranger(listeners.peers);
+		await stranger.follow(steps.with(2, {...steps[2]!, bytes: bytes + steps[2]!.bytes}));
+		expect(checks()).toBe(0);
+	});
+
+	test('reads the hello of a slow dialer, who has answered a ping first', async () => {
+		const [upgrade, connect, hello] = listeners.peers.steps;
+		const stranger = new Stranger(listeners.peers);
+		await stranger.follow([upgrade!]);
+		stranger.trickle(connect!.bytes);
+		await stranger.follow([
+			{bytes: '', answer: /\x81\x012/},
+			{...hello!, bytes: frame('3') + hello!.bytes},
+		]);
+		expect(checks()).toBe(1);
+	});
+});
+
+describe.each(['peers', 'clients', 'join', 'web'] as const)('the HTTP server for %s', name => {
+	test.each([
+		['an expectation', httpRequest('GET / HTTP/1.1', 'Expect: x')],
+		['a wish to continue', httpRequest('GET / HTTP/1.1', 'Expect: 100-continue')],
+		['no host', 'GET / HTTP/1.1\r\n\r\n'],
+		['the path of engine.io', httpRequest(`GET /${name}/ HTTP/1.1`)],
+	])('gives one answer to requests with %s, and parses few', async (_, bytes) => {
+		const asker = new Stranger(listeners[name]);
+		await asker.follow(Array<Step>(3).fill({bytes, answer: /HTTP\/1.1 [2-5]/}));
+		expect(asker.received.match(/HTTP\/1.1 [2-5]/g)).toHaveLength(1);
+
+		const onRequest = jest.fn();
+		subscribe('http.server.request.start', onRequest);
+		onCleanup(() => void unsubscribe('http.server.request.start', onRequest));
+		const flooder = new Stranger(listeners[name]);
+		await flooder.send(bytes.repeat(1000));
+		await flooder.leave();
+		expect(onRequest.mock.calls.length).toBeGreaterThan(0);
+		expect(onRequest.mock.calls.length).toBeLessThan(30);
+	});
+
+	test('reads no request after endless blank lines', async () => {
+		const {steps} = listeners[name];
+		const stranger = new Stranger(listeners[name]);
+		await stranger.follow(steps.with(0, {...steps[0]!, bytes: '\r\n'.repeat(20_000) + steps[0]!.bytes}));
+		expect(checks()).toBe(0);
+	});
+});
+
+describe.each(['join', 'irc'] as const)('the TLS server for %s', name => {
+	test.each<[string, number, readonly TlsRecord[]]>([
+		['a blank line', 1, ['\r', '\n']],
+		['a key update', 0, [{updatesKeys: true}]],
+		['a flood of tiny records', 0, [...'\r'.repeat(600), '\n']],
+	])('answers %s and a login with %d checks', async (_, count, records) => {
+		const {port, steps} = listeners[name];
+		await sendRecords(port, [...records, ...steps.map(({bytes}) => bytes)]);
+		await expectRefusal(listeners[name]);
+		expect(checks() - 1).toBe(count);
+	});
+});
+
+test('the IRC gateway hangs up on a stranger who keeps renegotiating', async () => {
+	const options = {rejectUnauthorized: false, maxVersion: 'TLSv1.2'} as const;
+	const socket = tls.connect({...options, host: '127.0.0.1', port: listeners.irc.port}).resume();
+	let handshakes = 0;
+	socket
+		.on('error', () => {})
+		.on('secure', () => setImmediate(() => handshakes++ < 20 && socket.renegotiate(options, () => {})));
+	await new Promise(resolve => socket.once('close', resolve));
+	expect(handshakes).toBeGreaterThan(1);
+	expect(handshakes).toBeLessThan(10);
+});
+
+test("a node's port evicts the oldest stranger once its quota is full", async () => {
+	const {join} = listeners;
+	const oldest = new Stranger(join);
+	await oldest.send('\r\n');
+	await Promise.all(Array.from({length: 256}, () => new Stranger({...join, isEncrypted: false}).send('')));
+	await expectRefusal(join);
+	await oldest.follow(join.steps);
+	expect(checks()).toBe(1);
 });

@@ -6,7 +6,9 @@ import {defaultOptions} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {CommandError} from '../../source/node/index.ts';
 import {ReplicaDriver} from '../../source/replication/replica/driver.ts';
+import {SocketNetwork} from '../../source/replication/wire/socket-network.ts';
 import {waitUntil} from '../cli/test-process.ts';
+import {Stranger} from '../listeners/stranger.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {pollUntil} from '../support/wait.ts';
@@ -40,6 +42,20 @@ describe('startNode', () => {
 		const again = await start(ports[0]!, {});
 		expect(await again.node.read(() => [...again.values()].sort())).toEqual([...second.values()].sort());
 		expect(again.values().get('b5')).toBe(600);
+	});
+
+	test('keeps its peers connected while strangers fill the connection quota', async () => {
+		const {ports, nodes} = await startThree();
+		const isConnected = ({node}: (typeof nodes)[number]) =>
+			Object.keys(node.status().latency.roundTripsMs).length === 2;
+		await waitUntil(() => nodes.every(isConnected), 'all connections');
+		const dial = jest.spyOn(SocketNetwork.prototype, 'dial');
+		onCleanup(() => dial.mockRestore());
+		const strangers = Array.from({length: 300}, () => new Stranger({port: ports[0]!, isEncrypted: false}));
+		await Promise.any(strangers.map(stranger => stranger.closed()));
+		for (const {node} of nodes) await node.submit({key: 'a', value: 1});
+		expect(dial).not.toHaveBeenCalled();
+		await Promise.all(strangers.map(stranger => stranger.leave()));
 	});
 
 	test('an exception in `apply` fails only that command', async () => {

@@ -3,7 +3,12 @@ import type {Socket as TcpSocket} from 'node:net';
 import type {Server, Socket} from 'socket.io';
 import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames, maxPingTimeoutMs} from '../../common/sockets/frame-filter.ts';
-import {closeEngineConnection, createSocketServer} from '../../common/sockets/socket-server.ts';
+import {
+	closeEngineConnection,
+	createSocketServer,
+	type EngineConnection,
+	PinglessWebSocketServer,
+} from '../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../common/sockets/tls-records.ts';
 import type {
 	ConnectionListener,
@@ -43,6 +48,7 @@ type SendQueue = {packets: number; characters: number};
 export class SocketNetwork implements Network {
 	readonly #options: SocketNetworkOptions;
 	readonly #admitted = new Map<Socket, SendQueue>();
+	readonly #admittedStreams = new WeakSet<TcpSocket>();
 	#server: Server | undefined;
 	#maxBacklogBytes = minBacklogLimitBytes;
 
@@ -57,10 +63,12 @@ export class SocketNetwork implements Network {
 		this.#maxBacklogBytes = Math.max(minBacklogLimitBytes, maxBurstBytes);
 		this.#server = createSocketServer(this.#options.httpServer, {
 			path: peersPath,
+			wsEngine: PinglessWebSocketServer,
 			maxHttpBufferSize: maxHelloBytes,
 			// A ping would wait behind a large frame. `PeerConnection` watches the arriving bytes instead.
 			pingTimeout: maxPingTimeoutMs,
 		});
+		this.#server.engine.on('connection', (conn: EngineConnection) => this.#expectHandshake(conn));
 		this.#server.on('connection', socket => this.#serve(socket, accept));
 		await this.#options.listen?.();
 	}
@@ -99,6 +107,25 @@ export class SocketNetwork implements Network {
 		httpServer.closeAllConnections();
 	}
 
+	/**
+	 * Hangs up on a dialer that sends anything but CONNECT, one hello and answers to our pings before it is admitted.
+	 * This watches the transport, which keeps reading while a refused connection closes.
+	 */
+	#expectHandshake(conn: EngineConnection): void {
+		const {socket} = conn.request;
+		let messages = 2;
+		let pongs = 0;
+		conn.on('packetCreate', ({type}: {type: string}) => {
+			if (type === 'ping') pongs++;
+		});
+		conn.transport.on('packet', ({type}: {type: string}) => {
+			const isExpected = type === 'pong' ? pongs-- > 0 : type === 'message' && messages-- > 0;
+			if (!isExpected && !this.#admittedStreams.has(socket)) socket.destroy();
+			// Otherwise engine.io would still handle the rest of this read.
+			if (socket.destroyed) conn.close(true);
+		});
+	}
+
 	#serve(socket: Socket, accept: (connection: IncomingConnection) => ConnectionListener): void {
 		const queue = watchSendQueue(socket);
 		const listener = accept({
@@ -108,6 +135,7 @@ export class SocketNetwork implements Network {
 			admit: rooms => {
 				this.#admitted.set(socket, queue);
 				const {socket: tcp} = socket.request;
+				this.#admittedStreams.add(tcp);
 				limitTlsRecords(tcp);
 				this.#options.onAdmitted?.(tcp);
 				void socket.join([...rooms]);
