@@ -1,3 +1,5 @@
+import {maxNickLength, replaceInvalid} from './name-characters.ts';
+
 declare const safe: unique symbol;
 /**
  * Untrusted text that is safe to show in a terminal: it cannot move the cursor, change colours, or reorder or
@@ -23,16 +25,15 @@ export function safeLine(text: string, options: SafeTextOptions = {}): SafeText 
 }
 
 /**
- * Sanitizes a nick to at most 16 letters, digits, `_` and `-`. Any other character becomes `?`, including
+ * Sanitizes a nick to at most 16 of the characters that names may have. Any other character becomes `?`, including
  * invisible ones, which would allow impersonation. A nick without a letter or digit is replaced entirely,
  * because the UI uses `--` for system lines.
  */
 export function safeNick(nick: string): SafeText {
 	// The label of a load session keeps its brackets.
 	if (/^\[[^[\]]+\]$/.test(nick)) return `[${safeNick(nick.slice(1, -1))}]` as SafeText;
-	const characters = Array.from(
-		sanitize(nick.replace(/\p{Default_Ignorable_Code_Point}/gu, '?'), {}).replace(/[^\p{L}\p{N}_-]/gu, '?'),
-	).slice(0, 16);
+	const visible = sanitize(nick.replace(/\p{Default_Ignorable_Code_Point}/gu, '?'), {});
+	const characters = Array.from(replaceInvalid(visible, '?')).slice(0, maxNickLength);
 	const sanitized = characters.join('');
 	return (/[\p{L}\p{N}]/u.test(sanitized) ? sanitized : '?'.repeat(characters.length || 1)) as SafeText;
 }

@@ -175,5 +175,6 @@ test('rulesHash depends only on settings that affect the replicated state', () =
 	const rules = (change: object) => rulesHash(parseConfig(JSON.stringify({...validFile, ...change}), 'x'));
 	expect(rules({electionTimeoutMs: 900})).toBe(rules({}));
 	expect(rules({sessions: 9})).not.toBe(rules({}));
-	expect(rules({})).toMatch(/^[0-9a-f]{32}$/);
+	// Another value would split a cluster during its upgrade.
+	expect(rules({})).toBe('13473bdc697500e2d4c05781bd210349');
 });

@@ -1,14 +1,18 @@
+import {maxNickLength, nameRule, nameSource} from '../../common/name-characters.ts';
+
 /** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
-export const nickPattern =
-	/^(?=.*[\p{L}\p{N}])(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,16}$/u;
-/** Describes `nickPattern` for error messages. The pattern also excludes invisible characters. */
-export const nickRule = '1 to 16 letters, digits, _ or -';
+export const nickPattern = new RegExp(`^(?=.*[\\p{L}\\p{N}])${nameSource(maxNickLength)}`, 'v');
+/** Describes `nickPattern` for error messages. */
+export const nickRule = nameRule(maxNickLength);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
 export const maxSearchLength = 100;
 /** The maximum length of an away message, in UTF-16 code units. */
 export const maxAwayLength = 200;
-export const roomPattern = /^#(?:(?!\p{Default_Ignorable_Code_Point})[\p{L}\p{N}_-]){1,31}$/u;
+const maxRoomLength = 31;
+export const roomPattern = new RegExp(`^#${nameSource(maxRoomLength)}`, 'v');
+/** Describes what follows the `#` in `roomPattern`. */
+export const roomRule = nameRule(maxRoomLength);
 /**
  * A lenient pattern for nicks, rooms and conversations that a replica has already validated. The strict
  * patterns would be unsafe here, because Node versions disagree on which characters are letters.

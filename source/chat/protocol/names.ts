@@ -9,10 +9,22 @@ export function nameKeyOf(nick: string): string {
 	// Apply the confusables table before and after each step. Normalization changes how some letters look (the
 	// long s, ſ, resembles an f), and others are in the table only once normalized. Some letters are confusable
 	// only in uppercase, others only in lowercase. The table maps I to l, so map i to l as well.
-	const withoutForeignCapitals = replaceForeign(shorten(replaceForeign(nick).normalize('NFKC')));
+	const withoutForeignCapitals = replaceForeign(shorten(replaceForeign(sortMarks(nick)).normalize('NFKC')));
 	const key = unhomoglyph(withoutForeignCapitals.toLowerCase()).normalize('NFKC').toLowerCase();
 	return shorten(key.replace(/\P{ASCII}/gu, letter => smallCapitals[letter] ?? letter).replaceAll('i', 'l'));
 }
+
+/**
+ * Gives each letter with marks one spelling, since marks on different sides of a letter look the same in any order. The
+ * letter is replaced first, because it may stand for another letter with a mark, as आ does for अा.
+ */
+const sortMarks = (name: string): string =>
+	name.replace(/\p{L}\p{M}+/gu, marked =>
+		marked
+			.normalize('NFC')
+			.replace(/^./u, unhomoglyph)
+			.replace(/\p{M}+/gu, marks => [...new Set(marks)].sort().join('')),
+	);
 
 const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, unhomoglyph);
 

@@ -1,12 +1,15 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import unhomoglyph from 'unhomoglyph';
+import {toConversationName} from '../../../source/chat/client/names.ts';
 import {nickPattern} from '../../../source/chat/protocol/limits.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {validateNick} from '../../../source/chat/protocol/nick-validation.ts';
 import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {decodeRequest, maxNameKeyLength, normalizeRequest} from '../../../source/chat/state/requests.ts';
+import {nicksAfterAt} from '../../../source/chat/text/addressing.ts';
+import {safeNick} from '../../../source/common/safe-text.ts';
 
 test.each([
 	['Alice', 'ALICE', 'аlice', 'alіce', 'al1ce', 'aIice', 'ＡＬＩＣＥ', 'Αlice', 'ᴀlice', 'ᴀʟɪᴄᴇ', 'ꭺlice'],
@@ -15,6 +18,12 @@ test.each([
 	['henry', 'Henry', 'Ηenry', 'Неnrу'],
 	['system', 'ѕystem', 'SYSTEM'],
 	['Zoë', 'ZOË'],
+	['ที่', '\u0e17\u0e48\u0e35'],
+	['น้ำ', '\u0e19\u0e4d\u0e49\u0e32'],
+	['आम', '\u0905\u093eम'],
+	['आंख', '\u0905\u093e\u0902ख', '\u0905\u0902\u093eख'],
+	['\u095b', '\u091c\u093c', '\u095b\u093c'],
+	['\u0b95\u0bca', '\u0b95\u0bc6\u0bbe'],
 ])('%s has the same key as its lookalikes', (name, ...others) => {
 	for (const other of others) expect([other, nameKeyOf(other)]).toEqual([other, nameKeyOf(name)]);
 });
@@ -45,7 +54,24 @@ test('every name has a key that replicas accept', () => {
 });
 
 test('distinct names have distinct keys', () => {
-	const names = ['alice', 'alice2', 'alicia', 'bob', 'rob', 'Zoe', '日本', '日光', 'иван', 'a-b', 'a_b'];
+	const names = [
+		'alice',
+		'alice2',
+		'alicia',
+		'bob',
+		'rob',
+		'Zoe',
+		'日本',
+		'日光',
+		'иван',
+		'a-b',
+		'a_b',
+		'राम',
+		'रमा',
+		'रम',
+		'ที่',
+		'ที',
+	];
 	expect(new Set(names.map(nameKeyOf)).size).toBe(names.length);
 });
 
@@ -73,4 +99,45 @@ test('a nick needs a letter or digit, has no invisible characters, and is not th
 	for (const nick of ['system', 'ѕystem', 'ｓｙｓｔｅｍ', 'systern', 'ꜱʏꜱᴛᴇᴍ', 'syﬆem'])
 		expect([nick, new Members().isTaken(nameKeyOf(nick), 'eve')]).toEqual([nick, true]);
 	expect(validateTarget({room: '#ops\u3164'}, 'x')).toContain('a room name is');
+});
+
+test.each(['हिन्दी', 'தமிழ்', 'রাহুল', 'ਗੁਰੂ', 'සිංහල', 'ދިވެހި', 'สมศักดิ์', 'ສົມສັກ', 'ខ្មែរ', 'ကျော်', 'राम_2'])(
+	'%s is valid as a nick and as a room, and is shown as it is',
+	name => {
+		expect([validateNick(name), validateTarget({room: `#${name}`}, 'x')]).toEqual([undefined, undefined]);
+		expect(safeNick(name)).toBe(name);
+	},
+);
+
+test.each([
+	['no letter', '\u093e'],
+	['a digit', '१\u093e'],
+	['a Latin letter', 'a\u093e'],
+	['a letter of another script', 'ก\u093e'],
+	['a Latin accent', 'e\u0301'],
+	['an Arabic vowel', 'ب\u064e'],
+	['a Hebrew vowel', 'ב\u05b8'],
+	['Tibetan', 'ཀ\u0f72'],
+	['the same mark', 'ท\u0e35\u0e48\u0e35'],
+	['four others', 'ကျော်\u1038'],
+	['an invisible one', 'ក\u17b4'],
+	['a joiner', 'क्\u200dष'],
+	['sixteen other code points', `${'रा'.repeat(8)}\u0902`],
+])('a mark with %s is refused', (_, name) => {
+	expect(validateNick(name)).toContain('up to 4 different ones per letter');
+});
+
+test.each([
+	['คำ', 'ค\u030aา'],
+	['\u095b', '\u091c\u0323'],
+	['\u102a', '\u101e\u103c\u1031\u102c\u103a'],
+])('%s, which was valid without marks, keeps its key and its conversation', (nick, key) => {
+	expect([nameKeyOf(nick), toConversationName(`@${nick}`)]).toEqual([key, `@${nick}`]);
+});
+
+test('a name with marks is mentioned as a whole', () => {
+	const [hindi, thai] = nicksAfterAt('@राम, @สมศักดิ์ครับ');
+	expect(hindi).toEqual(['राम']);
+	expect(thai).toContain('สมศักดิ์');
+	expect(thai).not.toContain('สมศักด');
 });

@@ -4,6 +4,7 @@ import {commands} from '../../../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
 import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
 import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
+import {nickRule} from '../../../source/chat/protocol/limits.ts';
 import {UserError} from '../../../source/common/errors.ts';
 
 const split = (line: string) => line.split(' ').filter(word => word !== '');
@@ -85,7 +86,7 @@ describe('parseArguments', () => {
 });
 
 describe('parseArguments rejects with exit code 2', () => {
-	const noNick = 'must be 1 to 16 letters, digits, _ or -, and not system';
+	const noNick = `must be ${nickRule}, and not system`;
 	const noF =
 		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
 	const table: ReadonlyArray<readonly [line: string, message: string]> = [

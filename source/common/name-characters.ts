@@ -1,0 +1,50 @@
+/**
+ * The characters of nicks and room names: visible letters, digits, `_` and `-`, and marks in the scripts that cannot
+ * be written without them. Names are checked on receipt and never while a slot is applied, so these rules may grow.
+ */
+
+const scriptsWithMarks = [
+	'Bengali',
+	'Devanagari',
+	'Gujarati',
+	'Gurmukhi',
+	'Kannada',
+	'Khmer',
+	'Lao',
+	'Malayalam',
+	'Meetei_Mayek',
+	'Myanmar',
+	'Oriya',
+	'Sinhala',
+	'Tamil',
+	'Telugu',
+	'Thaana',
+	'Thai',
+].map(script => `\\p{Script=${script}}`);
+
+// These are sources for patterns with the flag `v`.
+const visible = (characters: string) => `[[${characters}]--\\p{Default_Ignorable_Code_Point}]`;
+const plain = visible('\\p{L}\\p{N}_\\-');
+const markOf = (scripts: string) => visible(`\\p{M}&&[${scripts}]`);
+const markedLetters = scriptsWithMarks.map(script => `[\\p{L}&&${script}]${markOf(script)}{1,4}`);
+const repeatedMark = '.\\p{M}{0,3}(?<mark>\\p{M})\\p{M}{0,3}\\k<mark>';
+/** One character with its marks, which are up to four different ones of its own script. */
+const unit = `(?:(?!${repeatedMark})(?:${markedLetters.join('|')})|${plain})`;
+const unitOrOther = new RegExp(`(${unit})|.`, 'gsv');
+
+/** A class of all characters that can occur in a name, for patterns with the flag `v`. */
+export const nameCharacter = `[${plain}${markOf(scriptsWithMarks.join(''))}]`;
+
+/** The length limit of a nick, in code points. */
+export const maxNickLength = 16;
+
+/** Returns the source of a pattern for the rest of a text, if that is a name of up to `maxLength` code points. */
+export const nameSource = (maxLength: number): string => `(?=.{1,${maxLength}}$)${unit}+$`;
+
+/** Describes `nameSource` for error messages. */
+export const nameRule = (maxLength: number): string =>
+	`1 to ${maxLength} letters, digits, _, - or marks (up to 4 different ones per letter, in Indian scripts, Sinhala, Thaana, Thai, Lao, Khmer and Burmese)`;
+
+/** Replaces each character that cannot stand at its place in a name. */
+export const replaceInvalid = (text: string, replacement: string): string =>
+	text.replace(unitOrOther, (_, kept?: string) => kept ?? replacement);
