@@ -30,4 +30,4 @@ export function networksOf(address = ''): readonly string[] {
 }
 
 /** Returns the largest network that contains an address, which identifies a client in the access log. */
-export const networkOf = (address: string): string => networksOf(address)[0]!;
+export const networkOf = (address?: string): string => networksOf(address)[0]!;

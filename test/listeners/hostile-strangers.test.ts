@@ -1,9 +1,14 @@
 /** Runs one table of hostile behaviors against every listener, and counts the work that they cause. */
 import * as crypto from 'node:crypto';
 import {subscribe, unsubscribe} from 'node:diagnostics_channel';
+import {once} from 'node:events';
+import type {AddressInfo} from 'node:net';
+import {setImmediate} from 'node:timers/promises';
 import * as tls from 'node:tls';
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {onCleanup} from '../support/cleanup.ts';
+import {ConnectionQuota} from '../../source/common/connection-quota.ts';
+import {createGuardedHttpServer} from '../../source/common/sockets/guarded-http-server.ts';
+import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import type {Listener} from './listeners.ts';
 import {sendRecords, type TlsRecord} from './raw-records.ts';
 import {frame, httpRequest, type Step, Stranger} from './stranger.ts';
@@ -129,6 +134,14 @@ describe.each(['peers', 'clients'] as const)('the socket.io server for %s', name
 		expect(second.received).toMatch(/^HTTP\/1.1 400 /);
 	});
 
+	test('hangs up on a flood of tiny records after a close frame', async () => {
+		const stranger = new Stranger(listeners[name], {allowHalfOpen: true});
+		await stranger.follow([upgrade(), {bytes: frame('', 0x88), answer: /\x88/}]);
+		let sent = 0;
+		for (; sent < 2000 && !stranger.isClosed; sent++) await stranger.send('x').then(() => setImmediate());
+		expect(sent).toBeLessThan(2000);
+	});
+
 	test('refuses long polling, and answers no further request', async () => {
 		const stranger = new Stranger(listeners[name]);
 		const poll = {bytes: httpRequest(`GET /${name}/?EIO=4&transport=polling HTTP/1.1`), answer: /\}/};
@@ -209,13 +222,33 @@ describe.each(['peers', 'clients', 'join', 'web'] as const)('the HTTP server for
 describe.each(['join', 'irc'] as const)('the TLS server for %s', name => {
 	test.each<[string, number, readonly TlsRecord[]]>([
 		['a blank line', 1, ['\r', '\n']],
-		['a key update', 0, [{updatesKeys: true}]],
 		['a flood of tiny records', 0, [...'\r'.repeat(600), '\n']],
 	])('answers %s and a login with %d checks', async (_, count, records) => {
 		const {port, steps} = listeners[name];
 		await sendRecords(port, [...records, ...steps.map(({bytes}) => bytes)]);
 		await expectRefusal(listeners[name]);
 		expect(checks() - 1).toBe(count);
+	});
+
+	test('reads no login after a key update, nor from that network for a while', async () => {
+		const {port, steps} = listeners[name];
+		const login = steps.map(({bytes}) => bytes);
+		await sendRecords(port, [{updatesKeys: true}, ...login], '127.0.0.2');
+		await sendRecords(port, login, '127.0.0.2');
+		expect(checks()).toBe(0);
+		await sendRecords(port, login, '127.0.0.3');
+		expect(checks()).toBe(1);
+	});
+
+	test('refuses an expensive key exchange', async () => {
+		const socket = tls.connect({
+			host: '127.0.0.1',
+			port: listeners[name].port,
+			ecdhCurve: 'P-521',
+			rejectUnauthorized: false,
+		});
+		onCleanup(() => socket.destroy());
+		await expect(once(socket, 'secureConnect')).rejects.toBeDefined();
 	});
 });
 
@@ -225,7 +258,9 @@ test('the IRC gateway hangs up on a stranger who keeps renegotiating', async () 
 	let handshakes = 0;
 	socket
 		.on('error', () => {})
-		.on('secure', () => setImmediate(() => handshakes++ < 20 && socket.renegotiate(options, () => {})));
+		.on('secure', () =>
+			globalThis.setImmediate(() => handshakes++ < 20 && socket.renegotiate(options, () => {})),
+		);
 	await new Promise(resolve => socket.once('close', resolve));
 	expect(handshakes).toBeGreaterThan(1);
 	expect(handshakes).toBeLessThan(10);
@@ -239,4 +274,14 @@ test("a node's port evicts the oldest stranger once its quota is full", async ()
 	await expectRefusal(join);
 	await oldest.follow(join.steps);
 	expect(checks()).toBe(1);
+});
+
+test('a connection keeps an error listener after an upgrade, since an earlier answer may still fail', async () => {
+	const server = closeAfterTest(createGuardedHttpServer(() => {}, new ConnectionQuota(1)));
+	await once(server.listen(0, '127.0.0.1'), 'listening');
+	const {port} = server.address() as AddressInfo;
+	void new Stranger({port, isEncrypted: false}).send(listeners.peers.steps[0]!.bytes);
+	const [, socket] = await once(server, 'upgrade');
+	expect(() => socket.emit('error', new Error('EPIPE'))).not.toThrow();
+	socket.destroy();
 });

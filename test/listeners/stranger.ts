@@ -14,8 +14,8 @@ export class Stranger {
 	readonly #tcp: Socket;
 	readonly #stream: Socket;
 
-	constructor({port, isEncrypted}: Port) {
-		this.#tcp = connect({host: '127.0.0.1', port, noDelay: true}).on('error', () => {});
+	constructor({port, isEncrypted}: Port, {allowHalfOpen = false} = {}) {
+		this.#tcp = connect({host: '127.0.0.1', port, noDelay: true, allowHalfOpen}).on('error', () => {});
 		this.#stream = isEncrypted ? connectEncrypted({socket: this.#tcp, rejectUnauthorized: false}) : this.#tcp;
 		this.#stream.on('error', () => {});
 		this.#stream.setEncoding('latin1').on('data', text => {
@@ -55,6 +55,10 @@ export class Stranger {
 
 	reset(): void {
 		if (!this.#tcp.destroyed) this.#tcp.resetAndDestroy();
+	}
+
+	get isClosed(): boolean {
+		return this.#stream.destroyed;
 	}
 
 	closed(): Promise<void> {

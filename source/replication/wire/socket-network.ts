@@ -4,9 +4,11 @@ import type {Server, Socket} from 'socket.io';
 import {causeOf, certificateProblem, describeDialError, dial} from '../../common/sockets/dial.ts';
 import {filterFrames, maxPingTimeoutMs} from '../../common/sockets/frame-filter.ts';
 import {
+	admitStream,
 	closeEngineConnection,
 	createSocketServer,
 	type EngineConnection,
+	isAdmitted,
 	PinglessWebSocketServer,
 } from '../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../common/sockets/tls-records.ts';
@@ -48,7 +50,6 @@ type SendQueue = {packets: number; characters: number};
 export class SocketNetwork implements Network {
 	readonly #options: SocketNetworkOptions;
 	readonly #admitted = new Map<Socket, SendQueue>();
-	readonly #admittedStreams = new WeakSet<TcpSocket>();
 	#server: Server | undefined;
 	#maxBacklogBytes = minBacklogLimitBytes;
 
@@ -68,7 +69,7 @@ export class SocketNetwork implements Network {
 			// A ping would wait behind a large frame. `PeerConnection` watches the arriving bytes instead.
 			pingTimeout: maxPingTimeoutMs,
 		});
-		this.#server.engine.on('connection', (conn: EngineConnection) => this.#expectHandshake(conn));
+		this.#server.engine.on('connection', expectHandshake);
 		this.#server.on('connection', socket => this.#serve(socket, accept));
 		await this.#options.listen?.();
 	}
@@ -107,25 +108,6 @@ export class SocketNetwork implements Network {
 		httpServer.closeAllConnections();
 	}
 
-	/**
-	 * Hangs up on a dialer that sends anything but CONNECT, one hello and answers to our pings before it is admitted.
-	 * This watches the transport, which keeps reading while a refused connection closes.
-	 */
-	#expectHandshake(conn: EngineConnection): void {
-		const {socket} = conn.request;
-		let messages = 2;
-		let pongs = 0;
-		conn.on('packetCreate', ({type}: {type: string}) => {
-			if (type === 'ping') pongs++;
-		});
-		conn.transport.on('packet', ({type}: {type: string}) => {
-			const isExpected = type === 'pong' ? pongs-- > 0 : type === 'message' && messages-- > 0;
-			if (!isExpected && !this.#admittedStreams.has(socket)) socket.destroy();
-			// Otherwise engine.io would still handle the rest of this read.
-			if (socket.destroyed) conn.close(true);
-		});
-	}
-
 	#serve(socket: Socket, accept: (connection: IncomingConnection) => ConnectionListener): void {
 		const queue = watchSendQueue(socket);
 		const listener = accept({
@@ -135,7 +117,7 @@ export class SocketNetwork implements Network {
 			admit: rooms => {
 				this.#admitted.set(socket, queue);
 				const {socket: tcp} = socket.request;
-				this.#admittedStreams.add(tcp);
+				admitStream(tcp);
 				limitTlsRecords(tcp);
 				this.#options.onAdmitted?.(tcp);
 				void socket.join([...rooms]);
@@ -150,6 +132,25 @@ export class SocketNetwork implements Network {
 			listener.onClose();
 		});
 	}
+}
+
+/**
+ * Hangs up on a dialer that sends anything but CONNECT, one hello and answers to our pings before it is admitted.
+ * This watches the transport, which keeps reading while a refused connection closes.
+ */
+function expectHandshake(conn: EngineConnection): void {
+	const {socket} = conn.request;
+	let messages = 2;
+	let pongs = 0;
+	conn.on('packetCreate', ({type}: {type: string}) => {
+		if (type === 'ping') pongs++;
+	});
+	conn.transport.on('packet', ({type}: {type: string}) => {
+		const isExpected = type === 'pong' ? pongs-- > 0 : type === 'message' && messages-- > 0;
+		if (!isExpected && !isAdmitted(socket)) socket.destroy();
+		// Otherwise engine.io would still handle the rest of this read.
+		if (socket.destroyed) conn.close(true);
+	});
 }
 
 const onlyArgument = (args: readonly unknown[]): unknown => (args.length === 1 ? args[0] : undefined);

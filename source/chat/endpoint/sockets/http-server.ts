@@ -41,12 +41,11 @@ export function createReplicaHttpServer(
 		};
 		response.writeHead(status, headers).end(text);
 	};
-	const httpServer = createGuardedHttpServer(respond, certificate);
-	httpServer.maxConnections = total;
 	const quota = new ConnectionQuota(untrusted, address =>
 		accessLog?.refuse(address, 'evicted: holds the most connections and the quota is full'),
 	);
-	httpServer.on('connection', socket => quota.add(socket));
+	const httpServer = createGuardedHttpServer(respond, quota, certificate);
+	httpServer.maxConnections = total;
 	return {httpServer, quota};
 }
 

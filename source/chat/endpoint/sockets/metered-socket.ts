@@ -1,6 +1,6 @@
 import type {Socket} from 'socket.io';
 import type {ConnectionQuota} from '../../../common/connection-quota.ts';
-import {closeEngineConnection} from '../../../common/sockets/socket-server.ts';
+import {admitStream, closeEngineConnection} from '../../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
 import {keepAliveMs, minBytesPerMs} from '../../protocol/slow-links.ts';
@@ -111,6 +111,7 @@ export class MeteredSocket implements ClientSocket {
 	admit(): void {
 		const {conn} = this.#socket;
 		const {usage, onLimit} = this.#listener!;
+		admitStream(conn.request.socket);
 		setMaxPacketBytes(conn, usage.isGateway ? this.#limits.packetBytes : strangerPacketBytes);
 		if (usage.sharePath === this.#sharePath) return;
 		this.#sharePath = usage.sharePath;
