@@ -184,6 +184,12 @@ describe('the chats of a device', () => {
 		expect(await runAsOperator([])).toEqual(success(/ oli: hello/));
 	});
 
+	test("a bot's folder without its key is not given to somebody else", async () => {
+		await enter('vic', club, 'gong', '--chat', 'gong');
+		rmSync(pathOf('vic', 'chats/gong/identity'));
+		expect(await enter('vic', club, 'vic')).toEqual(failure(2, /"gong" has lost its key/));
+	});
+
 	test("a recovery gives a member's folder a new key in place of a lost one", async () => {
 		await enter('uma', club, 'uma');
 		rmSync(pathOf('uma', 'chats/local/identity'));
