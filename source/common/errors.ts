@@ -50,6 +50,13 @@ export class StorageError extends UserError {
 	}
 }
 
+/** Intact data that only a newer release can read. It must be left as it is, and never be taken for damage. */
+export class TooNewError extends UserError {
+	constructor(problem: string) {
+		super(problem, 2, {advice: 'the data is too new, not damaged: update paxos-chat, and try again'});
+	}
+}
+
 /** Creates the error for storage that is missing, damaged or an older copy. `problem` names the file. */
 export const storageLostError = (problem: string): StorageError => new StorageError('lost', problem);
 

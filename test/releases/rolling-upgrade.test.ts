@@ -93,10 +93,16 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	await untilAnswered();
 	for (const {process} of loads) expect(await process.stop('SIGINT')).toMatchObject({code: 130});
 
+	for (const args of [['verify'], ['restore', 'data', '--data', 'copy']])
+		expect(await directory.start(args, thisRelease).exited).toMatchObject({
+			code: 2,
+			stdout: '',
+			stderr: expect.stringMatching(/update/),
+		});
 	await replicas.get(2)!.stop('SIGTERM');
 	const downgraded = directory.start(['replica', '2'], thisRelease);
 	expect(await downgraded.exited).toMatchObject({
-		code: 1,
+		code: 2,
 		stderr: expect.stringMatching(
 			new RegExp(`^.*chat.jsonl needs protocol ${nextVersion}, .* update paxos-chat.*\n$`),
 		),

@@ -1,6 +1,6 @@
 import {stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
-import {storageLostCode, UserError} from '../../common/errors.ts';
+import {storageLostCode, TooNewError, UserError} from '../../common/errors.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
@@ -143,14 +143,16 @@ export function linesOf(path: string, {lines, end}: LogSlot) {
 	const text = lines.toString();
 	const decoded = decodeLogLines(text);
 	if (decoded) return decoded;
-	const version = findLogVersion(text);
-	if (version > latestLogVersion)
-		throw new UserError(
-			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}`,
-			1,
-			{advice: 'nothing is damaged: update paxos-chat and start it again'},
-		);
+	refuseNewerVersion(path, findLogVersion(text));
 	throw chatLogDamaged(path, `before byte ${end.bytes}: this version cannot read one of the lines`);
+}
+
+/** Throws a TooNewError if the data at `path` has a log version that this release does not know. */
+export function refuseNewerVersion(path: string, version: number): void {
+	if (version > latestLogVersion)
+		throw new TooNewError(
+			`${path} needs protocol ${version}, but this release speaks only ${latestLogVersion}`,
+		);
 }
 
 /** Builds the fatal error for a damaged chat log. */

@@ -1,5 +1,5 @@
 import {crc32} from 'node:zlib';
-import {UserError} from '../../common/errors.ts';
+import {TooNewError, UserError} from '../../common/errors.ts';
 
 /**
  * The unit of the journal: the entries that share one write and one sync (group commit). Offsets in bytes:
@@ -47,6 +47,8 @@ export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefi
 	const checksum = buffer.readUInt32LE(offset + 4);
 	if (crc32(buffer.subarray(offset + 8, end)) !== checksum) return undefined;
 	const written = buffer.readUInt16LE(offset + 22);
+	if (written > format)
+		throw new TooNewError(`the journal has format ${written}, but this release reads only format ${format}`);
 	if (written !== format)
 		throw new UserError(
 			`the journal has format ${written}, but this version reads only format ${format}: use the version that wrote it`,

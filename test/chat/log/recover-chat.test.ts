@@ -1,6 +1,7 @@
 import {readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
+import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
 import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import type {ChatValue} from '../../../source/chat/state/types.ts';
@@ -69,8 +70,9 @@ test('refuses a log of a newer version with a one-line error, and leaves it unch
 	const {chatLog} = await createSampleReplica(data, 0, 5, [5], false, {decide});
 	const before = readFileSync(chatLog);
 	await expect(startStorage(data, 0)).rejects.toMatchObject({
-		exitCode: 1,
-		message: `${chatLog} needs protocol ${newer}, but this release speaks only ${latestLogVersion}; nothing is damaged: update paxos-chat and start it again`,
+		exitCode: 2,
+		message: `${chatLog} needs protocol ${newer}, but this release speaks only ${latestLogVersion}; the data is too new, not damaged: update paxos-chat, and try again`,
 	});
+	await expect(verifyStorage(data)).rejects.toThrow('too new');
 	expect(readFileSync(chatLog)).toEqual(before);
 });
