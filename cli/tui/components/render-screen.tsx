@@ -10,21 +10,23 @@ type LiveAppProps = {
 	readonly onMount?: (suspendTerminal: SuspendTerminal) => void;
 };
 
+type Terminal = {
+	readonly stdin: NodeJS.ReadStream;
+	readonly stdout: NodeJS.WriteStream;
+	/** See `screenOutput`. */
+	readonly kittyReply?: Promise<void>;
+};
+
 /** Switches the terminal to its alternate screen and renders `screen` there until unmounted. */
-export const renderScreen = (
-	{stdin, stdout}: {readonly stdin: NodeJS.ReadStream; readonly stdout: NodeJS.WriteStream},
-	props: LiveAppProps,
-): Instance =>
+export const renderScreen = ({stdin, stdout, kittyReply}: Terminal, props: LiveAppProps): Instance =>
 	render(<LiveApp {...props} />, {
 		stdin,
-		stdout: screenOutput(stdout),
+		stdout: screenOutput(stdout, kittyReply),
 		alternateScreen: true,
 		maxFps: 60,
 		interactive: true,
 		patchConsole: false,
 		exitOnCtrlC: false,
-		// Alternate keys identify the physical key on non-Latin layouts: see `key-sequences.ts`.
-		kittyKeyboard: {mode: 'auto', flags: ['disambiguateEscapeCodes', 'reportAlternateKeys']},
 	});
 
 /** Renders the current content of a screen. */

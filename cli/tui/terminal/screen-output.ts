@@ -5,22 +5,39 @@ import {withProperties} from './terminal-output.ts';
 const movements = /\u001b\[(?:[\d;]*[A-HJK]|\?25[hl])/g;
 const cursorPlacement = /(?:\u001b\[(\d+)A)?\u001b\[(\d+)G\u001b\[\?25h$/;
 const enterAlternateScreen = '\u001b[?1049h';
+const exitAlternateScreen = '\u001b[?1049l';
 /**
  * Resets state that other programs may have left behind (character sets, insert mode, margins, origin mode,
- * styles), then homes the cursor and clears the screen. Also disables auto-wrap, so that unexpectedly wide
- * text cannot shift the rows below.
+ * styles), then homes the cursor and clears the screen.
  */
-const resetScreen = '\u000f\u001b(B\u001b[4l\u001b[r\u001b[?6l\u001b[m\u001b[?7l\u001b[H\u001b[J';
+const resetScreen = '\u000f\u001b(B\u001b[4l\u001b[r\u001b[?6l\u001b[m\u001b[H\u001b[J';
+/**
+ * Auto-wrap is off while a frame is drawn, so that unexpectedly wide text cannot shift the rows below. It is on
+ * between frames, because a killed process restores nothing.
+ */
+const autoWrap = {off: '\u001b[?7l', on: '\u001b[?7h'} as const;
+/**
+ * The kitty keyboard protocol, with unambiguous escape codes and alternate keys, which identify the physical key on
+ * non-Latin layouts; see `key-sequences.ts`. Ink would wait only 200 ms for the terminal to say that it has it.
+ */
+const kittyKeyboard = {query: '\u001b[?u', on: '\u001b[>5u', off: '\u001b[<u'} as const;
 
-/** Matches a lone mode switch (alternate screen, cursor, paste, keyboard); Ink writes each separately. */
+/** Matches a lone mode switch (cursor, paste); Ink writes each separately. */
 const singleMode = /^\u001b\[[?<>][\d;]*[a-z]$/;
 
 /**
  * Wraps the terminal stream that Ink writes to. Ink draws rows sequentially and trusts its own character
  * widths, but terminals disagree on those. The wrapper therefore draws each changed row at an absolute
- * position, and repositions the cursor after any text of uncertain width.
+ * position, and repositions the cursor after any text of uncertain width. `kittyReply` resolves if the terminal
+ * answers the query for the kitty keyboard protocol.
  */
-export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
+export function screenOutput(terminal: NodeJS.WriteStream, kittyReply?: Promise<void>): NodeJS.WriteStream {
+	let isAlternate = false;
+	let hasKitty = false;
+	void kittyReply?.then(() => {
+		hasKitty = true;
+		if (isAlternate) terminal.write(kittyKeyboard.on);
+	});
 	let drawn: readonly string[] = [];
 	let lineCount = 0;
 	let size = '';
@@ -48,14 +65,18 @@ export function screenOutput(terminal: NodeJS.WriteStream): NodeJS.WriteStream {
 
 		const [, up = 0, column] = cursorPlacement.exec(data) ?? [];
 		const cursor = column === undefined ? '' : `\u001b[${lineCount - Number(up)};${column}H\u001b[?25h`;
-		return `\u001b[?25l${changes}${cursor}`;
+		return `\u001b[?25l${autoWrap.off}${changes}${autoWrap.on}${cursor}`;
 	};
-	const write = (data: string, ...rest: []): boolean => {
-		if (data === enterAlternateScreen) drawn = [];
-		const isDrawing = data !== '' && !singleMode.test(data);
-		const output = isDrawing ? draw(data) : data === enterAlternateScreen ? data + resetScreen : data;
-		return terminal.write(output, ...rest);
+	const translate = (data: string): string => {
+		if (data !== enterAlternateScreen && data !== exitAlternateScreen)
+			return data === '' || singleMode.test(data) ? data : draw(data);
+		// Each screen has its own keyboard mode.
+		isAlternate = data === enterAlternateScreen;
+		if (!isAlternate) return (hasKitty ? kittyKeyboard.off : '') + data;
+		drawn = [];
+		return data + resetScreen + (hasKitty ? kittyKeyboard.on : kittyKeyboard.query);
 	};
+	const write = (data: string, ...rest: []): boolean => terminal.write(translate(data), ...rest);
 	return withProperties(terminal, () => ({write: write as typeof terminal.write}));
 }
 

@@ -1,3 +1,4 @@
+import {setTimeout as sleep} from 'node:timers/promises';
 import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
@@ -26,7 +27,10 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 	});
 	terminal.on('resize', () => screen.refresh());
 	const keyboard = new TerminalInput(terminal.streams.stdin);
-	const app = renderScreen({...terminal.streams, stdin: keyboard.stream}, {screen});
+	const app = renderScreen(
+		{...terminal.streams, stdin: keyboard.stream, kittyReply: keyboard.kittyReply},
+		{screen},
+	);
 	keyboard.connect(screen);
 	onCleanup(() => app.unmount());
 	const updateClient = (change: Partial<ClientSnapshot>) => {
@@ -70,6 +74,10 @@ test('handles typed keys, a chunk with Enter, and a paste, and moves the cursor'
 
 test('enables the kitty keyboard protocol with alternate keys if the terminal supports it', async () => {
 	const {terminal} = start(80, 24);
+	await terminal.waitFor(() => terminal.rawOutput.includes('\u001b[?u'));
+	// The answer may take any time, as over a distant link.
+	await sleep(300);
+	expect(terminal.rawOutput).not.toContain('\u001b[>5u');
 	terminal.keys.write('\u001b[?0u');
 	await terminal.waitFor(() => terminal.rawOutput.includes('\u001b[>5u'));
 });
@@ -130,4 +138,10 @@ test('writes nothing if the frame has not changed', async () => {
 	}
 
 	expect(terminal.rawOutput.length).toBe(before);
+});
+
+test('leaves auto-wrap on between frames, since a killed process cannot restore it', async () => {
+	const {terminal} = start(80, 24);
+	await terminal.waitFor(text => text.includes('─ #main'));
+	expect(terminal.rawOutput.match(/\u001b\[\?7[hl]/g)!.at(-1)).toBe('\u001b[?7h');
 });
