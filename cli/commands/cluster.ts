@@ -1,17 +1,17 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {createDataDirectory} from '../../source/chat/directory/founding.ts';
+import {refuseOtherUser} from '../../source/chat/directory/local-storage.ts';
 import {runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
-import {tryToListen} from '../../source/chat/server/listen.ts';
 import {storageLostCode, UserError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
-import {ensureDataDirectory} from '../../source/replication/index.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterFlags, loadContext} from '../cluster/cluster-flags.ts';
 import {startReplicas} from '../cluster/local-cluster.ts';
-import {findOwnReplicas} from '../cluster/own-replicas.ts';
+import {findOwnReplicas, refuseOtherCluster} from '../cluster/own-replicas.ts';
 import {isDebugLine, log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
@@ -25,9 +25,9 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	const context = await loadContext(flags);
 	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, context);
 	await refuseOtherVersion(flags.data);
+	await refuseOtherUser(flags.data);
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
-	const ports = await Promise.allSettled(ids.map(id => tryToListen(id, config)));
-	if (ports.some(({status}) => status === 'rejected')) await refuseOtherCluster(config, ids, flags);
+	await refuseOtherCluster(config, ids, flags);
 	const stopped = Promise.withResolvers<number>();
 	onSignal(stoppedSignal, () => stopped.resolve(0));
 	const supervisor = new Supervisor({
@@ -57,7 +57,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	});
 	// From here on, shutdown waits until the replicas have stopped.
 	const shutdown = untilShutdown();
-	await ensureDataDirectory(flags.data);
+	await createDataDirectory(flags.data);
 	const starting = startReplicas({
 		supervisor,
 		cluster: config,
@@ -79,20 +79,6 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	if (!shutdownSignal.aborted)
 		serviceLog('all replicas have stopped: exiting', code === 0 ? 'info' : 'error');
 	return code;
-}
-
-/**
- * Throws a UserError if another cluster's replicas hold the ports. The replicas report any other port
- * conflict.
- */
-async function refuseOtherCluster(
-	config: ClusterConfig,
-	ids: readonly ReplicaId[],
-	flags: Flags,
-): Promise<void> {
-	// Import lazily, because this long-running process would never release the client's memory.
-	const {checkAddresses} = await import('../cluster/cluster-probe.ts');
-	await checkAddresses({replicas: config.replicas.filter(({id}) => ids.includes(id))}, flags);
 }
 
 /** Starts the replicas that are down, and hands them to the process that owns the running ones. */

@@ -54,11 +54,8 @@ async function printRepeatedly(client: Monitor, {flags}: Context): Promise<numbe
 	return shutdown;
 }
 
-/**
- * The report's columns. Hashes are taken at the compared slot. For a local cluster, the table fits in 80
- * columns.
- */
-const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'messages', 'hash'];
+/** The report's columns, apart from the hash. For a local cluster, the table fits in 80 columns. */
+const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'msgs'];
 
 function formatReport({
 	replicas,
@@ -107,7 +104,8 @@ function formatReport({
 		freshThrough === null && 'possibly stale: not confirmed by a majority',
 		why,
 	].flatMap(line => line || []);
-	return [...formatTable([tableHeader, ...rows]), ...remarks, ...summary];
+	const header = [...tableHeader, comparedAt === null ? 'hash' : `hash@${comparedAt}`];
+	return [...formatTable([header, ...rows]), ...remarks, ...summary];
 }
 
 const compareViews = (one: ReplicaReport, other: ReplicaReport): number =>

@@ -1,5 +1,9 @@
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
-import {localReplicaIds, refuseForeignData} from '../../source/chat/directory/local-storage.ts';
+import {
+	localReplicaIds,
+	refuseForeignData,
+	refuseOtherUser,
+} from '../../source/chat/directory/local-storage.ts';
 import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
@@ -77,12 +81,13 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 		}
 
 		refuseForeignData(cluster, dataDirectory, id);
+		await refuseOtherUser(dataDirectory);
 		const storage = await replaceStorage({dataDirectory, secretFile, id});
 		if (storage === 'inUse') continue;
 		const kept = storage.setAside === undefined ? '' : `; the old files are in ${storage.setAside}`;
 		log(`r${id} has new storage${kept}`);
 		const replicas = new LocalReplicas(cluster, flags, {leaveRunning: true});
-		await replicas.restart(id).catch((error: unknown) => log(messageOf(error)));
+		await replicas.restartAll([id], () => {}).catch((error: unknown) => log(messageOf(error)));
 	}
 }
 

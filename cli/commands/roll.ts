@@ -25,6 +25,7 @@ export async function roll(flags: Flags): Promise<number> {
 		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
 		if (waiting.size === 0)
 			throw new UserError(`no replica has storage in ${flags.data}; is it the right --data?`, 2);
+		await local.checkRestart([...waiting]);
 		const admin = await openAdminClient({...context, cluster: monitor.cluster}, 'roll');
 		while (waiting.size > 0) {
 			await untilAllVote(monitor, flags);

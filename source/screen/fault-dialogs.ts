@@ -26,7 +26,8 @@ type FaultOfReplicas = Exclude<Fault, {kind: 'skip'}>;
 export type Confirmation = {
 	readonly title: string;
 	readonly lines: readonly string[];
-	readonly confirmLabel: string;
+	/** Null if the dialog only explains, and has nothing to confirm. */
+	readonly confirmLabel: string | null;
 	/** Set if the action would leave the cluster without a quorum. */
 	readonly stopsService?: true;
 };
@@ -35,6 +36,11 @@ export type Confirmation = {
 export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation | {readonly refusal: string} {
 	const refusal = refusalOf(fault, input);
 	if (refusal !== null) return {refusal};
+	if (fault.kind === 'restart' && fault.ids.every(id => isElsewhere(id, input))) {
+		const lines = fault.ids.map(id => refusalForReplica(fault, id, input)!);
+		return {title: `${replicaNames(fault.ids)} cannot be restarted from here`, lines, confirmLabel: null};
+	}
+
 	const pending = undecidedMessages(input.client).length;
 	const retried =
 		pending === 0
@@ -56,6 +62,10 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 	};
 }
 
+/** Whether a replica has to be restarted on another machine. */
+export const isElsewhere = (id: ReplicaId, {info}: ScreenInput): boolean =>
+	Boolean(info.refusalToRestart?.(id));
+
 /** Narrows a fault to the replicas into which it can be injected. */
 export const applicablePart = (fault: Fault, input: ScreenInput): Fault =>
 	fault.kind === 'skip'
@@ -69,6 +79,8 @@ export function refusalOf(fault: Fault, input: ScreenInput): string | null {
 		return 'too few replicas have answered yet: wait a moment';
 	if (fault.kind === 'restart') {
 		if (fault.ids.length === 0) return 'no replica is down';
+		// The dialog has room for the commands to run elsewhere.
+		if (fault.ids.every(id => isElsewhere(id, input))) return null;
 	} else if (info.faultsDisabledReason !== null) return info.faultsDisabledReason;
 	if (fault.kind === 'skip') {
 		const {id, view} = currentLeader(monitor);
@@ -84,9 +96,9 @@ export function refusalOf(fault: Fault, input: ScreenInput): string | null {
 function refusalForReplica(
 	{kind, ids}: FaultOfReplicas,
 	id: ReplicaId,
-	{monitor}: ScreenInput,
+	{info, monitor}: ScreenInput,
 ): string | null {
-	if (kind === 'restart' && replicaOf(monitor, id) !== undefined) return null;
+	if (kind === 'restart' && replicaOf(monitor, id) !== undefined) return info.refusalToRestart?.(id) ?? null;
 	const reason = unreachableReason(id, monitor);
 	return reason === null && kind === 'heal' && ids.length === 1 ? skipElsewhereReason(id, monitor) : reason;
 }
@@ -208,7 +220,7 @@ function confirmationForReplicas(
 			isOne
 				? `r${first} is ${roleOf(first)}. ${one}`
 				: `${several}${ids.some(id => id === leader) ? ` r${leader} is ${roleOf(leader!)}.` : ''}`,
-			...fault.ids.filter(id => !ids.includes(id)).map(id => `${unreachableReason(id, monitor)}.`),
+			...fault.ids.filter(id => !ids.includes(id)).map(id => refusalForReplica(fault, id, input)!),
 			`Up now: ${before.length} of ${info.replicaCount} (${replicaNames(before)}). After: ${after.length} of ${info.replicaCount}, ${after.length >= needed ? 'quorum OK' : 'NO QUORUM'}.`,
 			...(stopsService ? ['Nothing can be decided until enough replicas are back.'] : []),
 			...more,

@@ -24,6 +24,7 @@ describe('line mode', () => {
 		host.process.stdin!.write('welcome\n\n');
 		await waitUntil(() => host.stdout === '#1 host: welcome\n', 'the first line');
 		expect(host.stderr).toMatch(/^starting replicas r0 r1 r2; their output goes to data\/replicas\.log\n/);
+		expect(host.stderr).toMatch(/^created a new chat in \/.*\/data$/m);
 		const guest = directory.start(['--nick', 'guest']);
 		guest.process.stdin!.write('thanks\n');
 		await waitUntil(() => host.stdout.endsWith('#2 guest: thanks\n'), 'the guest');

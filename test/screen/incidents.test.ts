@@ -137,13 +137,13 @@ describe('an incident', () => {
 	});
 });
 
-test('the start of the replicas is shown once: under Events if that is visible, and else in the chat', () => {
+test('the start of the replicas is shown under Events, and does not stay in the chat', () => {
 	const event = {type: 'replicasStarting', text: safeLine('starting r0 r1 r2')} as const;
 	const {state} = applyEvents(uiStateOf(), [event], screenInputOf());
 	const wide = screenInputOf({columns: 120});
 	expect(paneText('chat', state, wide)).not.toContain(event.text);
 	expect(paneText('events', state, wide)).toContain(event.text);
-	expect(paneText('chat', state, screenInputOf({columns: 80}))).toContain(event.text);
+	expect(paneText('chat', state, screenInputOf({columns: 80}))).not.toContain(event.text);
 });
 
 test('a fault command adds no line to the chat', () => {
@@ -177,4 +177,12 @@ test('Events names a view or a slot once in each entry', () => {
 			.map(text => ` 12:00:00 r1    ${text}\n`)
 			.join(''),
 	);
+});
+
+test('a no-op is part of the incident that causes it', () => {
+	const noOp = {type: 'noOpProposed', slot: 7, replica: 1, view: 1, at: noon + 2000} as const;
+	const filled = {monitor: {...cluster(1, killed(0)).monitor, events: [noOp]}};
+	expect(linesOf(stateAfter([...failover, [3, filled], [60, filled]]))).toEqual([
+		'r0 killed by ta; r1 leads view 1; a no-op fills slot 7',
+	]);
 });

@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {availableVoters} from '../../source/screen/cluster-view.ts';
+import {parseInput} from '../../source/screen/slash-commands.ts';
 import {current, normalMode, type UiEvent} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {healthyState} from '../chat/client/fake-replica.ts';
@@ -390,4 +391,9 @@ describe('terminal without focus', () => {
 		expect(rings(focusChange(false))).toMatchObject([{type: 'bell'}]);
 		expect(rings(focusChange(true))).toEqual([]);
 	});
+});
+
+test('/edit takes a text without a number', () => {
+	expect(parseInput('/edit new text', 3)).toMatchObject({values: {numbers: {}, texts: {text: 'new text'}}});
+	expect(parseInput('/edit 1x text', 3)).toMatchObject({type: 'wrong'});
 });

@@ -260,7 +260,7 @@ describe('the playground in a browser', () => {
 			expect(await hasWholeCaption(page)).toBe(true);
 			for (const [name, text] of Object.entries({
 				Log: 'latest slot',
-				Monitor: 'LOG HASH',
+				Monitor: 'HASH',
 				Events: 'start',
 			})) {
 				await page.getByRole('button', {name, exact: true}).click();

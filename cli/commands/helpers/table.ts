@@ -1,8 +1,10 @@
+import {widthOf} from '../../../source/screen/text-rows.ts';
+
 export function formatTable(rows: ReadonlyArray<readonly string[]>): readonly string[] {
-	const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map(row => row[column]?.length ?? 0)));
+	const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map(row => widthOf(row[column] ?? ''))));
 	return rows.map(row =>
 		row
-			.map((cell, column) => cell.padEnd(widths[column]!))
+			.map((cell, column) => cell + ' '.repeat(widths[column]! - widthOf(cell)))
 			.join('  ')
 			.trimEnd(),
 	);

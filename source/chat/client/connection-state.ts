@@ -51,9 +51,14 @@ export function describeConnection(facts: ConnectionFacts, now: number): Connect
 		description,
 		cause,
 		isDenied,
+		...(state === 'offline' &&
+			[...facts.attempts.values()].some(isCertificateFailure) && {hasOtherCertificate: true}),
 		isHeldBySkip,
 	};
 }
+
+const isCertificateFailure = (attempt: ConnectionFailure | ServiceState): boolean =>
+	'kind' in attempt && (attempt.kind === 'otherCertificate' || attempt.kind === 'notEncrypted');
 
 type StateWithCause = readonly [ConnectionStatus['state'], description: string, cause?: Outage | Warning];
 
@@ -131,8 +136,7 @@ function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: Conne
 	if (hasTriedAll) {
 		const [first] = failures;
 		// If all replicas fail with the same advice, give it only once.
-		const hasAdvice = first?.kind === 'otherCertificate' || first?.kind === 'notEncrypted';
-		const isCommon = hasAdvice && failures.every(({kind}) => kind === first.kind);
+		const isCommon = first && isCertificateFailure(first) && failures.every(({kind}) => kind === first.kind);
 		const list = isCommon
 			? `each ${first.reason}`
 			: failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');

@@ -1,5 +1,5 @@
-import {isUnloaded} from '../../chat/client/message-history.ts';
-import type {ScreenInput} from '../cluster-view.ts';
+import {indexOfPosition, isMessage, isUnloaded} from '../../chat/client/message-history.ts';
+import {formatDate, type ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {formatKey} from '../key-names.ts';
 import {isCovered, messageArea, type PaneSizes} from '../layout.ts';
@@ -28,7 +28,9 @@ export function chatPane(
 		...visible.rows.map(row => [span(' '), ...row]),
 	];
 	const labelWidth = size.width - labelMargin;
-	const status = moreLabel(visible, state, input);
+	const more = moreLabel(visible, state, input);
+	const dated = [...dateLabel(visible.from, state, input, more), ...more];
+	const status = labelWidth - rowWidth(dated) >= minTitleWidth ? dated : more;
 	const titleWidth = labelWidth - (status.length === 0 ? 0 : rowWidth(status) + 3);
 	const pane = createPane(size, rows, {
 		title: conversationBar(state, input, titleWidth, rooms === undefined),
@@ -37,6 +39,19 @@ export function chatPane(
 		footerRight: state.mode.type === 'message' ? [span(`message #${state.mode.position}`, 'accent')] : [],
 	});
 	return {...pane, rows: withoutHiddenLinks(pane.rows, state.mode.type === 'popup' || isCovered(state))};
+}
+
+/** The columns that the conversation's name keeps before the date is shown. */
+const minTitleWidth = 12;
+
+/** Returns the date of the topmost message, at position `from`, unless it is today's. Its divider may be off screen. */
+function dateLabel(from: number, state: UiState, input: ScreenInput, following: Row): Row {
+	const entries = entriesIn(state, input);
+	const index = indexOfPosition(entries, from);
+	const message = entries.slice(index, index + 2).find(isMessage);
+	const date = message && formatDate(message.at);
+	if (date === undefined || date === formatDate(input.now - input.setBackMs)) return [];
+	return [span(following.length === 0 ? date : `${date}  `, 'dim')];
 }
 
 /**

@@ -31,6 +31,8 @@ type Question = {
 export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneContent {
 	const {title, lines, confirmLabel, alternative, selectedButton} = dialog;
 	const lastId = Math.min(9, Math.max(...input.monitor.replicas.map(({id}) => id)));
+	if (confirmLabel === null)
+		return questionPane({title, lines, buttons: [['Close', true]], tone: 'warn'}, input);
 	const buttons: Question['buttons'] = [
 		['Cancel', selectedButton === 'cancel'],
 		[confirmLabel, selectedButton === 'confirm'],

@@ -165,7 +165,7 @@ function clusterParts(input: ScreenInput): ReadonlyArray<readonly [name: string,
  */
 export function connectionProblemSpans(input: ScreenInput, width: number, hasEvents: boolean): Row {
 	const {client, monitor, now} = input;
-	const {state, sinceMs, isDenied} = client.connection;
+	const {state, sinceMs, hasOtherCertificate, isDenied} = client.connection;
 	if (isStarting(input)) return [];
 	// Failing over to another replica takes a moment and is not worth reporting.
 	if (state === 'online' || (state === 'connecting' && now - sinceMs < 500)) return [];
@@ -173,7 +173,7 @@ export function connectionProblemSpans(input: ScreenInput, width: number, hasEve
 	const age = now - sinceMs;
 	const skipText = state === 'waiting' && !input.info.isMember ? requestedSkipText(monitor) : '';
 	const ageSpans = skipText === '' && age >= 1000 ? [span(` ${formatDuration(age)}`, 'dim')] : [];
-	const givesAdvice = hasEvents && state === 'offline' && !isDenied;
+	const givesAdvice = hasEvents && state === 'offline' && !isDenied && !hasOtherCertificate;
 	const problem = givesAdvice ? `offline; ${input.info.startAdvice}` : connectionText(input);
 	const text = truncate(safeLine(problem) + skipText, width - rowWidth(ageSpans));
 	return [span(text, tone), ...ageSpans];

@@ -1,5 +1,5 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
-import {applicablePart, confirmationOf, describeFault, type Fault} from '../fault-dialogs.ts';
+import {applicablePart, confirmationOf, describeFault, type Fault, isElsewhere} from '../fault-dialogs.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {showsChat} from '../screen-size.ts';
 import {
@@ -49,7 +49,8 @@ export function confirmFault(
 ): UpdateResult {
 	const confirmation = confirmationOf(fault, input);
 	if ('refusal' in confirmation) return showError(state, confirmation.refusal, input);
-	return ask(state, {...confirmation, onConfirm: {type: 'fault', fault}}, input, isConfirmed);
+	const hasAdvice = fault.kind === 'restart' && fault.ids.some(id => isElsewhere(id, input));
+	return ask(state, {...confirmation, onConfirm: {type: 'fault', fault}}, input, isConfirmed && !hasAdvice);
 }
 
 /**

@@ -88,6 +88,7 @@ export const bindingOf = (key: string, scopes: readonly KeyScope[]): Binding | u
 /** Moves the dialog's selection left (-1) or right (1). Without `by`, moves right and wraps around. */
 function selectButton(by?: -1 | 1): KeyHandler<InMode<'dialog'>> {
 	return ({mode, ...state}) => {
+		if (mode.confirmLabel === null) return withEffects({...state, mode});
 		const buttons = ['cancel', 'confirm', ...(mode.alternative ? ['alternative' as const] : [])] as const;
 		const index = buttons.indexOf(mode.selectedButton) + (by ?? 1);
 		const selectedButton = buttons[by === undefined ? index % buttons.length : index] ?? mode.selectedButton;
@@ -97,6 +98,7 @@ function selectButton(by?: -1 | 1): KeyHandler<InMode<'dialog'>> {
 
 function pressButton(state: InMode<'dialog'>, input: ScreenInput): UpdateResult {
 	const {onConfirm, alternative, selectedButton} = state.mode;
+	if (state.mode.confirmLabel === null) return withEffects(leaveMode(state));
 	if (selectedButton === 'cancel') return cancelDialog(state, input);
 	const confirmed = selectedButton === 'alternative' && alternative ? alternative.onConfirm : onConfirm;
 	const closed = leaveMode(state);

@@ -336,7 +336,7 @@ describe('founding a cluster', () => {
 	test('happens only once, and creates storage for each voter', async () => {
 		const isNew = await Promise.all(Array.from({length: 8}, () => found(dataDirectory, [0, 2])));
 		expect(isNew.filter(Boolean)).toHaveLength(1);
-		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-2', 'secret']);
+		expect(namesIn(dataDirectory)).toEqual(['.gitignore', 'replica-0', 'replica-2', 'secret']);
 		expect(modeOf(join(dataDirectory, 'secret'))).toBe(0o600);
 		const {storageId: first} = await open(0);
 		const {storageId: second} = await open(2);
@@ -373,7 +373,7 @@ describe('founding a cluster', () => {
 			renameSync(join(dataDirectory, name), join(unfinished, name));
 		expect(await found(dataDirectory, [0, 1, 2])).toBe(true);
 		expect(storage()).toBe(before);
-		expect(namesIn(dataDirectory)).toEqual(['replica-0', 'replica-1', 'replica-2', 'secret']);
+		expect(namesIn(dataDirectory)).toEqual(['.gitignore', 'replica-0', 'replica-1', 'replica-2', 'secret']);
 
 		// A staging directory without the secret, which is written last, was never used and can be discarded.
 		dataDirectory = join(parent, 'other');
