@@ -3,8 +3,8 @@ import {readCredentials} from '../../source/chat/client/user-credentials.ts';
 import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {UserError} from '../../source/common/errors.ts';
-import type {Context} from './cluster-flags.ts';
 import {dataAdvice} from './cluster-probe.ts';
+import type {Context} from './context.ts';
 
 /** Returns the user's identity, along with the cluster secret if this machine has it. */
 export const credentialsOf = async (context: Context): Promise<Credentials> =>

@@ -2,8 +2,9 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
-import {type Context, clientOptionsOf, startAdvice} from './cluster-flags.ts';
+import {startAdvice} from './advice.ts';
 import {findRunningClusters} from './cluster-probe.ts';
+import {type Context, clientOptionsOf} from './context.ts';
 
 /**
  * Starts recording a cluster. `ended` resolves with the exit code on shutdown, and rejects if the user is not

@@ -10,7 +10,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {withMonitor} from './cluster-access.ts';
-import type {Context} from './cluster-flags.ts';
+import type {Context} from './context.ts';
 
 const pollMs = 500;
 

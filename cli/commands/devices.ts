@@ -9,7 +9,7 @@ import {UserError} from '../../source/common/errors.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
-import {loadContext} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';

@@ -4,8 +4,9 @@ import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {type Context, loadContext, nickOf, parseReplicaIds, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, nickOf, timeoutMsOf} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
+import {parseReplicaIds} from '../cluster/replica-ids.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat kill ID…`: tells each replica to send itself SIGKILL. */

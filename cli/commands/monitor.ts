@@ -7,7 +7,7 @@ import type {ExitCode} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {type Context, loadContext} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext} from '../cluster/context.ts';
 import {exitWithoutReader, isTerminal, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';

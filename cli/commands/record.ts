@@ -1,6 +1,6 @@
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadContext} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {credentialsOf} from '../cluster/credentials.ts';
 import {followCluster} from '../cluster/follow-cluster.ts';
 import {createRecording} from '../cluster/recording-file.ts';

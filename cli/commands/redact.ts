@@ -5,7 +5,7 @@ import {addressOf} from '../../source/chat/cluster.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withMonitor} from '../cluster/cluster-access.ts';
-import {loadContext, nickOf} from '../cluster/cluster-flags.ts';
+import {loadContext, nickOf} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 

@@ -1,6 +1,7 @@
 import type {Flags} from '../arguments/flags.ts';
-import {loadContext, parseReplicaIds} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
+import {parseReplicaIds} from '../cluster/replica-ids.ts';
 import {printLine} from '../output.ts';
 
 export async function restart(idTexts: readonly string[], flags: Flags): Promise<number> {

@@ -5,7 +5,7 @@ import {nameKeyOf} from '../../source/chat/protocol/names.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
-import {loadContext} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {credentialsOf, requireSecret} from '../cluster/credentials.ts';
 import {printLine} from '../output.ts';
 import {openAdminClient} from './faults.ts';

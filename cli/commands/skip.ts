@@ -3,8 +3,9 @@ import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {clusterError} from '../cluster/advice.ts';
 import {pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
-import {type Context, clusterError, loadContext, timeoutMsOf} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, timeoutMsOf} from '../cluster/context.ts';
 import {log, printLine} from '../output.ts';
 import {errorFromOutcome, openAdminClient} from './faults.ts';
 

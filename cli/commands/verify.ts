@@ -5,7 +5,7 @@ import {
 } from '../../source/chat/backup/verify.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {loadContext} from '../cluster/cluster-flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 

@@ -6,7 +6,7 @@ import {pipeline, Transform} from 'node:stream';
 import {beforeAll, beforeEach, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
-import {loadContext} from '../../cli/cluster/cluster-flags.ts';
+import {loadContext} from '../../cli/cluster/context.ts';
 import {credentialsOf} from '../../cli/cluster/credentials.ts';
 import {selectPerson} from '../../cli/cluster/select-person.ts';
 import {acceptInvitation} from '../../cli/commands/join.ts';

@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
-import {loadContext} from '../../cli/cluster/cluster-flags.ts';
+import {loadContext} from '../../cli/cluster/context.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
 import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {type Flags, parseFlags} from '../../../cli/arguments/flags.ts';
-import {nickOf, parseReplicaId} from '../../../cli/cluster/cluster-flags.ts';
+import {nickOf} from '../../../cli/cluster/context.ts';
+import {parseReplicaId} from '../../../cli/cluster/replica-ids.ts';
 import {shouldUseColor} from '../../../cli/tui/open-tui.ts';
 import {parseConfig} from '../../../source/chat/config.ts';
 
