@@ -1,18 +1,18 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readCredentials} from '../../source/chat/client/user-credentials.ts';
-import {optionalSecret} from '../../source/chat/directory/certificate.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {dataAdvice} from './cluster-probe.ts';
-import type {Context} from './context.ts';
+import {type Context, secretOf} from './context.ts';
 
 /** Returns the user's identity, along with the cluster secret if this machine has it. */
 export const credentialsOf = async (context: Context): Promise<Credentials> =>
-	readCredentials(context, await optionalSecret(context.cluster, context.flags));
+	readCredentials(context, await secretOf(context));
 
 /** Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is none. */
-export async function requireSecret({cluster, flags}: Context, what: string): Promise<ClusterSecret> {
-	if (cluster.invitation && !(await optionalSecret(cluster, flags)))
+export async function requireSecret(context: Context, what: string): Promise<ClusterSecret> {
+	const {cluster, flags, isDataForeign} = context;
+	if (isDataForeign || (cluster.invitation && !(await secretOf(context))))
 		throw new UserError(`${what}: only operators of the chat can do that, on a machine of its cluster`, 2);
 	const secret = await readSecret(flags);
 	if (secret !== undefined) return secret;

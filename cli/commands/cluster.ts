@@ -23,7 +23,7 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService(serviceLog);
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, context);
 	await refuseOtherVersion(flags.data);
 	await refuseOtherUser(flags.data);

@@ -34,7 +34,7 @@ async function execute(
 	idTexts: readonly string[],
 	done: string,
 ): Promise<number> {
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	const ids = parseReplicaIds(context.cluster, idTexts.length === 0 ? ['all'] : idTexts);
 	const client = await openAdminClient(context, command.kind);
 	const outcomes = await Promise.all(ids.map(id => client.execute(id, command)));

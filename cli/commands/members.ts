@@ -13,7 +13,7 @@ import {requireLeader} from './skip.ts';
 
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */
 export async function showMembers(flags: Flags): Promise<number> {
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'members');
 	const result = await withMonitor(context, async monitor => {
 		const leader = await requireLeader(monitor, context);

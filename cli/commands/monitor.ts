@@ -15,7 +15,7 @@ import {formatTable} from './helpers/table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;
-	const context = await loadContext(flags, isTui);
+	const context = await loadContext(flags, {isTui});
 	if (isTui) return openTui(context, {initialView: 'monitor'});
 	return withMonitor(context, client => (flags.once ? printOnce : printRepeatedly)(client, context));
 }

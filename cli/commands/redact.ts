@@ -12,7 +12,7 @@ import {log, printLine} from '../output.ts';
 /** `paxos-chat redact POSITION`: erases a message's text from all replicas' logs. Accepts `123` or `#123`. */
 export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'redact');
 	const leftovers = await withMonitor(context, async monitor => {
 		await administer(context, nickOf(flags, context.cluster), {type: 'redact', position});

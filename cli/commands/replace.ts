@@ -27,7 +27,7 @@ const pollMs = 500;
  * local replica that is not running, creates new storage first.
  */
 export async function replace(idTexts: readonly string[], flags: Flags): Promise<number> {
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	const {cluster} = context;
 	const ids = [...new Set(idTexts.map(text => parseReplicaId(cluster, 'ID', text)))];
 	const names = ids.map(id => `r${id}`).join(' ');

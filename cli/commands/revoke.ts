@@ -13,7 +13,7 @@ import {openAdminClient} from './faults.ts';
 /** `paxos-chat revoke NAME`: removes the person who has or had this name, and retires their names. */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const name = parseValue('NAME', nickType, text);
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'revoke');
 	return withClient(context, await credentialsOf(context), async (client, withTimeout) => {
 		// The log does not report whom it removes, so ask beforehand, but revoke even if that fails.

@@ -18,7 +18,7 @@ import {openAdminClient} from './faults.ts';
  * vote again. The chat stays available while they pick up a new version or new settings.
  */
 export async function roll(flags: Flags): Promise<number> {
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	return withMonitor(context, async monitor => {
 		const {replicas} = await monitor.once();
 		const startSlot = Math.max(...replicas.map(({executed}) => executed ?? 0));

@@ -11,7 +11,7 @@ import {errorFromOutcome, openAdminClient} from './faults.ts';
 
 /** `paxos-chat skip [SLOT]`: makes the leader skip a slot, and prints the slot. */
 export async function skip([slotText]: readonly string[], flags: Flags): Promise<number> {
-	const context = await loadContext(flags);
+	const context = await loadContext(flags, {needsData: true});
 	const slot =
 		slotText === undefined ? null : parseValue('SLOT', integer(1, Number.MAX_SAFE_INTEGER - 1), slotText);
 	const client = await openAdminClient(context, 'skip');

@@ -131,6 +131,19 @@ describe('the chats of a device', () => {
 		expect(await run('rita', [], 'hello\n')).toEqual(failure(1, /read-only/));
 	});
 
+	test("another chat's data directory is ignored, except by commands that need it", async () => {
+		const local = await TestDirectory.create(1);
+		await local.run(['--replicas', '3'], 'hello\n');
+		const team = ['--config', join(work.path, 'cluster.json')];
+		await enter('zoe', work, 'zoe');
+		const runBeside = (...args: readonly string[]) =>
+			runCommand([...args, ...team], {cwd: local.path, environment: {HOME: join(root, 'zoe')}});
+		expect(await runBeside('monitor', '--once')).toEqual(
+			success(new RegExp(`^id .*\\nr0 .*:${work.ports[0]} .*\\nepoch`)),
+		);
+		expect(await runBeside('restart', '0')).toEqual(failure(2, /does not belong to the secret/));
+	});
+
 	test('a chosen name is never that of a derived folder', async () => {
 		expect(await enter('max', club, 'max', '--chat', '0123456789ABCDEF')).toEqual(
 			failure(2, /16 hex digits/),

@@ -107,7 +107,7 @@ function flagsOf({directory, flags}: Selection, selectsChat = true) {
 
 /** Returns all that a selection must keep. The first look at a person leaves a draft. */
 async function observe(selection: Selection) {
-	const context = await loadContext(flagsOf(selection), true);
+	const context = await loadContext(flagsOf(selection), {isTui: true});
 	const credentials = await credentialsOf(context);
 	const {replicas} = context.cluster;
 	const chat = chats.findIndex(({cluster}) => cluster.replicas[0]!.certificate === replicas[0]!.certificate);
@@ -163,7 +163,7 @@ class Home {
 
 	async setUp(): Promise<void> {
 		process.env.HOME = this.#path;
-		const own = await selectPerson(await loadContext(flagsOf(chats[0]!.operatorSelection), true));
+		const own = await selectPerson(await loadContext(flagsOf(chats[0]!.operatorSelection), {isTui: true}));
 		await chats[0]!.as(own, client => client.session(newNick()).open());
 		await this.check();
 	}
