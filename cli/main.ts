@@ -1,3 +1,4 @@
+import {exitCodes} from '../source/common/exit-codes.ts';
 import {commands} from './arguments/command-table.ts';
 import {helpOf, mainHelp} from './arguments/help.ts';
 import {parseArguments} from './arguments/parse-arguments.ts';
@@ -11,10 +12,10 @@ async function run(argv: readonly string[]): Promise<number> {
 	switch (command.type) {
 		case 'help':
 			printLines((command.command === null ? mainHelp() : helpOf(command.command)).trimEnd().split('\n'));
-			return 0;
+			return exitCodes.success;
 		case 'version':
 			printLine(command.version);
-			return 0;
+			return exitCodes.success;
 		case 'run':
 			return commands[command.name].run(command.args, command.flags);
 	}

@@ -1,6 +1,7 @@
 import {explainError} from '../source/chat/advice.ts';
 import {countOf} from '../source/common/count-of.ts';
 import {UserError} from '../source/common/errors.ts';
+import {exitCodes} from '../source/common/exit-codes.ts';
 import type {Logger, LogLevel} from '../source/common/logger.ts';
 import {openNonBlocking} from '../source/common/platform.ts';
 import {escapeLine, escapeUnprintable} from '../source/common/safe-text.ts';
@@ -76,7 +77,7 @@ export function logError(error: unknown): number {
 	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
 		for (const line of String(error.stack).split('\n')) log(`  ${line}`);
-	return isUserError ? error.exitCode : 1;
+	return isUserError ? error.exitCode : exitCodes.failure;
 }
 
 /**

@@ -1,3 +1,4 @@
+import {exitCodeTable} from '../../source/common/exit-codes.ts';
 import {type Command, globalFlagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
@@ -31,7 +32,7 @@ export function helpOf(name: CommandName): string {
 			.join('\n')
 			.replace(/([^.:])\n(?! )/g, '$1 ')
 			.split('\n'),
-		name === 'chat' ? ['Exit codes', ...twoColumns(exitCodes)] : [],
+		name === 'chat' ? ['Exit codes', ...twoColumns(exitCodeRows)] : [],
 	]);
 }
 
@@ -43,16 +44,7 @@ const featuredExamples = [
 	['paxos-chat --nick alice', 'chat; starts local replicas if needed'],
 	['paxos-chat --batch 10000 --clients 8', 'send load, then compare the logs'],
 ] as const;
-const exitCodes = [
-	['0', 'success'],
-	['1', 'failure'],
-	['2', 'invalid usage or cluster.json'],
-	['3', 'no replica could be reached'],
-	['4', 'replicas were reached, but there was no quorum'],
-	['5', 'the logs have diverged'],
-	['6', 'storage is lost, damaged or out of date'],
-	['130, 143', 'terminated by SIGINT, SIGTERM'],
-] as const;
+const exitCodeRows = Object.values(exitCodeTable).map(([code, meaning]) => [String(code), meaning] as const);
 
 const usageOf = (name: CommandName): string => `${name} ${commands[name].arguments}`.trimEnd();
 

@@ -1,5 +1,5 @@
 import meow from 'meow';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError, type UserError} from '../../source/common/errors.ts';
 import {readBundledFile} from '../../source/common/installation.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
@@ -50,9 +50,8 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const [word, ...args] = input[0] === 'help' ? input.slice(1) : input;
 	// Check for an invitation first: the other usage errors would echo it.
 	if (input.some(text => /^paxos-chat-\d+-/.test(text)))
-		throw new UserError(
+		throw new UsageError(
 			`an invitation is secret, and other users can see arguments: run ${programName} join, then paste it`,
-			2,
 		);
 	if (word !== undefined && !isCommand(word)) throw unknown('command', word, Object.keys(commands));
 	if (isHelp) return {type: 'help', command: word ?? null};
@@ -91,19 +90,18 @@ function checkSpelling(argv: readonly string[]): void {
 		if (!/^-(?!\.?\d)./.test(word)) continue;
 		const [spelling = ''] = word.split('=', 1);
 		const name = flagsBySpelling.get(spelling);
-		if (/^--?f\d*$/i.test(spelling)) throw new UserError(`${spelling}: f is not a flag; ${howToSetF}`, 2);
+		if (/^--?f\d*$/i.test(spelling)) throw new UsageError(`${spelling}: f is not a flag; ${howToSetF}`);
 		if (name === undefined) throw unknown('flag', spelling, flagNames.map(spellingOf));
 		if (flagTable[name].type === 'switch' && word !== spelling)
-			throw new UserError(`${spelling}: takes no value`, 2);
+			throw new UsageError(`${spelling}: takes no value`);
 	}
 }
 
 function unknown(kind: 'command' | 'flag', word: string, known: Iterable<string>): UserError {
 	const quoted = JSON.stringify(word);
 	const shown = kind === 'flag' ? quoted.slice(1, -1) : quoted;
-	return new UserError(
+	return new UsageError(
 		`unknown ${kind} ${shown}${suggestion(word, known) || `; see ${programName} --help`}`,
-		2,
 	);
 }
 
@@ -120,10 +118,10 @@ function textsOf(parsed: Readonly<Record<string, unknown>>): FlagTexts {
 function checkFlags(name: CommandName, command: Command, given: FlagTexts): void {
 	for (const flag of Object.keys(given) as FlagName[]) {
 		if (!flagsOf(command).includes(flag))
-			throw new UserError(`${spellingOf(flag)}: not valid for ${name}; see ${programName} ${name} --help`, 2);
+			throw new UsageError(`${spellingOf(flag)}: not valid for ${name}; see ${programName} ${name} --help`);
 		const other = command.needs?.[flag];
 		if (other !== undefined && given[other] === undefined)
-			throw new UserError(`${spellingOf(flag)}: requires ${spellingOf(other)}`, 2);
+			throw new UsageError(`${spellingOf(flag)}: requires ${spellingOf(other)}`);
 	}
 }
 
@@ -131,8 +129,8 @@ function checkArgumentCount(name: CommandName, command: Command, args: readonly 
 	const expected = argumentsOf(command);
 	const missing = expected.find(({isOptional}, index) => !isOptional && index >= args.length);
 	const usage = `usage: paxos-chat ${name} ${command.arguments}`.trimEnd();
-	if (missing) throw new UserError(`${name}: ${missing.name} is missing; ${usage}`, 2);
+	if (missing) throw new UsageError(`${name}: ${missing.name} is missing; ${usage}`);
 	const surplus = expected.at(-1)?.isRepeated ? undefined : args[expected.length];
 	if (surplus !== undefined)
-		throw new UserError(`${name}: unexpected argument ${JSON.stringify(surplus)}; ${usage}`, 2);
+		throw new UsageError(`${name}: unexpected argument ${JSON.stringify(surplus)}; ${usage}`);
 }

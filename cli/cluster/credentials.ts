@@ -1,7 +1,7 @@
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readCredentials} from '../../source/chat/client/user-credentials.ts';
 import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError} from '../../source/common/errors.ts';
 import {dataAdvice} from './cluster-probe.ts';
 import {type Context, secretOf} from './context.ts';
 
@@ -13,9 +13,9 @@ export const credentialsOf = async (context: Context): Promise<Credentials> =>
 export async function requireSecret(context: Context, what: string): Promise<ClusterSecret> {
 	const {cluster, flags, isDataForeign} = context;
 	if (isDataForeign || (cluster.invitation && !(await secretOf(context))))
-		throw new UserError(`${what}: only operators of the chat can do that, on a machine of its cluster`, 2);
+		throw new UsageError(`${what}: only operators of the chat can do that, on a machine of its cluster`);
 	const secret = await readSecret(flags);
 	if (secret !== undefined) return secret;
 	const advice = flags.secretFile === undefined ? await dataAdvice(cluster) : 'check the path';
-	throw new UserError(`${what}: there is no ${secretPath(flags)}; ${advice}`, 2);
+	throw new UsageError(`${what}: there is no ${secretPath(flags)}; ${advice}`);
 }

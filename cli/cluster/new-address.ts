@@ -4,7 +4,7 @@ import {createServer} from 'node:net';
 import {addAbortSignal} from 'node:stream';
 import {text} from 'node:stream/consumers';
 import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {type Address, formatAddress} from '../../source/common/sockets/address.ts';
 import {connectDirectly, withStepTimeout} from '../../source/common/sockets/connect.ts';
@@ -29,9 +29,8 @@ export async function checkNewAddress(
 ): Promise<void> {
 	const name = formatAddress(address);
 	if (isLoopback(address.host) && !replicas.every(({host}) => isLoopback(host)))
-		throw new UserError(
+		throw new UsageError(
 			`${name}: other machines cannot reach a loopback address; use the name of the machine`,
-			2,
 		);
 	const code = await connect(address).then(socket => {
 		socket.destroy();

@@ -4,7 +4,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
 import {isVoter} from '../../source/chat/protocol/events.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {log} from '../output.ts';
@@ -33,9 +33,8 @@ export function untilAdded(context: Context, ids: readonly ReplicaId[]): Promise
 		for (let id = findMissing(); id !== undefined; id = findMissing()) {
 			const {nextId} = monitor.known;
 			if (id < nextId)
-				throw new UserError(
+				throw new UsageError(
 					`r${id} has left the cluster, and ids are not reused: the next new replica is r${nextId}`,
-					2,
 				);
 			await sleep(pollMs);
 		}

@@ -1,5 +1,6 @@
 import {readConfig} from '../../source/chat/config.ts';
 import {chooseConfig, defaultChat, joinedChats, setDefaultChat} from '../../source/common/config-path.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {log, printLine, printLines} from '../output.ts';
@@ -20,5 +21,5 @@ export function chats([wanted]: readonly string[]): number {
 		log(
 			`the default does not apply here: ${choice.chosenBy === 'directory' ? 'this directory has a' : 'the environment selects'} ${choice.config}`,
 		);
-	return 0;
+	return exitCodes.success;
 }

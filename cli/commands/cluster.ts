@@ -3,7 +3,8 @@ import {createDataDirectory} from '../../source/chat/directory/founding.ts';
 import {refuseOtherUser} from '../../source/chat/directory/local-storage.ts';
 import {runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
-import {storageLostCode, UserError} from '../../source/common/errors.ts';
+import {UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
@@ -30,7 +31,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	if ((await runningReplicas(flags.data)).length > 0) return joinOthers(config, ids, flags);
 	await refuseOtherCluster(config, ids, flags);
 	const stopped = Promise.withResolvers<number>();
-	onSignal(stoppedSignal, () => stopped.resolve(0));
+	onSignal(stoppedSignal, () => stopped.resolve(exitCodes.success));
 	const supervisor = new Supervisor({
 		configPath: flags.config,
 		dataDirectory: flags.data,
@@ -42,15 +43,17 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		},
 		onExit: async (id, how, exitCode) => {
 			if (shutdownSignal.aborted) return;
-			const code = exitCode ?? 1;
+			const code = exitCode ?? exitCodes.failure;
 			// A replica that lost its storage has logged its own advice, and a restart would not help.
 			const advice =
-				code === storageLostCode ? '' : `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;
-			if (code === 0) serviceLog(`r${id} has stopped`);
+				code === exitCodes.storageLost
+					? ''
+					: `; to restart it: ${programName} restart ${id}${clusterFlags(flags)}`;
+			if (code === exitCodes.success) serviceLog(`r${id} has stopped`);
 			else serviceLog(`r${id} exited (${how})${advice}`, 'error');
 			// Exit only when no child process is left, and only if the stop was clean or systemd will restart the
 			// service.
-			if (supervisor.isRunning || (code !== 0 && !process.env.NOTIFY_SOCKET)) return;
+			if (supervisor.isRunning || (code !== exitCodes.success && !process.env.NOTIFY_SOCKET)) return;
 			// Replicas restarted by another command are still ours, but are not child processes.
 			const running = await runningReplicas(flags.data).catch(() => []);
 			if (!running.some(({owner}) => owner === process.pid)) stopped.resolve(code);
@@ -78,7 +81,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	clearInterval(waiting);
 	await supervisor.stop(quiesceTimeoutMs);
 	if (!shutdownSignal.aborted)
-		serviceLog('all replicas have stopped: exiting', code === 0 ? 'info' : 'error');
+		serviceLog('all replicas have stopped: exiting', code === exitCodes.success ? 'info' : 'error');
 	return code;
 }
 
@@ -91,7 +94,7 @@ async function joinOthers(config: ClusterConfig, ids: readonly ReplicaId[], flag
 	const {LocalReplicas} = await import('../cluster/local-replicas.ts');
 	await new LocalReplicas(config, flags, {leaveRunning: true}).restartAll(down, () => {});
 	log(`started ${namesOf(down)} (the others were already running); ${stop}`);
-	return 0;
+	return exitCodes.success;
 }
 
 const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

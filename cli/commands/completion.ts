@@ -1,6 +1,7 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {chatNamed, joinedChats} from '../../source/common/config-path.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
@@ -22,12 +23,12 @@ export async function completion(
 	const script = scripts[parseValue('SHELL', shellName, shell)];
 	if (words.length === 0) {
 		printLines(script.trimEnd().split('\n'));
-		return 0;
+		return exitCodes.success;
 	}
 
 	const candidates = await candidatesFor(words, commands);
 	printLines(candidates === 'files' ? ['<files>'] : candidates.map(line => line.join('\t')));
-	return 0;
+	return exitCodes.success;
 }
 
 /** Returns the completions for the last word, which may be empty. */

@@ -1,4 +1,5 @@
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {requireDurableStorage} from '../../source/common/platform.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
@@ -11,7 +12,6 @@ import {shutdownSignal} from '../shutdown.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
 /** The exit code for SIGINT, also used when Ctrl+C arrives as a keypress in the TUI. */
-const sigintCode = 130;
 
 /**
  * `paxos-chat demo [SCENARIO[:ROUNDS]…]`: runs each scenario on its own cluster. The default is the
@@ -20,7 +20,7 @@ const sigintCode = 130;
 export async function demo(args: readonly string[], flags: Flags): Promise<number> {
 	requireDurableStorage();
 	if (flags.watch && !isTerminal())
-		throw new UserError('--watch needs a terminal: omit it to log the progress instead', 2);
+		throw new UsageError('--watch needs a terminal: omit it to log the progress instead');
 	// Scenarios create their own clusters, so their processes must not inherit variables that select another
 	// one.
 	for (const variable of Object.values(flagVariables)) delete process.env[variable];
@@ -30,7 +30,7 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 	// Without a shutdown listener, a signal would exit the process before the cleanup.
 	const onShutdown = () => quit.abort(shutdownSignal.reason);
 	shutdownSignal.addEventListener('abort', onShutdown, {once: true});
-	const onQuit = () => quit.abort(sigintCode);
+	const onQuit = () => quit.abort(exitCodes.interrupted);
 	const screen = flags.watch ? await openDemoScreen(flags, {signal, onQuit}) : null;
 	const results: ScenarioResult[] = [];
 	try {
@@ -61,18 +61,16 @@ function parseScenario(text: string): TourStop {
 	const scenario = scenarios.find(candidate => candidate.name === name);
 	if (scenario === undefined) {
 		const names = scenarios.map(({name}) => name);
-		throw new UserError(
+		throw new UsageError(
 			`unknown scenario ${JSON.stringify(name)}${suggestion(name, names)}; scenarios: ${names.join(', ')}`,
-			2,
 		);
 	}
 
 	const repetitions =
 		count === undefined ? scenario.repetitions.defaultCount : Number(/^\d{1,6}$/.test(count) ? count : 0);
 	if (repetitions < 1 || more.length > 0)
-		throw new UserError(
+		throw new UsageError(
 			`${text}: expected a positive number after the colon: ${scenario.repetitions.unit} (${scenario.repetitions.defaultCount})`,
-			2,
 		);
 	return {title: name, scenario, repetitions};
 }

@@ -5,7 +5,8 @@ import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import type {LinkedDevice} from '../../source/chat/state/device-table.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError, UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
@@ -64,10 +65,9 @@ export function findDevice(linked: readonly LinkedDevice[], wanted: string): Lin
 	const byId = linked.filter(each => each.id === wanted || shortIdOf(each) === wanted);
 	const found = byId.length > 0 ? byId : linked.filter(({name}) => name !== '' && name === wanted);
 	if (found.length === 1) return found[0]!;
-	if (found.length === 0) throw new UserError(`${safeLine(wanted)}: ${describeDenial('deviceUnknown')}`, 2);
-	throw new UserError(
+	if (found.length === 0) throw new UsageError(`${safeLine(wanted)}: ${describeDenial('deviceUnknown')}`);
+	throw new UsageError(
 		`several of your devices match ${wanted}: specify ${found.map(({id}) => id).join(' or ')}`,
-		2,
 	);
 }
 
@@ -87,5 +87,5 @@ async function withProfile(
 		if (nick === null) throw new UserError(describeDenial(person === '' ? 'deviceRemoved' : 'noName'));
 		await use({...profile, nick}, client, withTimeout);
 	});
-	return 0;
+	return exitCodes.success;
 }

@@ -2,6 +2,7 @@ import {parseValue, probability} from '../../source/chat/argument-types.ts';
 import {AdminClient, type AdminCommandResult} from '../../source/chat/monitor/admin-client.ts';
 import type {FaultCommand} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type Context, loadContext, nickOf, timeoutMsOf} from '../cluster/context.ts';
@@ -46,7 +47,7 @@ async function execute(
 	}
 
 	if (failed !== undefined) throw errorFromOutcome(failed);
-	return 0;
+	return exitCodes.success;
 }
 
 /** Opens a client for admin and fault commands, authenticated with the cluster secret. */
@@ -65,4 +66,7 @@ export async function openAdminClient(context: Context, what: string): Promise<A
  * Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1.
  */
 export const errorFromOutcome = (outcome: AdminCommandResult): UserError =>
-	new UserError(outcome.ok ? '' : outcome.reason, outcome.isReached ? 1 : 3);
+	new UserError(
+		outcome.ok ? '' : outcome.reason,
+		outcome.isReached ? exitCodes.failure : exitCodes.unreachable,
+	);

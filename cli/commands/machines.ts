@@ -1,3 +1,4 @@
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {cancelMachineChange, changeMachines, type MachineChange} from '../cluster/change-machines.ts';
 import {printLine} from '../output.ts';
@@ -19,10 +20,10 @@ export function move(changes: readonly string[], flags: Flags): Promise<number> 
 /** `paxos-chat cancel`: undoes a change that has not taken effect yet. */
 export async function cancel(flags: Flags): Promise<number> {
 	printLine(await cancelMachineChange(flags));
-	return 0;
+	return exitCodes.success;
 }
 
 async function run(change: MachineChange, flags: Flags): Promise<number> {
 	printLine(await changeMachines(change, flags));
-	return 0;
+	return exitCodes.success;
 }

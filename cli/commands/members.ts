@@ -1,6 +1,7 @@
 import {describeDevice} from '../../source/chat/client/describe-devices.ts';
 import type {MemberList, OpenInvitation} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterError} from '../cluster/advice.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
@@ -23,7 +24,7 @@ export async function showMembers(flags: Flags): Promise<number> {
 	if (!result.ok) throw clusterError(result.reason, result.isReached, context);
 	if (!result.list) throw new UserError('the leader sent no list; check that it runs this version');
 	printLines(flags.json ? [JSON.stringify(result.list)] : formatList(result.list));
-	return 0;
+	return exitCodes.success;
 }
 
 const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {

@@ -3,7 +3,7 @@ import {isDeepStrictEqual} from 'node:util';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import type {MonitorReport, ReplicaReport} from '../../source/chat/monitor/monitor-report.ts';
 import {isCutOff} from '../../source/chat/protocol/events.ts';
-import type {ExitCode} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
@@ -25,15 +25,16 @@ async function printOnce(client: Monitor, context: Context): Promise<number> {
 	const report = await client.once();
 	requireAccess(client, flags);
 	printLines(flags.json ? [JSON.stringify(report)] : formatReport(report));
-	if (report.agreement === 'diverged') return 5;
+	if (report.agreement === 'diverged') return exitCodes.diverged;
 	requireAnswer(client, context);
-	return exitCodes[report.state];
+	return exitCodeByState[report.state];
 }
 
-const exitCodes = {ok: 0, degraded: 1, unavailable: 4} as const satisfies Record<
-	MonitorReport['state'],
-	ExitCode | 0
->;
+const exitCodeByState = {
+	ok: exitCodes.success,
+	degraded: exitCodes.failure,
+	unavailable: exitCodes.unavailable,
+};
 
 const intervalMs = 1000;
 

@@ -1,6 +1,7 @@
 import {spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {pathToFileURL} from 'node:url';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {unpack} from '../../source/common/installation.ts';
 import {fileOpener} from '../../source/common/platform.ts';
 import {isTerminal, log, printLine} from '../output.ts';
@@ -9,11 +10,11 @@ import {isTerminal, log, printLine} from '../output.ts';
 export async function playground(): Promise<number> {
 	const pagePath = unpack('dist/playground.html');
 	printLine(pathToFileURL(pagePath).href);
-	if (!isTerminal()) return 0;
+	if (!isTerminal()) return exitCodes.success;
 	const browser = spawn(fileOpener, [pagePath], {detached: true, stdio: 'ignore'});
 	browser.unref();
 	await once(browser, 'spawn').catch(() =>
 		log('no browser found: open this address manually, or copy the file to another machine'),
 	);
-	return 0;
+	return exitCodes.success;
 }

@@ -3,6 +3,7 @@ import {join} from 'node:path';
 import {integer, parseValue} from '../../source/chat/argument-types.ts';
 import {addressOf} from '../../source/chat/cluster.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext, nickOf} from '../cluster/context.ts';
@@ -23,7 +24,7 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	if (leftovers.length > 0)
 		log(`these unused directories may still contain it; delete them: ${leftovers.join(', ')}`);
 	log('it may already have been read or copied: if it was a password, change it');
-	return 0;
+	return exitCodes.success;
 }
 
 /**

@@ -7,6 +7,7 @@ import {
 import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -56,13 +57,15 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 		};
 		return pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	}).catch((error: unknown) => {
-		const isUnavailable = error instanceof UserError && [3, 4].includes(error.exitCode);
+		const isUnavailable =
+			error instanceof UserError &&
+			(error.exitCode === exitCodes.unreachable || error.exitCode === exitCodes.unavailable);
 		throw isUnavailable ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
 	});
-	if (obstacle !== undefined) throw new UserError(withLastResort(obstacle, flags), 4);
+	if (obstacle !== undefined) throw new UserError(withLastResort(obstacle, flags), exitCodes.unavailable);
 	const subject = ids.length === 1 ? names : `each of ${names}`;
 	printLine(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}`);
-	return 0;
+	return exitCodes.success;
 }
 
 const withLastResort = (obstacle: string, flags: Flags): string =>

@@ -1,3 +1,4 @@
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
@@ -9,5 +10,5 @@ export async function restart(idTexts: readonly string[], flags: Flags): Promise
 	const ids = parseReplicaIds(cluster, idTexts);
 	const replicas = new LocalReplicas(cluster, flags, {leaveRunning: true});
 	await replicas.restartAll(ids, (id, pid) => printLine(`r${id} is running as process ${pid}`));
-	return 0;
+	return exitCodes.success;
 }

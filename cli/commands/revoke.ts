@@ -3,6 +3,7 @@ import {includesName, type Renames} from '../../source/chat/client/names.ts';
 import type {MemberList} from '../../source/chat/protocol/events.ts';
 import {nameKeyOf} from '../../source/chat/protocol/names.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
@@ -28,7 +29,7 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 		const list = answer?.ok && answer.list;
 		const removal = list ? describeRemoval(name, list, renames) : `nobody is named ${name} now`;
 		printLine(`${removal}, and any invitation for ${name} is void`);
-		return 0;
+		return exitCodes.success;
 	});
 }
 

@@ -2,7 +2,8 @@ import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
 import type {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {isVoter} from '../../source/chat/protocol/events.ts';
-import {UserError} from '../../source/common/errors.ts';
+import {UsageError, UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -25,7 +26,7 @@ export async function roll(flags: Flags): Promise<number> {
 		const local = new LocalReplicas(monitor.cluster, flags, {leaveRunning: true});
 		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
 		if (waiting.size === 0)
-			throw new UserError(`no replica has storage in ${flags.data}; is it the right --data?`, 2);
+			throw new UsageError(`no replica has storage in ${flags.data}; is it the right --data?`);
 		await local.checkRestart([...waiting]);
 		const admin = await openAdminClient({...context, cluster: monitor.cluster}, 'roll');
 		while (waiting.size > 0) {
@@ -45,7 +46,7 @@ export async function roll(flags: Flags): Promise<number> {
 			printLine(
 				`the log requires protocol ${raised.version} as of slot ${raised.slot}: older releases can no longer participate`,
 			);
-		return 0;
+		return exitCodes.success;
 	});
 }
 
@@ -74,7 +75,10 @@ function untilAllVote(monitor: Monitor, flags: Flags): Promise<void> {
 async function waitOrGiveUp(flags: Flags, findObstacle: Parameters<typeof pollUntilClear>[1]): Promise<void> {
 	const obstacle = await pollUntilClear(flags, findObstacle, {intervalMs: 100});
 	if (obstacle !== undefined)
-		throw new UserError(`${obstacle}: the rolling restart was aborted; ${monitorAdvice(flags)}`, 4);
+		throw new UserError(
+			`${obstacle}: the rolling restart was aborted; ${monitorAdvice(flags)}`,
+			exitCodes.unavailable,
+		);
 }
 
 /**

@@ -1,6 +1,7 @@
 import {integer, parseValue} from '../../source/chat/argument-types.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {clusterError} from '../cluster/advice.ts';
@@ -20,7 +21,7 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 	if (outcome.ok) {
 		printLine(String(outcome.slot));
 		log(`r${leader} skips slot ${outcome.slot} if it is still the leader`);
-		return 0;
+		return exitCodes.success;
 	}
 
 	if (outcome.slot === undefined) throw errorFromOutcome(outcome);

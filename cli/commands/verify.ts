@@ -4,6 +4,7 @@ import {
 	verifyStorage as verifyData,
 } from '../../source/chat/backup/verify.ts';
 import {countOf} from '../../source/common/count-of.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {printLines} from '../output.ts';
@@ -14,8 +15,8 @@ export async function verify(flags: Flags): Promise<number> {
 	const {cluster} = await loadContext(flags);
 	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
 	printLines(flags.json ? [JSON.stringify(result)] : formatVerification(result));
-	if (result.diverged) return 5;
-	return result.ok ? 0 : 1;
+	if (result.diverged) return exitCodes.diverged;
+	return result.ok ? exitCodes.success : exitCodes.failure;
 }
 
 function formatVerification({replicas, problems, divergence, ok}: Verification): readonly string[] {

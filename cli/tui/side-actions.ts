@@ -5,6 +5,7 @@ import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {ownCommand} from '../../source/common/installation.ts';
 import {defaultEditor, shellQuote} from '../../source/common/platform.ts';
 import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
@@ -53,8 +54,8 @@ export async function presentDemo(
 	const args = ['demo', '--watch', ...(isAscii ? ['--ascii'] : []), ...(hasColor ? [] : ['--no-color'])];
 	if (scenario !== null) args.push(scenario);
 	const [code] = await once(spawn(...ownCommand(args), {stdio: 'inherit'}), 'exit');
-	// The demo exits with 1 for both the FAIL and the NOT SHOWN verdict.
+	// The demo reports a failure for both the FAIL and the NOT SHOWN verdict.
 	const notPassed = 'did not pass; the verdicts are in the terminal when you quit';
-	const result = code === 0 ? 'PASS' : code === 1 ? notPassed : 'ended early';
-	return outcome(code !== 1, `demo ${scenario ?? 'of all cases'}: ${result}`);
+	const result = code === exitCodes.success ? 'PASS' : code === exitCodes.failure ? notPassed : 'ended early';
+	return outcome(code !== exitCodes.failure, `demo ${scenario ?? 'of all cases'}: ${result}`);
 }

@@ -1,4 +1,4 @@
-import {UserError} from '../common/errors.ts';
+import {UsageError} from '../common/errors.ts';
 import {nickRule} from './protocol/limits.ts';
 import {validateNick} from './protocol/nick-validation.ts';
 
@@ -14,7 +14,7 @@ export type ArgumentType<Value> = {
 export function parseValue<Value>(name: string, type: ArgumentType<Value>, text: string): Value {
 	const value = type.parse(text);
 	if (value === undefined)
-		throw new UserError(`${name}: must be ${type.expected}, got ${JSON.stringify(text.slice(0, 80))}`, 2);
+		throw new UsageError(`${name}: must be ${type.expected}, got ${JSON.stringify(text.slice(0, 80))}`);
 	return value;
 }
 

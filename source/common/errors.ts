@@ -1,7 +1,4 @@
-/** A process exit code: 1 for a failure, 2 for a usage or setup error. docs/cli.md lists the others. */
-export type ExitCode = 1 | 2 | 3 | 4 | 5 | typeof storageLostCode;
-/** The exit code for storage that is lost, damaged or an older copy, and for an incomplete backup. */
-export const storageLostCode = 6;
+import {type ExitCode, exitCodes} from './exit-codes.ts';
 
 /**
  * An error that the user can fix, as opposed to a bug. The message is one line: what happened, why, and what
@@ -13,10 +10,21 @@ export class UserError extends Error {
 	/** The message without `options.advice`, for a caller in whose situation that advice would be wrong. */
 	readonly problem: string;
 
-	constructor(problem: string, exitCode: ExitCode = 1, options?: ErrorOptions & {readonly advice?: string}) {
+	constructor(
+		problem: string,
+		exitCode: ExitCode = exitCodes.failure,
+		options?: ErrorOptions & {readonly advice?: string},
+	) {
 		super(options?.advice === undefined ? problem : `${problem}; ${options.advice}`, options);
 		this.problem = problem;
 		this.exitCode = exitCode;
+	}
+}
+
+/** An error in the command line, the configuration or the setup, which trying again does not mend. */
+export class UsageError extends UserError {
+	constructor(problem: string, options?: ErrorOptions & {readonly advice?: string}) {
+		super(problem, exitCodes.usage, options);
 	}
 }
 
@@ -45,15 +53,15 @@ export class StorageError extends UserError {
 	readonly kind: StorageErrorKind;
 
 	constructor(kind: StorageErrorKind, problem: string, options?: ErrorOptions) {
-		super(problem, kind === 'lost' ? storageLostCode : 2, options);
+		super(problem, kind === 'lost' ? exitCodes.storageLost : exitCodes.usage, options);
 		this.kind = kind;
 	}
 }
 
 /** Intact data that only a newer release can read. It must be left as it is, and never be taken for damage. */
-export class TooNewError extends UserError {
+export class TooNewError extends UsageError {
 	constructor(problem: string) {
-		super(problem, 2, {advice: 'the data is too new, not damaged: update paxos-chat, and try again'});
+		super(problem, {advice: 'the data is too new, not damaged: update paxos-chat, and try again'});
 	}
 }
 

@@ -4,6 +4,7 @@ import {findChatLog, replicaPath} from '../chat/directory/paths.ts';
 import type {LocalReplica} from '../chat/directory/process-file.ts';
 import {ownerOf, runningReplicas} from '../chat/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
+import {exitCodes} from '../common/exit-codes.ts';
 import {attempt, codeOf} from '../common/system-errors.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {graceMs} from './replica-process.ts';
@@ -95,7 +96,9 @@ function signal({id, pid}: LocalReplica, name: NodeJS.Signals): void {
 		process.kill(pid, name);
 	} catch (error) {
 		if (codeOf(error) === 'EPERM')
-			throw new UserError(`r${id} belongs to another user: stop it as that user`, 1, {cause: error});
+			throw new UserError(`r${id} belongs to another user: stop it as that user`, exitCodes.failure, {
+				cause: error,
+			});
 		// ESRCH means that the process has already exited.
 		if (codeOf(error) !== 'ESRCH') throw error;
 	}

@@ -1,4 +1,5 @@
 import {UserError} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
 
 /** Why a call of a client has failed. docs/client.md explains each code. */
 export type ClientErrorCode =
@@ -16,7 +17,7 @@ export class ClientError extends UserError {
 	readonly code: ClientErrorCode;
 
 	constructor(code: ClientErrorCode, message: string) {
-		super(message, code === 'unanswered' ? 4 : 1);
+		super(message, code === 'unanswered' ? exitCodes.unavailable : exitCodes.failure);
 		this.code = code;
 	}
 }

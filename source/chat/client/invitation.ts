@@ -1,6 +1,6 @@
 import {createHash, X509Certificate} from 'node:crypto';
 import {crc32, deflateRawSync, inflateRawSync} from 'node:zlib';
-import {UserError} from '../../common/errors.ts';
+import {UsageError} from '../../common/errors.ts';
 import type {ClusterConfig, Invitation} from '../cluster.ts';
 import {parseConfig} from '../config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
@@ -53,13 +53,13 @@ export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invit
 /** Decodes an untrusted invitation line. Throws a UserError, which never quotes the line because it is secret. */
 export function decodeInvitation(line: string): DecodedInvitation {
 	if (/^paxos-chat-\d+-/.test(line) && !line.startsWith(prefix))
-		throw new UserError('this invitation is from another version of paxos-chat: install that version', 2);
+		throw new UsageError('this invitation is from another version of paxos-chat: install that version');
 	const text = line.startsWith(prefix) ? unpack(line.slice(prefix.length)) : undefined;
 	if (text === undefined)
-		throw new UserError('this invitation is incomplete or mistyped: copy the whole line', 2);
+		throw new UsageError('this invitation is incomplete or mistyped: copy the whole line');
 	const cluster = parseConfig(text, 'this invitation');
 	if (cluster.invitation === undefined)
-		throw new UserError('this invitation has no token: ask for a new one', 2);
+		throw new UsageError('this invitation has no token: ask for a new one');
 	return {cluster, invitation: cluster.invitation};
 }
 

@@ -1,4 +1,4 @@
-import {UserError} from '../../common/errors.ts';
+import {UsageError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
 import {type ChatContext, hasLostKey} from '../directory/chat-folder.ts';
 import {identityPath, readIdentity} from '../directory/identity-file.ts';
@@ -14,9 +14,8 @@ export async function readCredentials(
 	secret?: Credentials['secret'],
 ): Promise<Credentials> {
 	if (hasLostKey(folder))
-		throw new UserError(
+		throw new UsageError(
 			`${identityPath(folder.path)} is missing: restore it from a copy, or run \`${programName} join --chat ${folder.name}\` and paste a line from \`paxos-chat invite ${cluster.invitation?.nick ?? 'NAME'} --recover\` (a reader pastes their invitation again)`,
-			2,
 		);
 	const identity = await readIdentity(secret, identityDirectory);
 	return {identity, invitation: cluster.invitation?.word, secret};

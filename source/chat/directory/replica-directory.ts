@@ -1,5 +1,5 @@
 import {join} from 'node:path';
-import {StorageError, storageLostError, UserError} from '../../common/errors.ts';
+import {StorageError, storageLostError, UsageError, UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Host, ReplicaIdentity, Unlock} from '../../replication/index.ts';
@@ -153,9 +153,8 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	const location = {data: dataDirectory, secretFile};
 	const secret = await readSecret(location, disk);
 	if (!secret)
-		throw new UserError(
+		throw new UsageError(
 			`there is no ${secretPath(location)}: specify the replicas' directory with --data, or copy the cluster secret there first`,
-			2,
 		);
 	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};
 	return {secret, expected};

@@ -1,6 +1,7 @@
 import {stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
-import {storageLostCode, TooNewError, UserError} from '../../common/errors.ts';
+import {TooNewError, UserError} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
 import {openRegular} from '../../common/regular-file.ts';
 import {unlessMissing} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
@@ -157,7 +158,7 @@ export function refuseNewerVersion(path: string, version: number): void {
 
 /** Builds the fatal error for a damaged chat log. */
 export const chatLogDamaged = (path: string, where: string): UserError =>
-	new UserError(`${path} is damaged ${where}`, storageLostCode, {
+	new UserError(`${path} is damaged ${where}`, exitCodes.storageLost, {
 		advice:
 			'this replica is stopping; overwrite the file with the chat log of another replica, copy its redactions file too if there is one, and start again',
 	});

@@ -1,4 +1,5 @@
-import {storageLostCode, UserError} from '../../common/errors.ts';
+import {UserError} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
 import {joinWithAnd} from '../../common/join-with-and.ts';
 import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
@@ -14,6 +15,6 @@ export function stateDiverged({path}: ReplicaDirectory, id: ReplicaId, {slot, ag
 		);
 	return new UserError(
 		`${problem}, which agree: ${path} is damaged; it stays stopped until its storage is replaced with \`${programName} replace ${id}\`, and the others continue without it`,
-		storageLostCode,
+		exitCodes.storageLost,
 	);
 }

@@ -1,4 +1,4 @@
-import {storageLostCode} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
 import {assume, expect} from '../harness/expectations.ts';
 import type {Scenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
@@ -38,7 +38,7 @@ async function wipeDirectory(cluster: TestCluster, starts: number): Promise<stri
 	await cluster.wipeStorage(1);
 	for (let start = 1; start <= starts; start++) {
 		const {exitCode, exitStatus, lines} = await cluster.startExpectingExit(1);
-		expect('a wiped replica exits', exitCode === storageLostCode, exitStatus);
+		expect('a wiped replica exits', exitCode === exitCodes.storageLost, exitStatus);
 		expect('it explains why in one line', lines.length === 1, lines.join(' | '));
 		await cluster.waitForMessages(100);
 	}

@@ -1,5 +1,5 @@
 import {dirname} from 'node:path';
-import {UserError} from '../../common/errors.ts';
+import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 
 /** The file system interface through which a replica accesses its storage. Failures are system errors. */
@@ -169,9 +169,8 @@ export async function readKey(
 ): Promise<string | undefined> {
 	const file = await disk.readPrivateFile(path);
 	if (file?.isPrivate === false)
-		throw new UserError(
+		throw new UsageError(
 			`${path} can be read by other users: chmod 600 it, or move it to another disk if that has no effect`,
-			2,
 		);
 	return file?.text;
 }

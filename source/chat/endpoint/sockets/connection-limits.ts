@@ -1,4 +1,4 @@
-import {UserError} from '../../../common/errors.ts';
+import {UsageError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
 import {describeFileLimit, maxOpenFiles} from '../../../common/open-files.ts';
 import type {ClusterConfig} from '../../cluster.ts';
@@ -33,9 +33,8 @@ export function chooseConnectionLimits(
 	const wanted = connections + trustedConnections;
 	const total = Math.min(wanted, files - reservedFiles);
 	if (total < Math.min(wanted, minConnections))
-		throw new UserError(
+		throw new UsageError(
 			`a replica needs ${reservedFiles + minConnections} open files, but the limit is ${files}: raise the limit (ulimit -n), then start again`,
-			2,
 		);
 	const untrusted = Math.max(1, Math.floor((connections * total) / wanted));
 	if (untrusted < connections) log(describeFileLimit(files, untrusted, connections), 'warn');

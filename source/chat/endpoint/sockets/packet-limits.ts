@@ -1,5 +1,5 @@
 import * as ws from 'ws';
-import {UserError} from '../../../common/errors.ts';
+import {UsageError} from '../../../common/errors.ts';
 import {networksOf} from '../../../common/local-address.ts';
 import {type EngineConnection, maxPartsOf} from '../../../common/sockets/socket-server.ts';
 import type {ConnectionUsage, SocketListener} from '../client-network.ts';
@@ -43,9 +43,8 @@ export function checkWsInternals({Receiver, WebSocket} = ws as unknown as WsExpo
 	// Without an address, this is a server's socket, which connects to nothing.
 	const socket = new WebSocket(null, undefined, {});
 	if (hasLimits && Object.hasOwn(Receiver.prototype, '_write') && '_receiver' in socket) return;
-	throw new UserError(
+	throw new UsageError(
 		'the installed version of the package ws does not let a replica limit what strangers send; reinstall paxos-chat with the version of ws that its package.json names',
-		2,
 	);
 }
 
