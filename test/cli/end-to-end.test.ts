@@ -144,7 +144,7 @@ describe('paxos-chat cluster', () => {
 			failure(1, 'data/replica-1 is in use by another process: replica 1 is already running'),
 		);
 		expect(await directory.run(['replica', '1', '--data', 'elsewhere'])).toEqual(
-			failure(1, /^paxos-chat: r1 cannot listen on .*: another program is using the port; .*\n$/),
+			failure(1, /^paxos-chat: the cluster at these addresses .* paxos-chat stop --data .*data\n$/),
 		);
 		expect(existsSync(join(directory.path, 'elsewhere'))).toBe(false);
 	});

@@ -52,7 +52,7 @@ describe('startNode', () => {
 		const dial = jest.spyOn(SocketNetwork.prototype, 'dial');
 		onCleanup(() => dial.mockRestore());
 		const strangers = Array.from({length: 300}, () => new Stranger({port: ports[0]!, isEncrypted: false}));
-		await Promise.any(strangers.map(stranger => stranger.closed()));
+		await pollUntil(() => strangers.some(stranger => stranger.isClosed), 'a full quota');
 		for (const {node} of nodes) await node.submit({key: 'a', value: 1});
 		expect(dial).not.toHaveBeenCalled();
 		await Promise.all(strangers.map(stranger => stranger.leave()));
