@@ -252,6 +252,14 @@ describe('Proposer', () => {
 			expect(core.takeMessages('accept')).toEqual([accept(3, 1, one), accept(3, 2, two)]);
 		});
 
+		test('catches up before leading if the acceptor has compacted slots between two pages', () => {
+			const core = new CoreHarness(0).campaign(3).receive(1, firstPage, promise(3, 2, {unknownThrough: 2}));
+			expect(core.replica.status().role).toBe('candidate');
+			core.receive(1, {type: 'logEntries', fromSlot: 1, values: [one, two], deliveredSlot: 2});
+			expect(core.replica.status().role).toBe('leader');
+			expect(proposals(core)).toEqual([]);
+		});
+
 		test('requests the missing page again on a heartbeat', () => {
 			const core = new CoreHarness(0).campaign(3).receive(1, firstPage);
 			core.takeOutput();
