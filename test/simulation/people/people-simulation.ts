@@ -11,6 +11,7 @@ import {Simulation, type SimulationOptions} from '../simulation.ts';
 import {activities, randomRead} from './activities.ts';
 import {Community} from './community.ts';
 import {excesses} from './excesses.ts';
+import {checkRestore} from './restore-check.ts';
 import {evictsSessions, type Terminal} from './terminal.ts';
 import {demand, isTopic} from './transcript.ts';
 
@@ -102,6 +103,7 @@ export class PeopleSimulation extends Simulation {
 		await this.#requireService();
 		await this.#requireUpToDate();
 		for (const terminal of community.terminals) terminal.checkOutbox();
+		await checkRestore(this, community.transcript.entries.length);
 	}
 
 	get #openTerminals(): readonly Terminal[] {

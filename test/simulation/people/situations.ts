@@ -36,6 +36,7 @@ export const peopleSituations = [
 	'an outbox offered an unsent message',
 	'an outbox found its message in the chat',
 	'a replaced invitation was refused',
+	'a session was detached',
 	'a forbidden request was refused',
 	'a monitor received a status',
 	'a topic was set',
