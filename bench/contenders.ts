@@ -1,9 +1,10 @@
-import {type ChildProcess, fork} from 'node:child_process';
+import {type ChildProcess, fork, spawn, spawnSync} from 'node:child_process';
 import {once} from 'node:events';
 import {mkdtempSync, rmSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {ownCertificate} from '../source/chat/directory/certificate.ts';
+import {freePorts} from '../source/demo/harness/cluster-files.ts';
 import {BenchCluster} from './cluster.ts';
 import type {FloorReplicaOptions} from './floor/replica-process.ts';
 import type {Load, RunRequest, RunResult} from './timed-run.ts';
@@ -11,7 +12,7 @@ import type {Load, RunRequest, RunResult} from './timed-run.ts';
 /** The keys of cluster.json in which the measured clusters differ. */
 export type ClusterShape = {readonly f: number; readonly tls?: true};
 
-/** A running system to be measured: its replicas, a subscriber on a follower, and a load process. */
+/** A running system to be measured: its replicas, a load process and, except for etcd, a subscriber on a follower. */
 export type Contender = {
 	readonly name: string;
 	/** The processes of the replicas. */
@@ -32,7 +33,11 @@ class Children {
 			env: {...process.env, NODE_ENV: 'production'},
 			serialization: 'advanced',
 		});
-		child.once('exit', () => this.#exit.abort(`${script} has exited`));
+		return this.add(script, child);
+	}
+
+	add(name: string, child: ChildProcess): ChildProcess {
+		child.once('exit', () => this.#exit.abort(`${name} has exited`));
 		this.#children.push(child);
 		return child;
 	}
@@ -102,5 +107,45 @@ export async function launchFloor({f, tls}: ClusterShape): Promise<Contender> {
 	} finally {
 		// The replicas keep their journals open, so nothing is left behind however they end.
 		rmSync(directory, {recursive: true});
+	}
+}
+
+/** Returns the version of the `etcd` on the PATH, or undefined if there is none. */
+export const findEtcd = (): string | undefined =>
+	/etcd Version: (\S+)/.exec(spawnSync('etcd', ['--version'], {encoding: 'utf8'}).stdout ?? '')?.[1];
+
+/** Starts three etcd members with their default settings, on the same disk as a `BenchCluster`. */
+export async function launchEtcd(version: string): Promise<Contender> {
+	const urls = (await freePorts(6)).map(port => `http://127.0.0.1:${port}`);
+	const [clientUrls, peerUrls] = [urls.slice(0, 3), urls.slice(3)];
+	const directory = mkdtempSync(join(tmpdir(), 'paxos-chat-etcd-'));
+	const children = new Children();
+	const members = clientUrls.map((clientUrl, index) => {
+		const args = [
+			`--name=m${index}`,
+			`--data-dir=${join(directory, `m${index}`)}`,
+			`--listen-client-urls=${clientUrl}`,
+			`--advertise-client-urls=${clientUrl}`,
+			`--listen-peer-urls=${peerUrls[index]}`,
+			`--initial-advertise-peer-urls=${peerUrls[index]}`,
+			`--initial-cluster=${peerUrls.map((url, member) => `m${member}=${url}`).join()}`,
+		];
+		return children.add('etcd', spawn('etcd', args, {stdio: 'ignore'}));
+	});
+	const exited = Promise.all(members.map(member => once(member, 'exit')));
+	const stop = async () => {
+		// A leader that is asked to stop would first wait to hand over to the other members.
+		for (const member of members) member.kill('SIGKILL');
+		children.kill();
+		await exited;
+		rmSync(directory, {recursive: true});
+	};
+	try {
+		const pids = members.map(({pid}) => pid!);
+		const run = await children.startLoad(pids, 'etcd-load-process.ts', ...clientUrls);
+		return {name: `etcd ${version}`, pids, run, stop};
+	} catch (error) {
+		await stop();
+		throw error;
 	}
 }

@@ -1,6 +1,6 @@
 import {constants, setPriority} from 'node:os';
 
-/** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. docs/performance.md describes each benchmark. */
+/** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. README.md in this folder describes each benchmark. */
 const benchmarks = ['throughput', 'screen', 'irc', 'strangers', 'crowd', 'long-chat', 'wide-area'];
 
 const first = process.argv[2];

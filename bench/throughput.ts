@@ -9,27 +9,37 @@ import {failover} from '../source/demo/scenarios/failover.ts';
 import {farBehind} from '../test/soak/scenarios/far-behind.ts';
 import {TestTerminal} from '../test/support/terminal.ts';
 import {BenchCluster} from './cluster.ts';
-import {type ClusterShape, type Contender, launchCheckout, launchFloor} from './contenders.ts';
+import {
+	type ClusterShape,
+	type Contender,
+	findEtcd,
+	launchCheckout,
+	launchEtcd,
+	launchFloor,
+} from './contenders.ts';
 import {peakMemoryOf} from './process-usage.ts';
 import {mean, quantile} from './statistics.ts';
 import type {Load, RunResult} from './timed-run.ts';
 
 /**
- * Throughput benchmark of this checkout and the floor, in alternating runs. README.md in this folder
+ * Throughput benchmark of this checkout, the floor and etcd, in alternating runs. README.md in this folder
  * explains the flags and the columns.
  */
 const {values: flags} = parseArgs({
 	options: {
 		against: {type: 'string', multiple: true, default: []},
+		full: {type: 'boolean', default: false},
 		load: {type: 'string', multiple: true},
-		rounds: {type: 'string', default: '10'},
-		seconds: {type: 'string', default: '2'},
-		'warm-up': {type: 'string', default: '14'},
+		rounds: {type: 'string'},
+		seconds: {type: 'string'},
+		'warm-up': {type: 'string'},
 	},
 });
+const defaults = flags.full ? {rounds: 10, seconds: 2, 'warm-up': 14} : {rounds: 5, seconds: 1, 'warm-up': 3};
 const rounds = positiveInteger('rounds');
 const runSeconds = positiveInteger('seconds');
 const warmUpRounds = positiveInteger('warm-up');
+const etcdVersion = findEtcd();
 const idleMinutes = 6;
 
 const plain: ClusterShape = {f: 1};
@@ -79,7 +89,7 @@ async function measureLoad(row: string, contenders: readonly Contender[]): Promi
 	const series = contenders.map(contender => ({...contender, runs: [] as RunResult[]}));
 	const {load} = loads.get(row)!;
 	for (let round = 1; round <= warmUpRounds + rounds; round++) {
-		showProgress(`${row}: round ${round} of ${warmUpRounds + rounds}`);
+		showProgress(`load ${row}: round ${round} of ${warmUpRounds + rounds}`);
 		for (const {run, runs} of series) {
 			const result = await run(load, runSeconds);
 			if (round > warmUpRounds) runs.push(result);
@@ -112,6 +122,7 @@ async function measureCluster(shape: ClusterShape, rows: readonly string[]): Pro
 	try {
 		contenders.push(await launchCheckout('.', shape));
 		contenders.push(await launchFloor(shape));
+		if (etcdVersion && shape === plain) contenders.push(await launchEtcd(etcdVersion));
 		for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
 		for (const row of rows) await measureLoad(row, contenders);
 	} finally {
@@ -122,7 +133,8 @@ async function measureCluster(shape: ClusterShape, rows: readonly string[]): Pro
 async function measureThroughput(): Promise<void> {
 	printRow('', 'messages', 'p50', 'p99', 'client', 'leader', 'follower', '2nd half', 'peak', '  paxos-chat');
 	printRow('load', 'per s', 'ms', 'ms', 'CPU µs', 'CPU µs', 'CPU µs', '÷ 1st', 'MB', '  ÷ this line');
-	const rowsByShape = Map.groupBy(flags.load ?? loads.keys(), row => loads.get(row)!.shape);
+	const wanted = flags.load ?? (flags.full ? loads.keys() : ['1', '64', '256']);
+	const rowsByShape = Map.groupBy(wanted, row => loads.get(row)!.shape);
 	for (const [shape, rows] of rowsByShape) await measureCluster(shape, rows);
 }
 
@@ -160,10 +172,12 @@ function printRow(name = '', ...cells: Array<string | number>) {
 	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(10)).join('')}\n`);
 }
 
+/** Shows progress on standard error: in place on a terminal, and otherwise line by line. */
 function showProgress(text: string): void {
-	if (!process.stderr.isTTY) return;
-	process.stderr.clearLine(0);
-	process.stderr.write(`${text}\r`);
+	if (process.stderr.isTTY) {
+		process.stderr.clearLine(0);
+		process.stderr.write(`${text}\r`);
+	} else if (text !== '') process.stderr.write(`${text}\n`);
 }
 
 function refuse(reason: string): never {
@@ -172,7 +186,7 @@ function refuse(reason: string): never {
 }
 
 function positiveInteger(flag: 'rounds' | 'seconds' | 'warm-up'): number {
-	const value = Number(flags[flag]);
+	const value = Number(flags[flag] ?? defaults[flag]);
 	return Number.isInteger(value) && value > 0 ? value : refuse(`--${flag} must be a positive integer`);
 }
 
@@ -181,8 +195,11 @@ if (flags.load?.some(name => !loads.has(name)))
 for (const checkout of flags.against)
 	if (!existsSync(resolve(checkout, 'dist'))) refuse(`${checkout} is not built: run \`npm ci\` there`);
 printRow(`${cpus().length} cores, Node ${process.versions.node}, ${cpus()[0]?.model ?? ''}`);
+if (!etcdVersion) printRow('To compare with etcd, put it on the PATH; on Debian: apt install etcd-server');
+if (!flags.full)
+	printRow('This takes about three minutes. Its short warm-ups read low: npm run bench -- --full takes 50.');
 await measureThroughput();
-if (flags.against.length === 0 && !flags.load) {
+if (flags.full && flags.against.length === 0 && !flags.load) {
 	await measureScenario(failover, 30);
 	await measureScenario(farBehind, 50);
 	await measureIdle();
