@@ -1,11 +1,14 @@
-import {mkdirSync, writeFileSync} from 'node:fs';
+import {generateKeyPairSync} from 'node:crypto';
+import {mkdirSync, readdirSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
+import {createCertificate} from '../../source/chat/directory/certificate.ts';
 import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
+import {found} from '../../source/chat/directory/founding.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
@@ -77,8 +80,19 @@ test('--replicas N creates a chat with N replicas, even with a local cluster.jso
 	const five = flagsFor('five');
 	expect(await idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
 	expect(await idsOf(five)).toEqual([0, 1, 2, 3, 4]);
+	expect(readdirSync(five.data)).toContain('.gitignore');
 	const joined = flagsFor('joined', {invitation: {cluster: '1'.repeat(32), word: newWord()}});
 	await expect(idsOf({...joined, replicas: '5'} as Flags)).rejects.toThrow('lists other machines');
+});
+
+test('the replica list in DATA is ignored only if its secret fails to match the certificate', async () => {
+	const certificate = await createCertificate(generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey);
+	const team = flagsFor('team', {tls: true, certificate});
+	writeKnownReplicas(knownReplicasPath(team.data), known(1, 7));
+	expect(await idsOf(team)).toEqual([7]);
+	await found(team.data, [7]);
+	expect(await idsOf(team)).toEqual([0]);
+	expect(await idsOf({...flagsFor('local'), data: team.data})).toEqual([7]);
 });
 
 test('a replica that has left the cluster is told so when it is started again', async () => {
