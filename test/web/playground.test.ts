@@ -180,7 +180,9 @@ describe('the playground in a browser', () => {
 		async () => {
 			const page = await openAtFullSpeed();
 			await pauseInMidRound(page);
-			const time = await page.locator('#time').textContent();
+			// The clock shows the last step only from the next frame on.
+			await page.evaluate('document.querySelector("#time").textContent = ""');
+			const time = await page.locator('#time:not(:empty)').textContent();
 			await page.getByLabel('r0: Kill').click();
 			await page.getByLabel('r0: Restart').waitFor();
 			await waitForScreen(page, 'up 2/3');

@@ -59,7 +59,7 @@ testInTmux(
 		await enter(laptop, '/join ops', '/msg ann from the laptop');
 		await ann.waitUntil(/@bob +1!/);
 		expect(await run('phone', ['join'], invitation)).toEqual(
-			failure(1, /already been used: .*paxos-chat link/),
+			failure(1, /already been used, .*paxos-chat link/),
 		);
 
 		const {stdout: link} = await run('laptop', ['link']);
