@@ -5,6 +5,7 @@ import {Client} from '../../source/chat/client/client.ts';
 import {newCredentials} from '../../source/chat/client/credentials.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import {readConfig} from '../../source/chat/config.ts';
+import {found} from '../../source/chat/directory/founding.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';
 import {SvgAnimation} from './svg-animation.ts';
@@ -15,6 +16,8 @@ const home = await mkdtemp(join(tmpdir(), 'paxos-chat-animation-'));
 const ports = await freePorts(3);
 const replicas = ports.map((port, id) => ({id, host: '127.0.0.1', port}));
 await writeFile(join(home, 'cluster.json'), JSON.stringify({f: 1, replicas}));
+// The TUI would show the temporary path of a chat that it has created itself.
+await found(join(home, 'data'), [...ports.keys()]);
 const environment = {COLORTERM: 'truecolor'};
 const screen = new TestTerminal(['--nick', 'alice'], {cwd: home, columns, rows, environment});
 const animation = new SvgAnimation();

@@ -1,6 +1,7 @@
 import {mkdir, mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
+import {found} from '../../source/chat/directory/founding.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand} from '../../test/cli/test-process.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';
@@ -12,6 +13,8 @@ const home = await mkdtemp(join(tmpdir(), 'paxos-chat-screens-'));
 const ports = await freePorts(5);
 const replicas = ports.map((port, id) => ({id, host: '127.0.0.1', port}));
 await writeFile(join(home, 'cluster.json'), JSON.stringify({f: 2, replicas}));
+// The TUI would show the temporary path of a chat that it has created itself.
+await found(join(home, 'data'), [...ports.keys()]);
 const screenshots: string[] = [];
 const environment = {COLORTERM: 'truecolor'};
 const alice = new TestTerminal(['--nick', 'alice'], {cwd: home, environment});
