@@ -1,7 +1,5 @@
 import type {Socket} from 'node:net';
-import {networkOf, networksOf} from './local-address.ts';
-
-const banMs = 10_000;
+import {networksOf} from './local-address.ts';
 
 /**
  * A node in the usage tree: the total weight of the connections below it, and its subgroups, oldest first.
@@ -26,7 +24,6 @@ export class ConnectionQuota {
 	readonly #onEvicted: (address: string) => void;
 	readonly #root: Group = {weight: 0, subgroups: new Map()};
 	readonly #holders = new Map<string, Holder>();
-	readonly #bannedNetworks = new Set<string>();
 
 	/** `onEvicted` is called with the address of each evicted connection. */
 	constructor(limit: number, onEvicted: (address: string) => void = () => {}) {
@@ -36,11 +33,6 @@ export class ConnectionQuota {
 
 	/** Charges a new connection to its network. Call it for every TCP connection, before the TLS handshake. */
 	add(socket: Socket): void {
-		if (this.#bannedNetworks.has(networkOf(socket.remoteAddress))) {
-			socket.destroy();
-			return;
-		}
-
 		const key = keyOf(socket);
 		this.#remove(key);
 		const path = [...networksOf(socket.remoteAddress), key];
@@ -65,19 +57,6 @@ export class ConnectionQuota {
 		this.#remove(key);
 		this.#holders.set(key, {...holder, path, weight: 0});
 		this.resize(socket, holder.weight);
-	}
-
-	/**
-	 * Closes a connection that has caused work which cannot be limited, along with the others of its user or network.
-	 * New connections from its network are refused for `banMs`.
-	 */
-	ban(socket: Socket): void {
-		const network = networkOf(socket.remoteAddress);
-		const owner = this.#holders.get(keyOf(socket))?.path[0];
-		socket.destroy();
-		for (const holder of this.#holders.values()) if (holder.path[0] === owner) holder.socket.destroy();
-		this.#bannedNetworks.add(network);
-		setTimeout(() => this.#bannedNetworks.delete(network), banMs).unref();
 	}
 
 	free(socket: Socket): void {

@@ -230,14 +230,13 @@ describe.each(['join', 'irc'] as const)('the TLS server for %s', name => {
 		expect(checks() - 1).toBe(count);
 	});
 
-	test('reads no login after a key update, nor from that network for a while', async () => {
+	test('reads a login after a key update, and the next one from the same address', async () => {
 		const {port, steps} = listeners[name];
 		const login = steps.map(({bytes}) => bytes);
-		await sendRecords(port, [{updatesKeys: true}, ...login], '127.0.0.2');
-		await sendRecords(port, login, '127.0.0.2');
-		expect(checks()).toBe(0);
-		await sendRecords(port, login, '127.0.0.3');
+		await sendRecords(port, [{updatesKeys: true}, ...login]);
 		expect(checks()).toBe(1);
+		await sendRecords(port, login);
+		expect(checks()).toBe(2);
 	});
 
 	test('refuses an expensive key exchange', async () => {

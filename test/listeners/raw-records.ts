@@ -15,12 +15,8 @@ const keyUpdate = Buffer.from([24, 0, 0, 1, 1]);
  * Completes a TLS 1.3 handshake, sends records that it has encrypted itself (RFC 8446, section 5.2), and waits until
  * the listener has hung up. Node's client can neither update its keys nor send tiny records.
  */
-export async function sendRecords(
-	port: number,
-	records: readonly TlsRecord[],
-	localAddress = '127.0.0.1',
-): Promise<void> {
-	const tcp = connect({host: '127.0.0.1', port, localAddress}).on('error', () => {});
+export async function sendRecords(port: number, records: readonly TlsRecord[]): Promise<void> {
+	const tcp = connect({host: '127.0.0.1', port}).on('error', () => {});
 	onCleanup(() => tcp.destroy());
 	const closed = new Promise(resolve => tcp.once('close', resolve));
 	const bridge = new Duplex({read() {}, write: (data, _, done) => tcp.write(data, () => done())});
