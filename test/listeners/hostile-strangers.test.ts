@@ -2,13 +2,17 @@
 import * as crypto from 'node:crypto';
 import {subscribe, unsubscribe} from 'node:diagnostics_channel';
 import {once} from 'node:events';
+import type {Server} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {setImmediate} from 'node:timers/promises';
 import * as tls from 'node:tls';
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {scheduleHandshakes} from '../../source/chat/endpoint/sockets/http-server.ts';
 import {ConnectionQuota} from '../../source/common/connection-quota.ts';
 import {createGuardedHttpServer} from '../../source/common/sockets/guarded-http-server.ts';
+import {createSocketServer} from '../../source/common/sockets/socket-server.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import type {Listener} from './listeners.ts';
 import {sendRecords, type TlsRecord} from './raw-records.ts';
 import {frame, httpRequest, type Step, Stranger} from './stranger.ts';
@@ -25,6 +29,7 @@ jest.unstable_mockModule('node:tls', () => ({
 		tls.createServer({...options, handshakeTimeout: ircTimeoutMs}, accept),
 }));
 const {startListeners} = await import('./listeners.ts');
+const {ownCertificate} = await import('../../source/chat/directory/certificate.ts');
 const {registrationMs} = await import('../../source/irc/irc-connection.ts');
 
 const checks = () => verify.mock.calls.length + timingSafeEqual.mock.calls.length;
@@ -61,6 +66,13 @@ async function expectRefusal(listener: Listener): Promise<void> {
 	await stranger.follow(listener.steps);
 	await stranger.leave();
 	expect(stranger.received).toMatch(listener.steps.at(-1)!.answer);
+}
+
+/** Sends single bytes, each in a piece of its own, and expects the listener to hang up long before it has 2,000. */
+async function expectHangUpOnPieces(stranger: Stranger): Promise<void> {
+	let sent = 0;
+	for (; sent < 2000 && !stranger.isClosed; sent++) await stranger.send('x').then(() => setImmediate());
+	expect(sent).toBeLessThan(2000);
 }
 
 describe.each(names)('the listener for %s', name => {
@@ -137,9 +149,7 @@ describe.each(['peers', 'clients'] as const)('the socket.io server for %s', name
 	test('hangs up on a flood of tiny records after a close frame', async () => {
 		const stranger = new Stranger(listeners[name], {allowHalfOpen: true});
 		await stranger.follow([upgrade(), {bytes: frame('', 0x88), answer: /\x88/}]);
-		let sent = 0;
-		for (; sent < 2000 && !stranger.isClosed; sent++) await stranger.send('x').then(() => setImmediate());
-		expect(sent).toBeLessThan(2000);
+		await expectHangUpOnPieces(stranger);
 	});
 
 	test('refuses long polling, and answers no further request', async () => {
@@ -248,6 +258,41 @@ describe.each(['join', 'irc'] as const)('the TLS server for %s', name => {
 		});
 		onCleanup(() => socket.destroy());
 		await expect(once(socket, 'secureConnect')).rejects.toBeDefined();
+	});
+});
+
+describe('pieces that wait unread', () => {
+	async function listen(server: Server): Promise<Stranger> {
+		await once(closeAfterTest(server).listen(0, '127.0.0.1'), 'listening');
+		return new Stranger({port: (server.address() as AddressInfo).port, isEncrypted: false});
+	}
+
+	test('count while the IRC gateway has paused a stranger at its limit on lines', async () => {
+		const stranger = new Stranger(listeners.irc);
+		await stranger.send('\n'.repeat(4000));
+		await expectHangUpOnPieces(stranger);
+	});
+
+	test('count while a WebSocket is paused', async () => {
+		const server = createGuardedHttpServer(() => {}, new ConnectionQuota(1));
+		const {engine} = createSocketServer(server, {path: '/peers/'});
+		const stranger = await listen(server);
+		const [[connection]] = await Promise.all([
+			once(engine, 'connection'),
+			stranger.follow(listeners.peers.steps.slice(0, 1)),
+		]);
+		connection.request.socket.pause();
+		await expectHangUpOnPieces(stranger);
+	});
+
+	test.each([
+		['an unencrypted', false],
+		['an encrypted', true],
+	])('count while %s connection waits for its turn', async (_, isEncrypted) => {
+		const certificate = isEncrypted ? await ownCertificate(temporaryDirectory()) : undefined;
+		const server = createGuardedHttpServer(() => {}, new ConnectionQuota(1), certificate);
+		scheduleHandshakes(server, {add() {}});
+		await expectHangUpOnPieces(await listen(server));
 	});
 });
 
