@@ -395,7 +395,7 @@ export const commands = {
 		group: 'Members',
 		description: 'print an invitation to the chat',
 		arguments: 'NAME',
-		flags: ['expires', 'gateway', 'readOnly', 'recover', ...clientFlags],
+		flags: ['expires', 'gateway', 'readOnly', 'recover', 'force', ...clientFlags],
 		examples: [
 			['paxos-chat invite bob', 'send the printed line to bob, who runs `paxos-chat join`'],
 			[
@@ -407,7 +407,8 @@ export const commands = {
 		],
 		notes: [
 			'Requires DATA/secret. NAME is reserved as the nick of the person who joins. An invitation',
-			'can be used only once, unless it is read-only.',
+			'can be used only once, unless it is read-only. Only with --force does the command affect a',
+			'member or an invitation whose name looks like NAME, or a member who was once called NAME.',
 		],
 		run: async (args, flags) => (await import('../commands/invite.ts')).invite(args, flags),
 	},
@@ -475,9 +476,12 @@ export const commands = {
 		group: 'Members',
 		description: 'remove a member, and cancel their invitations',
 		arguments: 'NAME',
-		flags: ['via', 'timeout'],
+		flags: ['force', 'via', 'timeout'],
 		examples: [['paxos-chat revoke bob', 'bob can no longer read or write, and the name is retired']],
-		notes: ['Requires DATA/secret.'],
+		notes: [
+			'Requires DATA/secret. Only with --force does the command affect a member or an invitation',
+			'whose name looks like NAME, or a member who was once called NAME.',
+		],
 		run: async (args, flags) => (await import('../commands/revoke.ts')).revoke(args, flags),
 	},
 	redact: {

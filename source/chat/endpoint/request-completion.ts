@@ -1,4 +1,6 @@
+import {isNickOf} from '../client/names.ts';
 import {nameKeyOf} from '../protocol/names.ts';
+import {isAmendment} from '../state/amendments.ts';
 import {spellingLogVersion} from '../state/log-version.ts';
 import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
@@ -19,14 +21,16 @@ export function completeRequest(
 ): SubmittedRequest | Denial {
 	if (request.type === 'message') {
 		const {target} = request;
-		const named = target?.room?.startsWith('@')
-			? {nameKey: resolveNameKey(target.room.slice(1), members)}
-			: undefined;
+		const nick = target?.room?.startsWith('@') ? target.room.slice(1) : undefined;
+		const named = nick === undefined ? undefined : {nameKey: resolveNameKey(nick, members)};
+		const recipient = named && members.ownerOf(named.nameKey);
+		// A key also finds the owner of a look-alike, whom the sender has not named.
+		if (recipient !== undefined && !isAmendment(request) && !isNickOf(members.namesOf(recipient), nick!))
+			return 'nameUnknown';
 		// Always add a salt, since the original may be private. The state machine drops it if not.
 		if (target?.reference) return {...request, target: createTarget({...target, ...named, salt: newSalt()})};
 		// Hot path: a public message needs no extra fields, so avoid copying it.
 		if (!named) return request as MessageRequest;
-		const recipient = members.ownerOf(named.nameKey);
 		if (recipient === undefined) return 'nameUnknown';
 		const readers = [...new Set([members.personOf(device) || device, recipient])];
 		return {...request, target: createTarget({...target, ...named, readers, salt: newSalt()})};

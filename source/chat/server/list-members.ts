@@ -7,8 +7,7 @@ export function listMembers(members: Members, time: number): MemberList {
 	const state = members.state();
 	return {
 		members: state.members.map(([person]) => ({
-			person,
-			nick: members.namesOf(person).nick,
+			...members.namesOf(person),
 			isGateway: members.isGateway(person),
 			devices: members.devicesOf(person),
 		})),

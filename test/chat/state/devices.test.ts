@@ -468,3 +468,44 @@ describe('names that look different but that clients take for one', () => {
 		expect(chat.open('desk', 'ann').say(`@${twin}`)?.target?.readers).toEqual([ann, idOf('tablet')]);
 	});
 });
+
+describe('a private message', () => {
+	const lookAlikes = [
+		['Lan', 'Ian'],
+		['julia', 'juila'],
+		['แดง', 'แตง'],
+	];
+
+	test.each(lookAlikes)(
+		'does not reach %s under the name %s, even if that was once invited',
+		(nick, other) => {
+			const chat = createChat('open');
+			chat.invite(other, 'expired');
+			chat.time += 2000;
+			expect(chat.open('tablet', nick).denial).toBeUndefined();
+			const {message} = chat.open('desk', 'ann');
+			expect(chat.complete('desk', message(`@${other}`))).toBe('nameUnknown');
+		},
+	);
+
+	test('reaches a person under their former nick, in any case or Unicode form', () => {
+		const chat = createChat('open');
+		chat.open('laptop', 'robert', {intent: 'rename'});
+		for (const name of ['@BOB', '@ｂｏｂ', '@Robert'])
+			expect(chat.open('desk', 'ann').say(name)?.target?.readers).toEqual([ann, bob]);
+	});
+
+	test.each([
+		['reply', 'nameUnknown'],
+		['edit', expect.any(Object)],
+		['delete', expect.any(Object)],
+	] as const)('under a look-alike is checked only if it is new: %s', (kind, expected) => {
+		const chat = createChat('open');
+		chat.open('tablet', 'Lan');
+		const request = {
+			...chat.open('desk', 'ann').message(),
+			target: {room: '@Ian', reference: {kind, position: 1}},
+		};
+		expect(chat.complete('desk', request as ClientRequest)).toEqual(expected);
+	});
+});

@@ -47,26 +47,70 @@ describe('paxos-chat members', () => {
 		expect(await directory.run(['revoke', 'Emil'])).toEqual(success(/^no member was named Emil; /));
 		await invite('bob', '--recover');
 		const {members, invitations} = await list();
-		expect(members).toContainEqual({person: expect.any(String), nick: 'bob', isGateway: false, devices: []});
+		expect(members).toContainEqual({
+			person: expect.any(String),
+			nick: 'bob',
+			formerNicks: [],
+			isGateway: false,
+			devices: [],
+		});
 		expect(invitations).toEqual([
 			{name: 'guests', kind: 'read', expiresAt: expect.any(Number)},
 			{name: 'bob', kind: 'recovery', expiresAt: expect.any(Number)},
 		]);
 	});
 
-	test('`revoke` names the member whom a look-alike of a former nick removes', async () => {
-		const {cluster, invitation} = decodeInvitation((await invite('alf')).trim());
+	async function addRenamedMember(first: string, nick: string): Promise<void> {
+		const {cluster, invitation} = decodeInvitation((await invite(first)).trim());
 		const credentials = credentialsOfPassword(`invitation-${invitation.word}`)!;
-		const session = closeAfterTest(new Client({cluster, credentials})).session('alf');
+		const session = closeAfterTest(new Client({cluster, credentials})).session(first);
 		await session.open();
-		await session.rename('fred');
-		expect(await directory.run(['revoke', 'aIf', '--via', '1'])).toEqual(
-			success('fred (formerly alf) is no longer a member, and any invitation for aIf is void\n'),
-		);
+		await session.rename(nick);
+	}
+
+	test('`revoke` and `invite` change nothing for a look-alike or a former nick, and name its owner', async () => {
+		await addRenamedMember('Lia', 'Lola');
+		await invite('แดง');
+		const before = await list();
+		const needsForce = (whom: string) => failure(1, new RegExp(`this affects ${whom}, .* with --force\n$`));
+		for (const [args, result] of [
+			[['revoke', 'Ila'], needsForce('Lola .formerly Lia.')],
+			[['revoke', 'Iola'], needsForce('Lola')],
+			[['revoke', 'แตง'], needsForce('the invitation for แดง')],
+			[['invite', 'Lia', '--recover'], needsForce('Lola .formerly Lia.')],
+			[['invite', 'แตง'], needsForce('the invitation for แดง')],
+			[['invite', 'Lia', '--force'], failure(1, /belongs to Lola .formerly Lia.: choose another\n$/)],
+			[['invite', 'LOLA', '--force'], failure(1, /belongs to Lola: .* invite Lola --recover`\n$/)],
+		] as const)
+			expect(await directory.run(args)).toEqual(result);
+		expect(await list()).toEqual(before);
+	});
+
+	test('`revoke` cancels a read-only invitation by its name, in any case', async () => {
+		expect(await directory.run(['revoke', 'Guests'])).toEqual(success(/any invitation for Guests is void/));
+	});
+
+	test('--force reaches a member whom a thief has renamed', async () => {
+		await addRenamedMember('alf', 'fred');
+		await addRenamedMember('Lan', 'Ian');
+		expect(await directory.run(['revoke', 'aIf', '--via', '1', '--force'])).toMatchObject({
+			code: 0,
+			stdout: 'fred (formerly alf) is no longer a member, and any invitation for aIf is void\n',
+		});
+		expect(await directory.run(['invite', 'Lan', '--recover', '--force'])).toMatchObject({
+			code: 0,
+			stderr: expect.stringMatching(/^warning: this affects Ian, .*\nall devices of Ian are removed/),
+		});
 	});
 
 	test('prints no list without a majority', async () => {
 		expect(await directory.run(['isolate', 'all'])).toEqual(success(/./));
 		expect(await directory.run(['members', '--timeout', '3'])).toEqual(failure(4, /monitor --once\n$/));
+	});
+
+	test('`revoke` submits nothing if it cannot look', async () => {
+		expect(await directory.run(['revoke', 'bob', '--timeout', '2'])).toEqual(
+			failure(4, /cannot tell whom bob stands for .*; nothing was changed: .* with --force\n$/),
+		);
 	});
 });
