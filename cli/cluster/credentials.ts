@@ -5,9 +5,9 @@ import {UsageError} from '../../source/common/errors.ts';
 import {dataAdvice} from './cluster-probe.ts';
 import {type Context, secretOf} from './context.ts';
 
-/** Returns the user's identity, along with the cluster secret if this machine has it. */
-export const credentialsOf = async (context: Context): Promise<Credentials> =>
-	readCredentials(context, await secretOf(context));
+/** Returns the user's identity, along with the cluster secret if this machine has it. See `readCredentials`. */
+export const credentialsOf = async (context: Context, warn?: (line: string) => void): Promise<Credentials> =>
+	readCredentials(context, await secretOf(context), warn);
 
 /** Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is none. */
 export async function requireSecret(context: Context, what: string): Promise<ClusterSecret> {

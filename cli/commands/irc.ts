@@ -35,7 +35,9 @@ export async function irc(flags: Flags): Promise<number> {
 	const gateway = new IrcGateway({
 		cluster,
 		// In an open chat, the gateway derives the key for each nick itself.
-		credentials: await (cluster.open ? credentialsOf : selectPerson)(context),
+		credentials: await (cluster.open ? credentialsOf : selectPerson)(context, line =>
+			serviceLog(line, 'warn'),
+		),
 		nick: nickOf(flags, cluster),
 		certificate,
 		devicesFile: devicesFileOf(context, port),

@@ -40,7 +40,8 @@ export function writeUserFile(
 	rmSync(temporary, {force: true});
 	try {
 		writeFileSync(temporary, text, {flag: 'wx', mode: 0o600, flush});
-		(keepExisting ? linkSync : renameSync)(temporary, target);
+		if (!keepExisting) renameSync(temporary, target);
+		else if (!tryLink(temporary, target)) createExclusively(target, text, flush);
 	} catch (error) {
 		if (!keepExisting || codeOf(error) !== 'EEXIST') throw error;
 	} finally {
@@ -48,6 +49,33 @@ export function writeUserFile(
 	}
 
 	if (flush && canSyncDirectories) flushDirectory(dirname(target));
+}
+
+/** The errors of `link` on file systems without hard links, such as FAT, many FUSE and SMB mounts, and Android's. */
+const noHardLinkCodes = new Set(['EACCES', 'EISDIR', 'ENOSYS', 'ENOTSUP', 'EPERM']);
+
+/** Makes a hard link, or returns false if the file system has none. */
+function tryLink(existing: string, path: string): boolean {
+	try {
+		linkSync(existing, path);
+		return true;
+	} catch (error) {
+		if (noHardLinkCodes.has(codeOf(error) ?? '')) return false;
+		throw error;
+	}
+}
+
+/** Creates a private file that must not exist. Unlike a hard link, it is visible while it is still empty. */
+function createExclusively(path: string, text: string, flush: boolean): void {
+	const file = openSync(path, 'wx', 0o600);
+	try {
+		writeFileSync(file, text, {flush});
+	} catch (error) {
+		rmSync(path);
+		throw error;
+	} finally {
+		closeSync(file);
+	}
 }
 
 /** Creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */

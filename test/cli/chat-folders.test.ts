@@ -200,7 +200,48 @@ describe('the chats of a device', () => {
 	test("a bot's folder without its key is not given to somebody else", async () => {
 		await enter('vic', club, 'gong', '--chat', 'gong');
 		rmSync(pathOf('vic', 'chats/gong/identity'));
-		expect(await enter('vic', club, 'vic')).toEqual(failure(2, /"gong" has lost its key/));
+		expect(await enter('vic', club, 'vic')).toEqual(failure(2, /"gong" was joined under another name/));
+	});
+
+	test.each([
+		['removed', 'wes', ['invite', 'wes-bot', '--recover']],
+		['revoked', 'xia', ['revoke', 'xia-bot']],
+	])("a bot's folder whose key was %s is not given to somebody else", async (_, nick, removal) => {
+		await enter(nick, club, `${nick}-bot`, '--chat', 'bot');
+		await club.run(removal);
+		const {stdout: line} = await club.run(['invite', nick]);
+		expect(await run(nick, ['join'], line)).toEqual(failure(2, /"bot" was joined under another name/));
+		await run(nick, ['join', '--chat', 'own'], line);
+		await expectNick(nick, nick, '--chat', 'own');
+	});
+
+	test.each(['before', 'after'])(
+		'a join that was killed %s naming its folder is finished by the next',
+		async when => {
+			const {stdout: line} = await club.run(['invite', when]);
+			await run(when, ['join'], line);
+			rmSync(pathOf(when, 'default-chat'));
+			if (when === 'before') renameSync(pathOf(when, 'chats/local'), pathOf(when, 'chats/0123456789abcdef'));
+			expect(await run(when, ['join'], line)).toEqual(success(/"local" is your default chat/));
+			await expectNick(when, when);
+		},
+	);
+
+	test('a join that was killed before saving the new nick is finished by the next', async () => {
+		await run('yan', ['join'], (await club.run(['invite', 'readers', '--read-only'])).stdout);
+		const config = pathOf('yan', 'chats/local/cluster.json');
+		const before = readFileSync(config);
+		const {stdout: line} = await club.run(['invite', 'yan']);
+		await run('yan', ['join'], line);
+		writeFileSync(config, before);
+		await run('yan', ['join'], line);
+		expect(await run('yan', ['chats'])).toEqual(success(/local +yan/));
+	});
+
+	test('a client that cannot store its identity says so once', async () => {
+		const environment = {HOME: '/proc/nobody', USER: 'zed'};
+		const {code, stderr} = await runCommand([], {cwd: club.path, environment, input: 'hi\n'});
+		expect([code, stderr.match(/cannot store your identity/g)?.length]).toEqual([0, 1]);
 	});
 
 	test("a recovery gives a member's folder a new key in place of a lost one", async () => {

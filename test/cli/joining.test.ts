@@ -1,9 +1,9 @@
 import {once} from 'node:events';
-import {existsSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {existsSync, globSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {type AddressInfo, connect, createServer, type NetConnectOpts, type Server} from 'node:net';
 import {join} from 'node:path';
 import {pipeline, Transform} from 'node:stream';
-import {beforeAll, beforeEach, expect, test} from '@jest/globals';
+import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
@@ -16,9 +16,15 @@ import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/cl
 import {readConfig} from '../../source/chat/config.ts';
 import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
 import {keyDirectory, shortHash} from '../../source/chat/directory/chat-folder.ts';
+import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
-import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import {defaultChat, joinedChats} from '../../source/common/config-path.ts';
+import {
+	createIdentity,
+	type Identity,
+	invitationHashOf,
+	newWord,
+} from '../../source/chat/protocol/identity.ts';
+import {chatNamed, defaultChat, joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {pinOf} from '../../source/common/sockets/key-pin.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
@@ -34,6 +40,8 @@ const newNick = () => `user${nickCount++}`;
 class Relay {
 	/** How many more pieces of data are passed on, in either direction, before every connection is cut. */
 	remaining = Number.POSITIVE_INFINITY;
+	/** Is awaited before each connection is passed on. */
+	onConnection = async () => {};
 	readonly #server: Server;
 
 	constructor(target: NetConnectOpts) {
@@ -42,7 +50,10 @@ class Relay {
 				transform: (data, _, done) => (this.remaining-- > 0 ? done(null, data) : done(new Error('cut'))),
 			});
 		this.#server = closeAfterTest(
-			createServer(socket => pipeline(socket, pass(), connect(target), pass(), socket, () => {})),
+			createServer(async socket => {
+				await this.onConnection();
+				pipeline(socket, pass(), connect(target), pass(), socket, () => {});
+			}),
 		);
 	}
 
@@ -279,3 +290,83 @@ test.each(['write', 'recovery'] as const)(
 		}
 	},
 );
+
+describe("a member's link never replaces the operator's key", () => {
+	async function setUp() {
+		const chat = chats[0]!;
+		const home = new Home();
+		await home.setUp();
+		const nick = newNick();
+		const {cluster, invitation} = await chat.invite(nick, 'write');
+		const member = {identity: createIdentity(), invitation: invitation.word};
+		await chat.as(member, client => client.session(nick).open());
+		const link = (word: string) =>
+			chat.as(member, client => client.administer({type: 'link', invitation: invitationHashOf(word)}, nick));
+		const word = newWord();
+		await link(word);
+		const replicas = [{...cluster.replicas[0]!, port: chat.relayPort}];
+		const invited = {
+			cluster: {...cluster, replicas},
+			invitation: {...invitation, word, isLink: true as const},
+		};
+		const {directory, flags} = chat.operatorSelection;
+		const accept = (more = {}) =>
+			acceptInvitation(invited, flagsOf({directory, flags: {...flags, ...more}}, false));
+		const redeemWith = async (identity: Identity) =>
+			expect(
+				await chat.as({identity, invitation: word}, client =>
+					client.administer({type: 'addDevice', name: ''}, nick),
+				),
+			).toBeUndefined();
+		return {chat, home, word, link, accept, redeemWith};
+	}
+
+	test('if it is used at one check, and unused at the next', async () => {
+		const {chat, home, word, link, accept, redeemWith} = await setUp();
+		await redeemWith(createIdentity());
+		let count = 0;
+		chat.relay.onConnection = async () => {
+			// Four newer links push the used one out of the table, so that it can be made again.
+			if (++count === 2)
+				for (const each of [newWord(), newWord(), newWord(), newWord(), word]) await link(each);
+		};
+		onCleanup(() => {
+			chat.relay.onConnection = async () => {};
+		});
+		await expect(accept()).rejects.toThrow('already been used');
+		await home.check();
+	});
+
+	test('if a key that was staged for another folder has used it', async () => {
+		const {chat, home, accept, redeemWith} = await setUp();
+		chat.relay.remaining = 0;
+		await expect(accept({chat: ['other']})).rejects.toThrow();
+		chat.relay.remaining = Number.POSITIVE_INFINITY;
+		const [staging] = globSync(chatNamed('.joining-*').path);
+		await redeemWith(await readStoredIdentity(staging!));
+		await expect(accept()).rejects.toThrow('already been used');
+		await home.check();
+	});
+});
+
+test('in a joined chat, --nick waits for a replica to say who that is, unless it is the own nick', async () => {
+	const chat = chats[1]!;
+	const directory = temporaryDirectory();
+	process.env.HOME = directory;
+	const own = newNick();
+	const invited = await chat.invite(own, 'write');
+	await acceptInvitation(invited, flagsOf({directory, flags: {}}, false));
+	const keyOf = async (nick: string) => {
+		const context = await loadContext(flagsOf({directory, flags: {nick: [nick], timeout: ['1']}}));
+		const replicas = [{...chat.cluster.replicas[0]!, port: chat.relayPort}];
+		return (await selectPerson({...context, cluster: {...context.cluster, replicas}})).identity.word;
+	};
+	const ownKey = await keyOf(own);
+	expect(await keyOf('clock')).not.toBe(ownKey);
+	chat.relay.remaining = 0;
+	onCleanup(() => {
+		chat.relay.remaining = Number.POSITIVE_INFINITY;
+	});
+	expect(await keyOf(own)).toBe(ownKey);
+	await expect(keyOf('clock')).rejects.toMatchObject({exitCode: 3});
+});

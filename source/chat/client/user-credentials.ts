@@ -6,17 +6,18 @@ import type {Credentials} from './credentials.ts';
 
 /**
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
- * user keeps their names across runs. For `secret`, see `Credentials`. Rejects with a UserError if the key is
- * damaged, or if the folder has lost it.
+ * user keeps their names across runs. For `secret`, see `Credentials`. `warn` is told if the identity cannot be
+ * stored. Rejects with a UserError if the key is damaged, or if the folder has lost it.
  */
 export async function readCredentials(
 	{cluster, folder, identityDirectory}: ChatContext,
 	secret?: Credentials['secret'],
+	warn: (line: string) => void = () => {},
 ): Promise<Credentials> {
 	if (hasLostKey(folder))
 		throw new UsageError(
 			`${identityPath(folder.path)} is missing: restore it from a copy, or run \`${programName} join --chat ${folder.name}\` and paste a line from \`paxos-chat invite ${cluster.invitation?.nick ?? 'NAME'} --recover\` (a reader pastes their invitation again)`,
 		);
-	const identity = await readIdentity(secret, identityDirectory);
+	const identity = await readIdentity(secret, identityDirectory, warn);
 	return {identity, invitation: cluster.invitation?.word, secret};
 }
