@@ -2,9 +2,10 @@
  * Finds the program's own files, and starts its own processes. The program runs from its TypeScript sources,
  * from the compiled package, or as a single executable; only this module knows the difference.
  */
-import {existsSync, readFileSync} from 'node:fs';
+import {accessSync, constants, existsSync, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
+import {messageOf, UserError} from './errors.ts';
 import {heapFlags} from './node-flags.ts';
 import {toUserError} from './system-errors.ts';
 import {userDirectory} from './user-directory.ts';
@@ -58,6 +59,19 @@ export function ownCommand(
 	{limitsHeap = false, script}: {readonly limitsHeap?: boolean; readonly script?: string | undefined} = {},
 ): readonly [program: string, args: readonly string[]] {
 	if (isExecutable) return [process.execPath, args];
-	const entryPoint = script ?? inPackage(isCompiled ? 'dist/cli/main.js' : 'cli/main.ts');
-	return [process.execPath, [...(limitsHeap ? heapFlags : []), entryPoint, ...args]];
+	return [process.execPath, [...(limitsHeap ? heapFlags : []), script ?? entryPoint(), ...args]];
+}
+
+const entryPoint = (): string => inPackage(isCompiled ? 'dist/cli/main.js' : 'cli/main.ts');
+
+/** Throws a UserError if `ownCommand` can no longer be started, as after an upgrade has moved Node or this program. */
+export function refuseUnstartable(): void {
+	try {
+		accessSync(process.execPath, constants.X_OK);
+		if (!isExecutable) accessSync(entryPoint(), constants.R_OK);
+	} catch (error) {
+		throw new UserError(
+			`nothing was killed, because paxos-chat can no longer be started from this process (${messageOf(error)}); it may have been upgraded or moved: run \`paxos-chat restart ID\` in a new terminal`,
+		);
+	}
 }

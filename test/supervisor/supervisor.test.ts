@@ -1,7 +1,7 @@
 import {readFileSync, realpathSync, truncateSync} from 'node:fs';
 import {join} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {beforeEach, describe, expect, test} from '@jest/globals';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {replicaPath} from '../../source/chat/directory/paths.ts';
 import {ownerOf, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
@@ -80,6 +80,15 @@ describe('Supervisor', () => {
 		expect(await supervisor.restart(1)).not.toBe(second);
 		expect(exits).toEqual(['r0 SIGKILL', 'r1 SIGKILL']);
 		expect(await runningIds()).toEqual([0, 1]);
+	});
+
+	test('kills nothing for a restart once Node has been moved', async () => {
+		const supervisor = createSupervisor();
+		const pid = await supervisor.launch(0);
+		const moved = jest.replaceProperty(process, 'execPath', join(directory, 'node'));
+		onCleanup(() => moved.restore());
+		await expect(supervisor.restart(0)).rejects.toThrow(/^nothing was killed, .*ENOENT/);
+		expect(await runningReplicas(data)).toMatchObject([{pid}]);
 	});
 
 	test("restarts another supervisor's replicas with their original flags and owner", async () => {
