@@ -69,7 +69,7 @@ export const edits = {
 	end: line => moveCursor(line, endOfRow(line.text, line.cursor)),
 	wordLeft: line => moveCursor(line, wordLeft(line.text, line.cursor)),
 	wordRight: line => moveCursor(line, wordRight(line.text, line.cursor)),
-	backspace: line => deleteRange(line, stepLeft(line.text, line.cursor), line.cursor),
+	backspace: line => deleteRange(line, backspaceTarget(line.text, line.cursor), line.cursor),
 	delete: line => deleteRange(line, line.cursor, stepRight(line.text, line.cursor)),
 	killWordLeft: line => killRange(line, wordLeft(line.text, line.cursor), line.cursor),
 	killWordRight: line => killRange(line, line.cursor, wordRight(line.text, line.cursor)),
@@ -173,6 +173,23 @@ function stepLeft(text: string, cursor: number): number {
 	const row = text.lastIndexOf('\n', cursor - 1) + 1;
 	if (row === cursor) return Math.max(0, cursor - 1);
 	return cursor - (graphemesOf(text.slice(row, cursor)).at(-1)?.length ?? 0);
+}
+
+const emojiPart = /[\p{Extended_Pictographic}\p{Regional_Indicator}\p{Variation_Selector}]/u;
+
+/**
+ * Returns the index back to which Backspace erases: the last character that was typed, even if that is one mark of a
+ * syllable, or else a whole emoji.
+ */
+export function backspaceTarget(text: string, cursor = text.length): number {
+	const start = stepLeft(text, cursor);
+	const grapheme = text.slice(start, cursor);
+	if (emojiPart.test(grapheme)) return start;
+	const kept = Array.from(grapheme).slice(0, -1);
+	// A remaining virama would join the letter after the cursor, and move the cursor past it.
+	while (kept.length > 0 && stepRight(kept.join('') + text.slice(cursor), 0) > kept.join('').length)
+		kept.pop();
+	return start + kept.join('').length;
 }
 
 const stepRight = (text: string, cursor: number): number =>

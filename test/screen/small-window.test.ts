@@ -40,6 +40,14 @@ describe('a window of 80x24', () => {
 		expect(pictureOf(press(state, "'hi' enter", input).state, input)).not.toContain(warning.text);
 	});
 
+	test('keeps a warning in a read-only window until the first key', () => {
+		const input = small({info: {isReadOnly: true}});
+		const warning = {type: 'notice', text: safeLine('using another chat'), isPinned: true} as const;
+		const {state} = applyEvents(uiStateOf(), [warning], input);
+		expect(state.notices).toMatchObject([{kind: 'pinned'}]);
+		expect(press(state, 'end', input).state.notices).not.toMatchObject([{kind: 'pinned'}]);
+	});
+
 	test.each([0, 3])('shows the date of a full pane from %d days ago unless it is today', days => {
 		const at = noon - days * 86_400_000;
 		const messages = Array.from({length: 40}, (_, index) => chatMessageOf(index + 1, {at}));

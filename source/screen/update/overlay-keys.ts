@@ -1,10 +1,10 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {historyMatches} from '../input-history.ts';
+import {backspaceTarget} from '../line-editor.ts';
 import {entriesOf, isNamed} from '../menu.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
 import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
-import {graphemesOf} from '../text-rows.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';
 import {acceptEarlierInput, completeInput} from './input.ts';
@@ -16,7 +16,7 @@ import {reactionKeys, selectionKeys} from './selection.ts';
 import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './submit.ts';
 
 const close = (state: UiState): UpdateResult => withEffects(leaveMode(state));
-const deleteCharacter = (state: UiState) => editQuery(state, text => graphemesOf(text).slice(0, -1).join(''));
+const deleteCharacter = (state: UiState) => editQuery(state, text => text.slice(0, backspaceTarget(text)));
 
 /** Key bindings of the modes: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
