@@ -4,12 +4,12 @@ import {UserError} from '../source/common/errors.ts';
 import {exitCodes} from '../source/common/exit-codes.ts';
 import type {Logger, LogLevel} from '../source/common/logger.ts';
 import {openNonBlocking} from '../source/common/platform.ts';
-import {escapeLine, escapeUnprintable} from '../source/common/safe-text.ts';
+import {escapeLine, escapeUnprintable, toSafeJson} from '../source/common/safe-text.ts';
 import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
 import {LogWriter} from './log-writer.ts';
 
 /**
- * Writes lines of text or JSON to standard output. Unprintable characters and newlines within a line are
+ * Writes lines of text to standard output. Unprintable characters and newlines within a line are
  * escaped, because paths, file contents and the answers of replicas can contain anything.
  */
 export function printLines(lines: readonly string[]): void {
@@ -18,6 +18,9 @@ export function printLines(lines: readonly string[]): void {
 
 /** Writes one line to standard output, escaped as by `printLines`. */
 export const printLine = (line: string): void => printLines([line]);
+
+/** Writes a value to standard output as one line of JSON. */
+export const printJson = (value: object): void => printLine(toSafeJson(value));
 
 let hasProgressLine = false;
 /** Undefined unless the process is a service. */

@@ -7,7 +7,7 @@ import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
 import type {Paragraph} from '../../source/screen/demo-content.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
-import {isTerminal, log, printLine, printLines} from '../output.ts';
+import {isTerminal, log, printJson, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
@@ -52,7 +52,7 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 	}
 
 	const ok = results.length === selected.length && results.every(isOk);
-	if (flags.json) printLine(JSON.stringify({ok, scenarios: results.map(toJson)}));
+	if (flags.json) printJson({ok, scenarios: results.map(toJson)});
 	return signal.aborted ? (signal.reason as number) : Number(!ok);
 }
 

@@ -7,7 +7,7 @@ import {clusterError} from '../cluster/advice.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {printLines} from '../output.ts';
+import {printJson, printLines} from '../output.ts';
 import {openAdminClient} from './faults.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';
 import {requireLeader} from './skip.ts';
@@ -23,7 +23,8 @@ export async function showMembers(flags: Flags): Promise<number> {
 	});
 	if (!result.ok) throw clusterError(result.reason, result.isReached, context);
 	if (!result.list) throw new UserError('the leader sent no list; check that it runs this version');
-	printLines(flags.json ? [JSON.stringify(result.list)] : formatList(result.list));
+	if (flags.json) printJson(result.list);
+	else printLines(formatList(result.list));
 	return exitCodes.success;
 }
 

@@ -5,10 +5,11 @@ import type {MonitorReport, ReplicaReport} from '../../source/chat/monitor/monit
 import {isCutOff} from '../../source/chat/protocol/events.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {toSafeJson} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {type Context, loadContext} from '../cluster/context.ts';
-import {exitWithoutReader, isTerminal, printLines} from '../output.ts';
+import {exitWithoutReader, isTerminal, printJson, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
 import {openTui} from '../tui/open-tui.ts';
 import {formatTable} from './helpers/table.ts';
@@ -24,7 +25,8 @@ async function printOnce(client: Monitor, context: Context): Promise<number> {
 	const {flags} = context;
 	const report = await client.once();
 	requireAccess(client, flags);
-	printLines(flags.json ? [JSON.stringify(report)] : formatReport(report));
+	if (flags.json) printJson(report);
+	else printLines(formatReport(report));
 	if (report.agreement === 'diverged') return exitCodes.diverged;
 	requireAnswer(client, context);
 	return exitCodeByState[report.state];
@@ -46,7 +48,7 @@ async function printRepeatedly(client: Monitor, {flags}: Context): Promise<numbe
 	while (!shutdownSignal.aborted) {
 		const report = await client.once();
 		requireAccess(client, flags);
-		const lines = flags.json ? [JSON.stringify(report)] : [...formatReport(report), ''];
+		const lines = flags.json ? [toSafeJson(report)] : [...formatReport(report), ''];
 		if (flags.json || !isDeepStrictEqual(lines, last)) printLines(lines);
 		last = lines;
 		await sleep(intervalMs, undefined, {signal: shutdownSignal}).catch(() => {});

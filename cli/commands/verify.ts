@@ -7,14 +7,15 @@ import {countOf} from '../../source/common/count-of.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
-import {printLines} from '../output.ts';
+import {printJson, printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
 	const {cluster} = await loadContext(flags);
 	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
-	printLines(flags.json ? [JSON.stringify(result)] : formatVerification(result));
+	if (flags.json) printJson(result);
+	else printLines(formatVerification(result));
 	if (result.diverged) return exitCodes.diverged;
 	return result.ok ? exitCodes.success : exitCodes.failure;
 }

@@ -6,7 +6,6 @@ import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';
 import type {LineResult} from '../../source/screen/slash-commands/command.ts';
-import {printLine} from '../output.ts';
 
 /**
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
@@ -17,7 +16,6 @@ export type ShownMessage = ChatMessage & {readonly room: string};
 const defaultReadLimit = 50;
 
 /** Prints an event as one line of JSON. */
-export const printJson = (event: object): void => printLine(JSON.stringify(event));
 
 /** Converts a message to its JSON form, with its current text and reactions. */
 export const toJsonMessage = ({

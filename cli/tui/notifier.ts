@@ -77,7 +77,9 @@ export function runNotifier(program: string, message: NotifiedMessage): Promise<
 			resolve(code === 0 ? undefined : signal ? `was ended by ${signal}` : `exited with code ${code}`);
 		});
 		// The program need not read the text, and must not keep the TUI from exiting.
-		child.stdin.on('error', () => {}).end(`${safeText(message.text, {keepsTabs: true})}\n`);
+		child.stdin
+			.on('error', () => {})
+			.end(`${safeText(message.text, {keepsTabs: true, keepsJoiners: true})}\n`);
 		child.unref();
 	}).catch(({code}: NodeJS.ErrnoException) =>
 		code === 'ENOENT' ? 'was not found' : `cannot be run (${code})`,

@@ -10,6 +10,11 @@ export type SafeText = string & {readonly [safe]: true};
 export type SafeTextOptions = {
 	/** Preserves tabs, for text that is copied or exported. By default a tab becomes four spaces. */
 	readonly keepsTabs?: boolean;
+	/**
+	 * Preserves U+200D where it spells a word, for text that we do not lay out ourselves: tmux miscounts its width.
+	 * U+200C is always preserved there.
+	 */
+	readonly keepsJoiners?: boolean;
 };
 
 /** Sanitizes multi-line text, and truncates it to 4,096 code points. */
@@ -39,14 +44,20 @@ export function safeNick(nick: string): SafeText {
 }
 
 /**
- * Escapes characters that a terminal would interpret or hide as `\uXXXX`, except newlines, tabs and emoji.
- * Unlike `safeText` it drops nothing, and the output of `JSON.stringify` still parses to the same value.
+ * Escapes characters that a terminal would interpret or hide as `\uXXXX`, except newlines, tabs, emoji and the
+ * joiners that spell words. Unlike `safeText` it drops nothing.
  */
-export const escapeUnprintable = (text: string): string =>
-	text.replace(emojiOrUnprintable, (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
+export const escapeUnprintable = (text: string): string => escapeUnless(keptOrUnprintable, text);
 
 /** Like `escapeUnprintable`, but also escapes newlines, so that the text cannot forge a line of output. */
 export const escapeLine = (text: string): string => escapeUnprintable(text).replace(/\n/g, escapeCodeUnit);
+
+/** Like `JSON.stringify`, but escapes unprintable characters, including all joiners outside emoji. */
+export const toSafeJson = (value: unknown): string => escapeUnless(emojiOrUnprintable, JSON.stringify(value));
+
+/** Escapes the matches of `pattern`, except those of its first group. */
+const escapeUnless = (pattern: RegExp, text: string): string =>
+	text.replace(pattern, (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
 
 const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
@@ -71,10 +82,7 @@ const controlCharacters = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 /** Private-use and unassigned characters: terminals disagree about their width. */
 const unassignedCharacters = /[\p{Co}\p{Cn}]/gu;
 
-/**
- * Matches keycaps and sequences of up to four joined emoji, the only places where joiners and variation
- * selectors are kept.
- */
+/** Matches keycaps and sequences of up to four joined emoji, the only places where variation selectors are kept. */
 const emoji =
 	'(?:[0-9#*]\\ufe0f\\u20e3|\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?' +
 	'(?:\\u200d\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?){0,3})';
@@ -82,16 +90,37 @@ const emoji =
  * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers and tags.
  */
 const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb]';
-const emojiOrInvisible = new RegExp(`(${emoji})|${invisible}`, 'gu');
-const emojiOrUnprintable = new RegExp(
-	`(${emoji})|${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`,
-	'gu',
-);
+const unprintable = `${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`;
+
+const joiner = '[\\u200c\\u200d]';
+/** The scripts that spell words with joiners: Arabic (`Arab`) and the Indic ones, by their ISO 15924 codes. */
+const joiningScripts = [
+	'Arab',
+	'Beng',
+	'Deva',
+	'Gujr',
+	'Guru',
+	'Knda',
+	'Mlym',
+	'Orya',
+	'Sinh',
+	'Taml',
+	'Telu',
+];
+const inJoiningScript = `[${joiningScripts.map(script => `\\p{Script_Extensions=${script}}`).join('')}]`;
+const joinable = `(?=\\p{L})${inJoiningScript}(?:${joiner}?(?=\\p{M})${inJoiningScript}){0,4}`;
+/** Matches emoji, and one of `joiners` directly after a letter of those scripts or after one of its marks. */
+const emojiOr = (joiners: string) => `${emoji}|${joiners}(?<=${joinable}.)`;
+
+const keptOnScreenOrInvisible = new RegExp(`(${emojiOr('\\u200c')})|${invisible}`, 'gu');
+const keptOrInvisible = new RegExp(`(${emojiOr(joiner)})|${invisible}`, 'gu');
+const keptOrUnprintable = new RegExp(`(${emojiOr(joiner)})|${unprintable}`, 'gu');
+const emojiOrUnprintable = new RegExp(`(${emoji})|${unprintable}`, 'gu');
 /** Stacked combining marks ("Zalgo" text) that would spill over neighbouring lines or the window frame. */
-const excessMarks = /(\p{M}{4})\p{M}+/gu;
+const excessMarks = new RegExp(`((?:\\p{M}${joiner}?){4})(?:\\p{M}${joiner}?)+`, 'gu');
 const marksWithoutBase = /^\p{M}+/gmu;
 
-function sanitize(text: string, {keepsTabs = false}: SafeTextOptions): string {
+function sanitize(text: string, {keepsTabs = false, keepsJoiners = false}: SafeTextOptions): string {
 	return (
 		text
 			.toWellFormed()
@@ -100,7 +129,7 @@ function sanitize(text: string, {keepsTabs = false}: SafeTextOptions): string {
 			.replaceAll('\t', keepsTabs ? '\t' : '    ')
 			.replace(controlCharacters, control => controlPicture(control.charCodeAt(0)))
 			.replace(unassignedCharacters, '\ufffd')
-			.replace(emojiOrInvisible, (_, kept?: string) => kept ?? '')
+			.replace(keepsJoiners ? keptOrInvisible : keptOnScreenOrInvisible, (_, kept?: string) => kept ?? '')
 			// Normalize after stripping, which may have made separated characters adjacent.
 			.normalize('NFC')
 			.replace(marksWithoutBase, '')

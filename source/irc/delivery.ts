@@ -5,11 +5,11 @@ import type {ChatMessage} from '../chat/state/types.ts';
 import {isMentionOf} from '../chat/text/addressing.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
-import {safeLine, safeNick} from '../common/safe-text.ts';
+import {safeNick} from '../common/safe-text.ts';
 import {addClient, type Device, type Progress, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
-import {splitText} from './line.ts';
+import {ircText, splitText} from './line.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 
@@ -176,8 +176,8 @@ export class Delivery {
 			!isMentionOf(message, this.#nicks)
 		)
 			return;
-		const [excerpt] = splitText(safeLine(message.text), maxExcerptBytes);
-		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${safeLine(room)}: ${excerpt}`);
+		const [excerpt] = splitText(ircText(message.text), maxExcerptBytes);
+		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${ircText(room)}: ${excerpt}`);
 	}
 
 	/**

@@ -1,3 +1,5 @@
+import {safeLine} from '../common/safe-text.ts';
+
 /** A parsed line from an IRC client (RFC 1459, section 2.3.1), without its tags and prefix. */
 export type IrcLine = {readonly command: string; readonly parameters: readonly string[]};
 
@@ -19,6 +21,9 @@ export function parseLine(line: string): IrcLine | undefined {
 	};
 }
 
+/** Sanitizes untrusted text for one IRC line. */
+export const ircText = (text: string): string => safeLine(text, {keepsJoiners: true});
+
 /** Splits text losslessly into parts of at most `maxBytes` of UTF-8, at word boundaries where possible. */
 export function splitText(text: string, maxBytes: number): readonly string[] {
 	const parts: string[] = [];
@@ -37,7 +42,7 @@ export function splitText(text: string, maxBytes: number): readonly string[] {
 			end = Array.from(rest)
 				.slice(0, Math.floor(maxBytes / 4))
 				.join('').length;
-		const space = rest.lastIndexOf(' ', end);
+		const space = rest.lastIndexOf(' ', end - 1);
 		if (space > end / 2) end = space + 1;
 		parts.push(rest.slice(0, end));
 		rest = rest.slice(end);

@@ -1,8 +1,8 @@
 import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
 import {isPrivate, roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
-import {safeLine, safeNick} from '../common/safe-text.ts';
-import {splitText} from './line.ts';
+import {safeNick} from '../common/safe-text.ts';
+import {ircText, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 
 /** The IRCv3 capabilities that clients may request. */
@@ -34,7 +34,7 @@ export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
 export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
 	const {nick, target, text} = message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
-	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${safeLine(text.trim())}`]);
+	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${ircText(text.trim())}`]);
 	// IRC cannot edit a line once it is shown, so describe the change in a notice, which bots do not answer.
 	if (isAmendment(message))
 		return format(
@@ -94,7 +94,7 @@ function formatLines(
 }
 
 const nameOf = (message: ChatMessage): string =>
-	isPrivate(message) ? safeNick(roomOf(message).slice(1)) : safeLine(roomOf(message));
+	isPrivate(message) ? safeNick(roomOf(message).slice(1)) : ircText(roomOf(message));
 
 /** Returns the prefix that marks a chat message as an action (`/me`). */
 const actionOf = (nick: string): string => `* ${nick} `;
@@ -125,7 +125,7 @@ function toTextCommands(message: ChatMessage, mask: string, label = ''): readonl
 		Buffer.byteLength(`: ${command}  :${open}${close}\r\n`);
 	return (isAction ? text.slice(action.length) : text)
 		.split(/\r?\n/)
-		.flatMap(row => splitText(safeLine(row), maxBytes))
+		.flatMap(row => splitText(ircText(row), maxBytes))
 		.map(part => `${command} ${name} :${open}${part === '' ? ' ' : part}${close}`);
 }
 

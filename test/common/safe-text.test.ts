@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {escapeUnprintable, safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
+import {escapeUnprintable, safeLine, safeNick, safeText, toSafeJson} from '../../source/common/safe-text.ts';
 import {hostile} from './hostile-text.ts';
 
 test.each(hostile)('safeText handles %s', (_, text, shown) => {
@@ -9,15 +9,12 @@ test.each(hostile)('safeText handles %s', (_, text, shown) => {
 	expect(safeLine(`\t${text}`, {keepsTabs: true})).toMatch(/^\t/);
 });
 
-test.each(hostile)(
-	'escapeUnprintable keeps the JSON value and the sanitized form of %s',
-	(_, text, shown) => {
-		const json = escapeUnprintable(JSON.stringify(text));
-		expect(JSON.parse(json)).toBe(text);
-		expect(json).not.toMatch(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\u200b\u{e0041}]/u);
-		expect(escapeUnprintable(shown)).toBe(shown);
-	},
-);
+test.each(hostile)('escaping keeps the JSON value and the sanitized form of %s', (_, text, shown) => {
+	const json = toSafeJson(text);
+	expect(JSON.parse(json)).toBe(text);
+	expect(json).not.toMatch(/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\u200b\u{e0041}]/u);
+	expect(escapeUnprintable(shown)).toBe(shown);
+});
 
 /** Characters and sequences that are dangerous alone or together. */
 const dangerous = [
@@ -37,6 +34,7 @@ const dangerous = [
 		'\u1161',
 		'\u0bc6',
 		'\u0bd7',
+		...'\u0647\u064e\u0651\u0915\u094d\u200c\u200d',
 	],
 ];
 const unit = fc.oneof(
@@ -47,7 +45,7 @@ const codeUnits = fc.array(fc.nat(0xff_ff)).map(units => String.fromCharCode(...
 const anyText = fc.oneof(fc.string({unit, maxLength: 60}), fc.string({unit: 'binary'}), codeUnits);
 
 const forbidden =
-	/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u2028\u2029\u061c\u200b\u200c\u200e\u200f\u202a-\u202e\u2060-\u206f\ufeff\u00ad\u180e\ufff9-\ufffb\u{e0000}-\u{e0fff}]/u;
+	/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u2028\u2029\u061c\u200b\u200e\u200f\u202a-\u202e\u2060-\u206f\ufeff\u00ad\u180e\ufff9-\ufffb\u{e0000}-\u{e0fff}]/u;
 
 describe('any text', () => {
 	const forms = [(text: string) => safeText(text), (text: string) => safeLine(text), safeNick];
@@ -60,7 +58,7 @@ describe('any text', () => {
 					const shown = form(text);
 					expect(shown).not.toMatch(forbidden);
 					expect(shown.isWellFormed()).toBe(true);
-					expect(shown).not.toMatch(/\p{M}{5}|^\p{M}/mu);
+					expect(shown).not.toMatch(/(?:\p{M}\u200c?){5}|^\p{M}|(?<![\p{L}\p{M}])\u200c/mu);
 					expect(shown).not.toMatch(
 						/(?<!\p{Extended_Pictographic}\ufe0f?|\p{Emoji_Modifier})\u200d|\u200d(?!\p{Extended_Pictographic})/u,
 					);
@@ -73,6 +71,44 @@ describe('any text', () => {
 
 	test('has no newline after safeLine or safeNick', () => {
 		fc.assert(fc.property(anyText, text => !safeLine(text).includes('\n') && !safeNick(text).includes('\n')));
+	});
+});
+
+describe('joiners', () => {
+	const [persian, sinhala, bengali] = ['نامه\u200cای', 'ශ්\u200dරී', 'র\u200d্যাব'];
+	const exported = (text: string) => safeLine(text, {keepsJoiners: true});
+
+	test.each([persian, sinhala, bengali])('that spell %s are kept, but on the screen only U+200C', word => {
+		expect(escapeUnprintable(exported(word))).toBe(word);
+		expect(safeText(word)).toBe(word.replace('\u200d', ''));
+	});
+
+	test.each([
+		['after a Latin letter', 'ad\u200cmin\u200d', 'admin'],
+		['after a space or a digit', 'ه \u200c۱\u200d', 'ه ۱'],
+		['after a mark without a letter', '\u094d\u200d', ''],
+		['after another joiner', 'ه\u200c\u200d\u200cا', 'ه\u200cا'],
+		['among more than four marks', `क${'\u0902\u200d'.repeat(9)}`, `क${'\u0902\u200d'.repeat(4)}`],
+	])('are dropped %s', (_, text, shown) => {
+		expect(exported(text)).toBe(shown);
+	});
+
+	test('are escaped in JSON, and marked in names', () => {
+		expect(toSafeJson(persian)).toBe('"نامه\\u200cای"');
+		expect(safeNick(persian)).toBe('نامه?ای');
+	});
+
+	test('never let more than four marks through, and survive escaping and a second call', () => {
+		const unit = fc.constantFrom(...'aهक\u0958\u064e\u0651\u094d\u093c\u0301\u200b\u200c\u200d');
+		fc.assert(
+			fc.property(fc.string({unit, maxLength: 20}), text => {
+				const shown = exported(text);
+				expect(shown.replaceAll(/\p{Join_Control}/gu, '')).not.toMatch(/\p{M}{5}/u);
+				expect([exported(shown), escapeUnprintable(shown)]).toEqual([shown, shown]);
+				expect(safeText(safeText(text))).toBe(safeText(text));
+			}),
+			{numRuns: 3000},
+		);
 	});
 });
 

@@ -25,6 +25,7 @@ test('a line without a command is ignored', () => {
 
 test('long texts are split losslessly, between words where possible', () => {
 	expect(splitText('one two three', 8)).toEqual(['one two ', 'three']);
+	expect(splitText('one twos three', 8)).toEqual(['one twos', ' three']);
 	fc.assert(
 		fc.property(fc.string({unit: 'binary', maxLength: 300}), fc.integer({min: 8, max: 60}), (text, bytes) => {
 			const wellFormed = text.toWellFormed();
@@ -48,6 +49,11 @@ const messageOf = (text: string) => ({
 
 const mask = 'alice!alice@paxos-chat';
 const plain = {hasTime: false, hasIds: false};
+
+test('a message keeps the joiners that spell its words', () => {
+	const text = 'نامه\u200cای ශ්\u200dරී';
+	expect(toLines(messageOf(text), plain, mask)).toContain(text);
+});
 
 test('a message becomes valid IRC lines, with a time tag for clients that request it', () => {
 	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(

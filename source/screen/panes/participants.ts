@@ -99,7 +99,7 @@ export function transcript(messages: readonly ChatMessage[], {isMember}: Session
 			const {position, slot, nick, at} = message;
 			const rows = annotatedText(message)
 				.split('\n')
-				.map(row => safeLine(row, {keepsTabs: true}))
+				.map(row => safeLine(row, {keepsTabs: true, keepsJoiners: true}))
 				.join('\n\t');
 			return `#${position}${isMember ? '' : ` slot ${slot}`} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rows}\n`;
 		})
