@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import {toConversationName} from '../../source/chat/client/names.ts';
 import {decodeRangeRequest} from '../../source/chat/protocol/client-codec.ts';
 import {maxAwayLength} from '../../source/chat/protocol/limits.ts';
@@ -6,6 +7,7 @@ import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../source/chat/state/types.ts';
 import {isCount} from '../../source/common/checks.ts';
 import type {LineResult} from '../../source/screen/slash-commands/command.ts';
+import {printJson} from '../output.ts';
 
 /**
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
@@ -15,7 +17,9 @@ export type ShownMessage = ChatMessage & {readonly room: string};
 /** The default number of messages returned for a `read` request. */
 const defaultReadLimit = 50;
 
-/** Prints an event as one line of JSON. */
+/** Prints the `connection` event. */
+export const printConnection = ({state, description, cause}: ConnectionStatus): void =>
+	printJson({type: 'connection', state, description, cause: cause ?? null});
 
 /** Converts a message to its JSON form, with its current text and reactions. */
 export const toJsonMessage = ({
