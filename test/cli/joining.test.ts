@@ -15,7 +15,7 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import {readConfig} from '../../source/chat/config.ts';
 import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
-import {keyDirectory, shortHash} from '../../source/chat/directory/chat-folder.ts';
+import {keyDirectory, shortHash, stagingFolder} from '../../source/chat/directory/chat-folder.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {
@@ -309,9 +309,9 @@ describe("a member's link never replaces the operator's key", () => {
 			cluster: {...cluster, replicas},
 			invitation: {...invitation, word, isLink: true as const},
 		};
-		const {directory, flags} = chat.operatorSelection;
-		const accept = (more = {}) =>
-			acceptInvitation(invited, flagsOf({directory, flags: {...flags, ...more}}, false));
+		const elsewhere = temporaryDirectory();
+		const accept = (selection: Selection = {directory: elsewhere, flags: {}}) =>
+			acceptInvitation(invited, flagsOf(selection, false));
 		const redeemWith = async (identity: Identity) =>
 			expect(
 				await chat.as({identity, invitation: word}, client =>
@@ -340,11 +340,19 @@ describe("a member's link never replaces the operator's key", () => {
 	test('if a key that was staged for another folder has used it', async () => {
 		const {chat, home, accept, redeemWith} = await setUp();
 		chat.relay.remaining = 0;
-		await expect(accept({chat: ['other']})).rejects.toThrow();
+		await expect(accept({...chat.operatorSelection, flags: {chat: ['other']}})).rejects.toThrow();
 		chat.relay.remaining = Number.POSITIVE_INFINITY;
 		const [staging] = globSync(chatNamed('.joining-*').path);
 		await redeemWith(await readStoredIdentity(staging!));
 		await expect(accept()).rejects.toThrow('already been used');
+		await home.check();
+	});
+
+	test('if the key has got its nick since an interrupted join has used the link', async () => {
+		const {chat, home, word, accept, redeemWith} = await setUp();
+		const staging = stagingFolder(chat.cluster, word, chatNamed(chat.derivedName));
+		await redeemWith(await readStoredIdentity(staging.path));
+		await expect(accept(chat.operatorSelection)).rejects.toThrow(/^you are user\d+ in this chat/);
 		await home.check();
 	});
 });
