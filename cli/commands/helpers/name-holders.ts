@@ -2,8 +2,8 @@
  * The log finds a name by its key, which look-alikes share, and former nicks count too. That keeps a thief from
  * escaping by a new spelling, but lets a command hit somebody whom the operator did not mean. So commands look first.
  */
-import {includesName, type Renames} from '../../../source/chat/client/names.ts';
-import type {MemberList, OpenInvitation} from '../../../source/chat/protocol/events.ts';
+import {includesName, nicksOf, type Renames} from '../../../source/chat/client/names.ts';
+import type {MemberList, OpenInvitation, Profile} from '../../../source/chat/protocol/events.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
@@ -17,7 +17,7 @@ import {openAdminClient} from '../faults.ts';
 /** A person, by their current nick. `owned` is the one of their names that has the key. */
 export type NameOwner = {readonly nick: string; readonly owned: string; readonly isMember: boolean};
 
-/** Who holds the key of a name. Replicas list only members, so other owners are known only after a rename. */
+/** The holders of a name's key. Replicas list only members; of the others, only this user and the renamed are known. */
 export type NameHolders = {
 	readonly owner: NameOwner | undefined;
 	/** The open invitations, other than links. */
@@ -28,7 +28,7 @@ export type NameHolders = {
 export async function findHolders(context: Context, name: string): Promise<NameHolders | undefined> {
 	const {flags} = context;
 	return withClient(context, await credentialsOf(context), async (client, withTimeout) => {
-		await withTimeout(client.untilProfile(), 'nothing was changed: no answer arrived');
+		const own = await withTimeout(client.untilProfile(), 'nothing was changed: no answer arrived');
 		let list: MemberList | undefined;
 		const obstacle = await pollUntilClear(flags, async () => {
 			const {replica} = client.store.getSnapshot().connection;
@@ -38,7 +38,7 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 			if (answer.ok) list = answer.list;
 			return answer.ok || flags.force ? undefined : answer.reason;
 		});
-		if (list) return holdersIn(list, client.store.renames, name);
+		if (list) return holdersIn(list, own, client.store.renames, name);
 		if (flags.force) return undefined;
 		throw new UserError(
 			`cannot tell whom ${name} stands for (${obstacle ?? 'the replica sent no list'}); nothing was changed: try again, or repeat the command with --force`,
@@ -47,7 +47,12 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 	});
 }
 
-function holdersIn({members, invitations}: MemberList, renames: Renames, name: string): NameHolders {
+function holdersIn(
+	{members, invitations}: MemberList,
+	own: Profile,
+	renames: Renames,
+	name: string,
+): NameHolders {
 	const key = nameKeyOf(name);
 	const hasKey = (other: string | null) => other !== null && nameKeyOf(other) === key;
 	const ownerAmong = (nick: string, names: readonly string[], isMember: boolean) =>
@@ -56,6 +61,7 @@ function holdersIn({members, invitations}: MemberList, renames: Renames, name: s
 		...members.flatMap(({nick, formerNicks}) =>
 			nick === null ? [] : ownerAmong(nick, [nick, ...(formerNicks ?? renames.nicksOf(nick))], true),
 		),
+		...(own.nick === null ? [] : ownerAmong(own.nick, nicksOf(own), false)),
 		...(renames.isKnown(name) ? ownerAmong(renames.nickOf(name), renames.nicksOf(name), false) : []),
 	];
 	const named = invitations.filter(({kind}) => kind !== 'link' && kind !== 'recovery');

@@ -86,6 +86,13 @@ describe('paxos-chat members', () => {
 		expect(await list()).toEqual(before);
 	});
 
+	test("`invite --recover` does not give away the operator's own name under a look-alike", async () => {
+		const run = (...args: readonly string[]) =>
+			runCommand(args, {cwd: directory.path, environment: {HOME: join(directory.path, 'oli'), USER: 'oli'}});
+		await run('invite', 'pia');
+		expect(await run('invite', 'oil', '--recover')).toEqual(failure(1, /this affects oli, /));
+	});
+
 	test('`revoke` cancels a read-only invitation by its name, in any case', async () => {
 		expect(await directory.run(['revoke', 'Guests'])).toEqual(success(/any invitation for Guests is void/));
 	});
