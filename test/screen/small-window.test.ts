@@ -40,12 +40,13 @@ describe('a window of 80x24', () => {
 		expect(pictureOf(press(state, "'hi' enter", input).state, input)).not.toContain(warning.text);
 	});
 
-	test('keeps a warning in a read-only window until the first key', () => {
+	test('keeps a warning in a read-only window for half a minute', () => {
 		const input = small({info: {isReadOnly: true}});
 		const warning = {type: 'notice', text: safeLine('using another chat'), isPinned: true} as const;
 		const {state} = applyEvents(uiStateOf(), [warning], input);
-		expect(state.notices).toMatchObject([{kind: 'pinned'}]);
-		expect(press(state, 'end', input).state.notices).not.toMatchObject([{kind: 'pinned'}]);
+		const kindAfter = (ms: number) =>
+			applyEvents(state, [{type: 'storeUpdate'}], {...input, now: input.now + ms}).state.notices[0]!.kind;
+		expect([kindAfter(29_000), kindAfter(30_000)]).toEqual(['pinned', undefined]);
 	});
 
 	test.each([0, 3])('shows the date of a full pane from %d days ago unless it is today', days => {
