@@ -21,7 +21,7 @@ jobs:
       run:
         shell: bash
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Trust the checkout
@@ -32,3 +32,21 @@ jobs:
         run: .ci/nightly 2>&1 | tee "$RUNNER_TEMP/ci.log"
       - name: Fail if a test was skipped
         run: if grep '^SKIPPED ' "$RUNNER_TEMP/ci.log"; then exit 1; fi
+
+  supported-nodes:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest version that package.json accepts, and the newest release.
+        node: [22.13.0, latest]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: .ci/try-node ${{ matrix.node }}

@@ -172,6 +172,17 @@ describe.each(['peers', 'clients'] as const)('the socket.io server for %s', name
 	});
 });
 
+test('the socket.io server for clients does not parse a hello that is deeply nested', async () => {
+	const parse = jest.spyOn(JSON, 'parse');
+	onCleanup(() => parse.mockRestore());
+	const {steps} = listeners.clients;
+	const nested = '['.repeat(100) + ']'.repeat(100);
+	await new Stranger(listeners.clients).follow(
+		steps.with(2, {...steps[2]!, bytes: frame(`42["hello",${nested}]`)}),
+	);
+	expect(parse).not.toHaveBeenCalledWith(expect.stringContaining(nested));
+});
+
 describe('the socket.io server for peers', () => {
 	test.each([
 		['a WebSocket ping', frame('', 0x89)],

@@ -736,6 +736,19 @@ describe('ClientEndpoint: connections that do not read', () => {
 		await until(() => endpoint.clients === 0);
 	});
 
+	test('stops taking a monitor for slow once a large status has left', async () => {
+		const {endpoint, port} = await startEndpoint({
+			limits: {softBytes: 10_000},
+			handlers: {status: () => ({now: 0, hash: ''}) as Status},
+		});
+		const monitor = await connectMonitor(port);
+		await monitor.next('status');
+		for (const now of [1, 2]) {
+			endpoint.publisher.sendStatus({now, hash: String(now).padEnd(20_000)} as Status);
+			expect((await monitor.next('statusChanges')).now).toBe(now);
+		}
+	});
+
 	test('skips status updates for a monitor until it has read the queued ones', async () => {
 		const {endpoint, port} = await startEndpoint({
 			limits: {softPackets: 20},
