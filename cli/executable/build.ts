@@ -1,5 +1,5 @@
 /**
- * Builds the program as one file for this system: a copy of Node with the bundled program inside. See
+ * Builds the program as one file for Linux or macOS: a copy of Node with the bundled program inside. See
  * https://nodejs.org/api/single-executable-applications.html. Usage: `build.ts [DIRECTORY]`.
  */
 import {execFileSync} from 'node:child_process';
@@ -7,6 +7,7 @@ import {copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {build} from 'esbuild';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {bundledFiles} from '../../source/common/installation.ts';
 import {heapFlags} from '../../source/common/node-flags.ts';
 
@@ -100,8 +101,13 @@ function licenseOf(directory: string): string {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
+if (process.platform === 'win32') {
+	process.stderr.write('there is no executable for Windows: build and run it in WSL (`wsl --install`)\n');
+	process.exit(exitCodes.usage);
+}
+
 const destination = resolve(process.argv[2] ?? join(root, 'dist/release'));
-const executable = join(destination, process.platform === 'win32' ? 'paxos-chat.exe' : 'paxos-chat');
+const executable = join(destination, 'paxos-chat');
 const directory = mkdtempSync(join(tmpdir(), 'paxos-executable-'));
 try {
 	mkdirSync(destination, {recursive: true});
