@@ -5,8 +5,11 @@ import {UsageError} from '../../source/common/errors.ts';
 import {dataAdvice} from './cluster-probe.ts';
 import {type Context, secretOf} from './context.ts';
 
-/** Returns the user's identity, along with the cluster secret if this machine has it. See `readCredentials`. */
-export const credentialsOf = async (context: Context, warn?: (line: string) => void): Promise<Credentials> =>
+/**
+ * Returns the user's identity, along with the cluster secret if this machine has it.
+ * `warn` is told if the identity cannot be stored, which matters only to commands that act as a person.
+ */
+export const credentialsOf = async (context: Context, warn = (_line: string) => {}): Promise<Credentials> =>
 	readCredentials(context, await secretOf(context), warn);
 
 /** Reads the cluster secret for an operator's command. Throws a UserError prefixed with `what` if there is none. */

@@ -7,7 +7,6 @@ import {copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {build} from 'esbuild';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {bundledFiles} from '../../source/common/installation.ts';
 import {heapFlags} from '../../source/common/node-flags.ts';
 
@@ -101,10 +100,7 @@ function licenseOf(directory: string): string {
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-if (process.platform === 'win32') {
-	process.stderr.write('there is no executable for Windows: build and run it in WSL (`wsl --install`)\n');
-	process.exit(exitCodes.usage);
-}
+if (process.platform === 'win32') throw new Error('there is no executable for Windows: build it in WSL');
 
 const destination = resolve(process.argv[2] ?? join(root, 'dist/release'));
 const executable = join(destination, 'paxos-chat');

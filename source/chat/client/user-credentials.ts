@@ -6,13 +6,13 @@ import type {Credentials} from './credentials.ts';
 
 /**
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the
- * user keeps their names across runs. For `secret`, see `Credentials`. `warn` is told if the identity cannot be
- * stored. Rejects with a UserError if the key is damaged, or if the folder has lost it.
+ * user keeps their names across runs. For `secret`, see `Credentials`. For `warn`, see `readIdentity`. Rejects
+ * with a UserError if the key is damaged, or if the folder has lost it.
  */
 export async function readCredentials(
 	{cluster, folder, identityDirectory}: ChatContext,
 	secret?: Credentials['secret'],
-	warn: (line: string) => void = () => {},
+	warn?: (line: string) => void,
 ): Promise<Credentials> {
 	if (hasLostKey(folder))
 		throw new UsageError(
