@@ -367,6 +367,7 @@ class SimulationRun {
 			if (!(await this.#heal())) return;
 			await this.#checkService();
 			await this.#waitForDisks();
+			await this.#waitForQueues();
 			this.#compareLogs();
 			if (this.#config.profile === 'crashes') await this.#checkDisplacedFiles();
 		});
@@ -552,6 +553,22 @@ class SimulationRun {
 		await simulation.advance(200);
 	}
 
+	/**
+	 * Gives the healthy replicas a few heartbeats to drop obsolete requests, which they do when they next retransmit
+	 * them. A request may have become obsolete just now, because its client no longer waits for it.
+	 */
+	async #waitForQueues() {
+		const simulation = this.#simulation;
+		const end = simulation.eventQueue.now + 200;
+		const holdsAny = () => this.#healthyReplicas.some(id => this.#obsoleteRequestOf(id));
+		while (holdsAny() && simulation.eventQueue.now < end) await simulation.advance(20);
+	}
+
+	#obsoleteRequestOf(id: ReplicaId) {
+		const {state, core} = this.#simulation.machines[id]!.currentRun!;
+		return core.requests.commands.find(request => state.isObsolete(request));
+	}
+
 	#compareLogs() {
 		const {machines, checker} = this.#simulation;
 		for (const {id, currentRun} of machines)
@@ -566,7 +583,7 @@ class SimulationRun {
 			}
 
 			if (!core.voters.isVoting) throw new InvariantViolation('liveness', `r${id} has no vote`);
-			const held = core.requests.commands.find(request => state.isObsolete(request));
+			const held = this.#obsoleteRequestOf(id);
 			if (held)
 				throw new InvariantViolation(
 					'liveness',
