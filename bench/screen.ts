@@ -22,7 +22,7 @@ const pageCount = 50;
 
 const bench = await BenchCluster.launch();
 const home = await mkdtemp(join(tmpdir(), 'paxos-chat-screen-'));
-const screenArguments = ['--config', bench.configPath, '--data', join(home, 'data'), '--nick', 'bench'];
+const screenArguments = ['--config', bench.configPath, '--nick', 'bench'];
 const heapFile = join(home, 'heap');
 const heapWatchEnvironment = {
 	HEAP_FILE: heapFile,
