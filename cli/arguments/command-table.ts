@@ -407,8 +407,8 @@ export const commands = {
 		],
 		notes: [
 			'Requires DATA/secret. NAME is reserved as the nick of the person who joins. An invitation',
-			'can be used only once, unless it is read-only. Only with --force does the command affect a',
-			'member or an invitation whose name looks like NAME, or a member who was once called NAME.',
+			'can be used only once, unless it is read-only. Replacing the invitation of a look-alike',
+			'name needs --force, as does recovering a member by a look-alike or a former nick.',
 		],
 		run: async (args, flags) => (await import('../commands/invite.ts')).invite(args, flags),
 	},

@@ -25,7 +25,7 @@ const test = testWithTools(
 const example = textOf('examples/firewall.nft');
 const traffic = ['python3', resolve('test/examples/traffic.py')];
 const kilobyte = 1024;
-/** What the example allows each network. The kernel adds a second's worth of bytes to their burst. */
+/** The example's limits per network. The kernel adds a second's worth of bytes to the burst. */
 const bytes = {perSecond: 128 * kilobyte, burst: (1024 + 128) * kilobyte};
 const connections = {perSecond: 10, burst: 500};
 
