@@ -1,5 +1,5 @@
 import {UsageError} from '../common/errors.ts';
-import {nickRule} from './protocol/limits.ts';
+import {maxReplicaId, nickRule} from './protocol/limits.ts';
 import {validateNick} from './protocol/nick-validation.ts';
 
 /** The type of a command-line value. `parse` returns undefined if the text is not a valid value. */
@@ -32,8 +32,7 @@ export const replicaId = (max: number): ArgumentType<number> => ({
 	parse: text => integer(0, max).parse(text.replace(/^r/, '')),
 });
 
-/** Any replica id. Ids are never reused, so they can exceed the size of the cluster. */
-export const anyReplicaId = replicaId(1000);
+export const anyReplicaId = replicaId(maxReplicaId);
 
 const decimalPattern = /^(?:\d{1,15}(?:\.\d{0,15})?|\.\d{1,15})$/;
 

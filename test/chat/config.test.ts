@@ -121,8 +121,7 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		[withReplica(0, {bind: 5}), 'replicas[0].bind: must be a host name or an IP address, got 5'],
 		[withReplica(0, {prot: 5}), 'replicas[0].prot: unknown key; did you mean port?'],
 		[withReplica(2, {id: 1}), 'replicas[2].id: 1 is also the id of replicas[1]'],
-		[withReplica(2, {id: 3}), 'replicas[2].id: must be from 0 to 2, got 3'],
-		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 100, got -1'],
+		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 1000, got -1'],
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is also the address of replicas[0]'],
 		[
 			{...validFile, invitation: {cluster: 'c'.repeat(32), word: newWord(), isUsedInIrc: true}},

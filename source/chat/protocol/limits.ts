@@ -38,3 +38,6 @@ export const slotsAround = 250;
 export const maxCount = 2 ** 50;
 /** The maximum number of sessions that are attached to one connection. */
 export const maxSessionsPerConnection = 4096;
+
+/** Ids are never reused, so they can exceed the size of the cluster. */
+export const maxReplicaId = 1000;

@@ -28,17 +28,20 @@ export class ChatVoters {
 	/** When `check` first found all peers silent; undefined while one is heard. */
 	#aloneSinceMs: number | undefined;
 
-	/** Warns if cluster.json lowers f. `now` returns monotonic time in milliseconds. */
+	/** Warns if cluster.json omits a voter. `now` returns monotonic time in milliseconds. */
 	constructor(replica: VotingReplica, log: Logger, now: () => number) {
 		this.#replica = replica;
 		this.#log = log;
 		this.#now = now;
 		const {f, listed} = this.#cluster;
-		const previousF = Math.floor(replica.core.voters.ids.length / 2);
+		const {ids} = replica.core.voters;
+		const previousF = Math.floor(ids.length / 2);
+		const omitted = ids.filter(id => !addressOf(this.#cluster, id));
+		const lowering = f < previousF ? `lowers f from ${previousF} to ${f} and ` : '';
 		// `listed` is set once another list supersedes that of cluster.json.
-		if (!listed && f < previousF)
+		if (!listed && omitted.length > 0)
 			log(
-				`has a cluster.json that lowers f from ${previousF} to ${f}, so the replicas that it omits will lose their votes; if that is a mistake, restore the file and restart`,
+				`has a cluster.json that ${lowering}omits ${namesOf(omitted)}, which will no longer vote; if that is a mistake, restore the file and restart`,
 				'warn',
 			);
 	}

@@ -236,7 +236,13 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		create(3);
 		expect(logged).toEqual([]);
 		create(1);
-		expect(logged).toEqual([expect.stringContaining('lowers f from 2 to 1')]);
+		expect(logged).toEqual([expect.stringContaining('lowers f from 2 to 1 and omits r3 r4,')]);
+	});
+
+	test('warns at startup if cluster.json has as many replicas, but omits a voter', () => {
+		core = coreOf('0a 1a 4a');
+		create(1);
+		expect(logged).toEqual([expect.stringContaining('has a cluster.json that omits r4,')]);
 	});
 
 	test('says how to recognize a missed move after hearing no peer for a while', () => {
