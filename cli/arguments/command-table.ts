@@ -416,10 +416,11 @@ export const commands = {
 		group: 'Members',
 		description: 'accept an invitation',
 		arguments: '',
-		flags: ['via', 'timeout'],
+		flags: ['force', 'via', 'timeout'],
 		examples: [
 			['paxos-chat join', 'paste the invitation; your first chat becomes the default'],
 			['paxos-chat join --chat clock', 'join with a new key under this name, for example for a bot'],
+			['paxos-chat join --force', 'save the new addresses of moved servers, if you trust the sender'],
 			['cat invitation.txt | paxos-chat join', 'read the invitation from a file'],
 		],
 		notes: [

@@ -27,6 +27,8 @@ describe('the chats of a device', () => {
 		run(device, ['join', ...args], (await chat.run(['invite', nick])).stdout);
 	const expectNick = async (device: string, nick: string, ...args: readonly string[]) =>
 		expect(await run(device, args, 'hello\n')).toEqual(success(new RegExp(`^#\\d+ ${nick}: hello\n$`)));
+	/** `--force` lifts no guard other than that on addresses. */
+	const joins = [['join'], ['join', '--force']];
 	const edit = (path: string, change: (text: string) => string) =>
 		writeFileSync(path, change(readFileSync(path, 'utf8')));
 
@@ -76,9 +78,10 @@ describe('the chats of a device', () => {
 		const runHere = (args: readonly string[], input: string) => runCommand(args, {cwd: root, input});
 		await runHere(['join', '--chat', 'dan'], (await work.run(['invite', 'dan'])).stdout);
 		const {stdout: line} = await work.run(['invite', 'clock']);
-		expect(await runHere(['join', '--chat', 'dan'], line)).toEqual(
-			failure(1, /you are dan .* join --chat NAME/),
-		);
+		for (const command of joins)
+			expect(await runHere([...command, '--chat', 'dan'], line)).toEqual(
+				failure(1, /you are dan .* join --chat NAME/),
+			);
 		await runHere(['join', '--chat', 'clock'], line);
 		for (const chat of ['dan', 'clock'])
 			expect(await closeAfterTest(await connect({chat})).untilProfile()).toMatchObject({nick: chat});
@@ -116,15 +119,24 @@ describe('the chats of a device', () => {
 	test('a damaged folder that still shows its certificate is not given to another chat', async () => {
 		await enter('liz', work, 'liz');
 		edit(pathOf('liz', 'chats/local/cluster.json'), text => `${text},`);
-		expect(await enter('liz', club, 'liz', '--chat', 'local')).toEqual(failure(2, /is another chat/));
+		const {stdout: line} = await club.run(['invite', 'liz']);
+		for (const command of joins)
+			expect(await run('liz', [...command, '--chat', 'local'], line)).toEqual(failure(2, /is another chat/));
 	});
 
 	test('a link that lies about its person does not capture a reader', async () => {
 		await enter('mal', club, 'mal');
 		await run('rita', ['join'], (await club.run(['invite', 'rita', '--read-only'])).stdout);
-		const {cluster, invitation} = decodeInvitation((await run('mal', ['link'])).stdout.trim());
-		const forged = encodeInvitation(cluster, {...invitation, nick: 'rita'});
-		expect(await run('rita', ['join'], forged)).toEqual(failure(1, /already has a key/));
+		const forge = async () => {
+			const {cluster, invitation} = decodeInvitation((await run('mal', ['link'])).stdout.trim());
+			return encodeInvitation(cluster, {...invitation, nick: 'rita'});
+		};
+		const forged = await forge();
+		for (const command of joins)
+			expect(await run('rita', command, forged)).toEqual(failure(1, /already has a key/));
+		expect(await run('rita', ['join', '--force', '--chat', 'other'], await forge())).toEqual(
+			failure(1, /belongs to somebody else/),
+		);
 		expect(await run('rita', ['join', '--chat', 'new'], forged)).toEqual(
 			failure(1, /belongs to somebody else/),
 		);
@@ -210,7 +222,8 @@ describe('the chats of a device', () => {
 		await enter(nick, club, `${nick}-bot`, '--chat', 'bot');
 		await club.run(removal);
 		const {stdout: line} = await club.run(['invite', nick]);
-		expect(await run(nick, ['join'], line)).toEqual(failure(2, /"bot" was joined under another name/));
+		for (const command of joins)
+			expect(await run(nick, command, line)).toEqual(failure(2, /"bot" was joined under another name/));
 		await run(nick, ['join', '--chat', 'own'], line);
 		await expectNick(nick, nick, '--chat', 'own');
 	});

@@ -1,8 +1,10 @@
+import {createPrivateKey, X509Certificate} from 'node:crypto';
 import {once} from 'node:events';
 import {existsSync, globSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {type AddressInfo, connect, createServer, type NetConnectOpts, type Server} from 'node:net';
 import {join} from 'node:path';
 import {pipeline, Transform} from 'node:stream';
+import {isDeepStrictEqual} from 'node:util';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
@@ -13,9 +15,19 @@ import {acceptInvitation} from '../../cli/commands/join.ts';
 import type {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
+import type {ReplicaAddress} from '../../source/chat/cluster.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
-import {keyDirectory, shortHash, stagingFolder} from '../../source/chat/directory/chat-folder.ts';
+import {
+	createCertificate,
+	ensureCertificate,
+	findServerKey,
+} from '../../source/chat/directory/certificate.ts';
+import {
+	keyDirectory,
+	rememberReplicas,
+	shortHash,
+	stagingFolder,
+} from '../../source/chat/directory/chat-folder.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {
@@ -24,6 +36,7 @@ import {
 	invitationHashOf,
 	newWord,
 } from '../../source/chat/protocol/identity.ts';
+import type {ReplicaPlace} from '../../source/chat/state/types.ts';
 import {chatNamed, defaultChat, joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {pinOf} from '../../source/common/sockets/key-pin.ts';
@@ -79,6 +92,8 @@ async function startChat(open: boolean) {
 	return {
 		cluster,
 		relay,
+		location: {data},
+		operator,
 		relayPort: await relay.listen(),
 		derivedName: shortHash(pinOf(cluster.replicas[0]!.certificate!)),
 		operatorSelection: {directory: replicas.path, flags: {data: [data]}},
@@ -116,8 +131,28 @@ function flagsOf({directory, flags}: Selection, selectsChat = true) {
 	return parseFlags(flags, selectsChat);
 }
 
+const force = {force: ['true']};
+const byId = (one: ReplicaPlace, other: ReplicaPlace) => one.id - other.id;
+
+/** Returns the replicas in the cluster.json of each joined chat. */
+const foldersWithAddresses = (): ReadonlyMap<string, readonly ReplicaPlace[]> =>
+	new Map(
+		joinedChats().map(({name, config}) => [
+			name,
+			JSON.parse(readFileSync(config, 'utf8')).replicas.sort(byId),
+		]),
+	);
+
+type Observation = {
+	readonly chat: number;
+	/** Undefined once `join --force` has replaced them. */
+	readonly replicas: readonly ReplicaPlace[] | undefined;
+	readonly person: {readonly key: string; readonly draft: string};
+	readonly nick: string | undefined;
+};
+
 /** Returns all that a selection must keep. The first look at a person leaves a draft. */
-async function observe(selection: Selection) {
+async function observe(selection: Selection): Promise<Observation> {
 	const context = await loadContext(flagsOf(selection), {isTui: true});
 	const credentials = await credentialsOf(context);
 	const {replicas} = context.cluster;
@@ -135,6 +170,7 @@ const steps = fc.record({
 	forgeries: fc.subarray(['relay', 'host', 'nick', 'word', 'link'] as const, {maxLength: 2}),
 	name: fc.constantFrom(undefined, undefined, undefined, 'local', 'clock'),
 	isInOperatorsDirectory: fc.boolean(),
+	isForced: fc.boolean(),
 	/** If set, the join goes through the relay, which fails after this many pieces of data. */
 	failsAfter: fc.option(fc.nat(40), {nil: undefined, freq: 2}),
 });
@@ -166,7 +202,7 @@ function forge(
 /** A home directory, whose user operates the first chat, with what each of its selections has meant so far. */
 class Home {
 	readonly #path = temporaryDirectory();
-	readonly #seen = new Map<string, Awaited<ReturnType<typeof observe>>>();
+	readonly #seen = new Map<string, Observation>();
 	readonly #lastInvitations = new Map<Chat, DecodedInvitation>();
 	readonly #removedKeys = new Set<string>();
 	/** The keys that somebody who has seen the invitations can compute. */
@@ -189,10 +225,11 @@ class Home {
 			? chats[0]!.operatorSelection
 			: {directory: this.#path, flags: {}};
 		const timeout = step.failsAfter !== undefined && {timeout: ['1']};
-		const selection = {directory, flags: {...flags, ...timeout, ...(step.name && {chat: [step.name]})}};
+		const chosen = {...timeout, ...(step.name && {chat: [step.name]}), ...(step.isForced && force)};
+		const selection = {directory, flags: {...flags, ...chosen}};
 		const {word} = invited.invitation;
 		this.#knownKeys.add(word).add(identityOfInvitation(word).word);
-		const before = this.#addresses();
+		const before = {addresses: this.#addresses(), folders: foldersWithAddresses()};
 		const {relay} = chats[step.chat]!;
 		relay.remaining = step.failsAfter ?? Number.POSITIVE_INFINITY;
 		const result = await acceptInvitation(invited, flagsOf(selection, false)).catch((error: unknown) => {
@@ -200,8 +237,23 @@ class Home {
 		});
 		relay.remaining = Number.POSITIVE_INFINITY;
 		expect(this.#contentsOf(/identity/).filter(key => this.#knownKeys.has(key.trim()))).toEqual([]);
-		if (earlier) expect(this.#addresses()).toEqual(before);
+		if (step.isForced && result) this.#expectOneMove(before.folders, invited);
+		else if (earlier) expect(this.#addresses()).toEqual(before.addresses);
 		return result !== undefined;
+	}
+
+	/** Checks that a forced join has changed the addresses of at most one folder, and lets its selections follow. */
+	#expectOneMove(before: ReturnType<typeof foldersWithAddresses>, {cluster}: DecodedInvitation): void {
+		const moved = [...foldersWithAddresses()].filter(
+			([name, now]) => !isDeepStrictEqual(now, before.get(name)),
+		);
+		expect(moved.length).toBeLessThanOrEqual(1);
+		for (const [name, replicas] of moved) {
+			expect(replicas).toEqual(cluster.replicas.map(({id, host, port}) => ({id, host, port})).sort(byId));
+			for (const [selection, seen] of this.#seen)
+				if (flagsOf(JSON.parse(selection)).config === chatNamed(name).config)
+					this.#seen.set(selection, {...seen, replicas: undefined});
+		}
 	}
 
 	async check(): Promise<void> {
@@ -209,7 +261,7 @@ class Home {
 		const current = [chats[0]!.operatorSelection, ...byFlags.map(flags => ({directory: this.#path, flags}))];
 		for (const selection of new Set([...this.#seen.keys(), ...current.map(each => JSON.stringify(each))])) {
 			const now = await observe(JSON.parse(selection));
-			const {chat, replicas, person, nick = now.nick} = this.#seen.get(selection) ?? now;
+			const {chat, replicas = now.replicas, person, nick = now.nick} = this.#seen.get(selection) ?? now;
 			expect(now).toMatchObject({chat, replicas, ...(!this.#removedKeys.has(person.key) && {person, nick})});
 			this.#seen.set(selection, now);
 		}
@@ -265,7 +317,7 @@ test('no sequence of joins changes what an earlier selection means, or stores a 
 			await home.check();
 		}
 	});
-	await fc.assert(property, {numRuns: 25});
+	await fc.assert(property, {numRuns: 35});
 	expect([...accepted]).toEqual(expect.arrayContaining(['write', 'read', 'repeated']));
 }, 300_000);
 
@@ -291,7 +343,7 @@ test.each(['write', 'recovery'] as const)(
 	},
 );
 
-describe("a member's link never replaces the operator's key", () => {
+describe.each([{}, force])("a member's link never replaces the operator's key, with the flags %j", flags => {
 	async function setUp() {
 		const chat = chats[0]!;
 		const home = new Home();
@@ -311,7 +363,7 @@ describe("a member's link never replaces the operator's key", () => {
 		};
 		const elsewhere = temporaryDirectory();
 		const accept = (selection: Selection = {directory: elsewhere, flags: {}}) =>
-			acceptInvitation(invited, flagsOf(selection, false));
+			acceptInvitation(invited, flagsOf({...selection, flags: {...selection.flags, ...flags}}, false));
 		const redeemWith = async (identity: Identity) =>
 			expect(
 				await chat.as({identity, invitation: word}, client =>
@@ -354,6 +406,118 @@ describe("a member's link never replaces the operator's key", () => {
 		await redeemWith(await readStoredIdentity(staging.path));
 		await expect(accept(chat.operatorSelection)).rejects.toThrow(/^you are user\d+ in this chat/);
 		await home.check();
+	});
+});
+
+describe('a line with another address', () => {
+	/** Makes a member, and returns a line for them that leads through the relay. */
+	async function setUp(chat = chats[2]!) {
+		const directory = temporaryDirectory();
+		process.env.HOME = directory;
+		const accept = async (invited: DecodedInvitation, flags: FlagTexts = {}) =>
+			(await acceptInvitation(invited, flagsOf({directory, flags}, false))).join('\n');
+		const moved = ({cluster, invitation}: DecodedInvitation, change: Partial<ReplicaAddress> = {}) => ({
+			cluster: {...cluster, replicas: [{...cluster.replicas[0]!, port: chat.relayPort, ...change}]},
+			invitation,
+		});
+		const portOf = async (flags: FlagTexts = {}) =>
+			(await loadContext(flagsOf({directory, flags}))).cluster.replicas[0]!.port;
+		const nick = newNick();
+		await accept(await chat.invite(nick, 'write'));
+		const line = await chat.invite(nick, 'read');
+		const kept = `this line has r0 at 127.0.0.1:${chat.relayPort}, but this device has kept its own addresses`;
+		return {chat, directory, line, accept, moved, portOf, kept, port: chat.cluster.replicas[0]!.port};
+	}
+
+	const configText = (name = 'local') => readFileSync(chatNamed(name).config, 'utf8');
+
+	test('is reported, and saved only with --force', async () => {
+		const {chat, line, accept, moved, portOf, kept} = await setUp();
+		const before = configText();
+		expect(await accept(line)).toMatch(/^you are already .*; its addresses are up to date$/);
+		expect(await accept(moved(line))).toMatch(new RegExp(`in this chat\\n${kept}; .* join --force\`$`));
+		expect(configText()).toBe(before);
+		expect(await accept(moved(line), force)).toContain(`this device uses r0 at 127.0.0.1:${chat.relayPort}`);
+		expect(await portOf()).toBe(chat.relayPort);
+		expect(JSON.parse(configText())).toEqual({...JSON.parse(before), replicas: expect.anything()});
+	});
+
+	test('is reported for a new folder, and --force then changes only that one', async () => {
+		const {chat, accept, moved, portOf, kept, port} = await setUp();
+		const line = moved(await chat.invite(newNick(), 'write'));
+		const bot = {chat: ['bot']};
+		expect(await accept(line, bot)).toMatch(new RegExp(`${kept}; .* join --force --chat bot\`$`));
+		await accept(line, {...bot, ...force});
+		expect([await portOf(), await portOf(bot)]).toEqual([port, chat.relayPort]);
+	});
+
+	test('is reported for a chat that was opened through a file', async () => {
+		const {chat, accept, moved, portOf, kept, port} = await setUp();
+		process.env.HOME = temporaryDirectory();
+		await selectPerson(await loadContext(flagsOf(chat.operatorSelection), {isTui: true}));
+		expect(await accept(moved(await chat.invite(newNick(), 'write')))).toContain(kept);
+		expect(await portOf()).toBe(port);
+	});
+
+	test("is saved with the line's cluster id, but never with its certificate", async () => {
+		const {chat, line, accept, moved} = await setUp();
+		const before = JSON.parse(configText());
+		writeFileSync(
+			chatNamed('local').config,
+			JSON.stringify({...before, invitation: {...before.invitation, cluster: '0'.repeat(32)}}),
+		);
+		const key = createPrivateKey(
+			(await findServerKey(chat.cluster.replicas[0]!.certificate!, chat.location))!,
+		);
+		const certificate = new X509Certificate(Buffer.from(await createCertificate(key), 'base64')).toString();
+		await accept(moved(line, {certificate}), force);
+		expect(JSON.parse(configText())).toEqual({
+			...before,
+			replicas: [expect.objectContaining({port: chat.relayPort})],
+		});
+	});
+
+	test('changes nothing if the join fails, even with --force', async () => {
+		const {chat, directory, line, accept, moved} = await setUp();
+		const files = () =>
+			globSync(join(chatNamed('local').path, '*.json')).map(path => readFileSync(path, 'utf8'));
+		rememberReplicas(await loadContext(flagsOf({directory, flags: {}})), {slot: 0, places: [], nextId: 0});
+		const before = files();
+		const forOther = moved(await chat.invite(newNick(), 'write'));
+		for (const flags of [{}, force]) await expect(accept(forOther, flags)).rejects.toThrow('was not used');
+		await expect(accept(moved(line, {host: 'nowhere'}), force)).rejects.toThrow('no replica is responding');
+		expect(files()).toEqual(before);
+	});
+
+	test('is followed to a restored chat, but not silently', async () => {
+		const {line, accept, portOf, port} = await setUp();
+		const config = JSON.parse(configText());
+		const earlier = {
+			replicas: [{id: 0, host: 'old', port: 1}],
+			invitation: {...config.invitation, cluster: '0'.repeat(32)},
+		};
+		writeFileSync(chatNamed('local').config, JSON.stringify({...config, ...earlier}));
+		const before = configText();
+		expect(await accept(line)).toMatch(new RegExp(`restored from a backup, .*: r0 at 127.0.0.1:${port}$`));
+		expect([configText(), await portOf()]).toEqual([before, port]);
+	});
+
+	test('supersedes, with --force, a list of replicas that claims to be newer', async () => {
+		const {chat, directory, line, accept, portOf, port} = await setUp(await startChat(false));
+		// A list from slot 0 would replace any other.
+		await chat.operator.administer(
+			{type: 'changeReplicas', after: 0, places: [{id: 0, host: '127.0.0.1', port}]},
+			'ann',
+		);
+		const planted = {
+			slot: 1e9,
+			places: [{id: 7, host: 'thief', port: 1}],
+			nextId: 8,
+			cluster: line.invitation.cluster,
+		};
+		rememberReplicas(await loadContext(flagsOf({directory, flags: {}})), planted);
+		await accept(line, force);
+		expect(await portOf()).toBe(port);
 	});
 });
 
