@@ -5,6 +5,8 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {findServerKey} from '../../../source/chat/directory/certificate.ts';
 import {markerPath} from '../../../source/chat/directory/paths.ts';
 import {createSampleReplica} from '../../chat/log/sample-replica.ts';
+import {onCleanup} from '../../support/cleanup.ts';
+import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {failure} from '../results.ts';
 import {TestDirectory} from '../test-process.ts';
 
@@ -35,6 +37,26 @@ describe('paxos-chat backup while the other replicas are down', () => {
 			expect(stdout + stderr).not.toMatch(/^ok: forged/m);
 			expect(stdout).toContain('copy\\u000aok: forged');
 		}
+	});
+
+	testOnMountedDisk('blames the target if that is full, whichever file finds it so', async () => {
+		const disk = await MountedDisk.mount(join(directory.path, 'disk'), 4);
+		onCleanup(() => disk.unmount());
+		for (const kilobytes of [4, 8, 12, 16, 20]) {
+			await disk.resize(kilobytes);
+			expect(await directory.run(['backup', 'disk/copy'])).toEqual(
+				failure(1, /^paxos-chat: disk\/copy\S*: ENOSPC.*; free some space/),
+			);
+		}
+	});
+
+	test('advises another target, not another --data, if the target cannot be created', async () => {
+		expect(await directory.run(['backup', 'cluster.json/copy'])).toEqual(
+			failure(
+				2,
+				'cluster.json/copy cannot be created here (ENOTDIR); choose another directory for the backup',
+			),
+		);
 	});
 
 	test('fails and creates nothing if part of the log is zeroed', async () => {
