@@ -1,4 +1,5 @@
 import type {Client} from '../chat/client/client.ts';
+import {describeRespelling} from '../chat/client/describe-respelling.ts';
 import type {Session} from '../chat/client/session.ts';
 import {messageOf} from '../common/errors.ts';
 import {steadyTime} from '../common/steady-time.ts';
@@ -66,8 +67,10 @@ export class UserActions {
 				if (session.withdraw(action.key)) client.store.forget(action.key);
 				return;
 			case 'rename': {
+				const notice = describeRespelling(client.store.profile, action.nick);
 				const failure = await session.rename(action.nick);
 				if (failure) dispatch(outcome(false, `you are still ${session.nick}: ${failure.reason}`));
+				else if (notice) dispatch(outcome(true, notice));
 				return;
 			}
 			case 'fault':
