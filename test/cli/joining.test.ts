@@ -437,7 +437,9 @@ describe('a line with another address', () => {
 		expect(await accept(line)).toMatch(/^you are already .*; its addresses are up to date$/);
 		expect(await accept(moved(line))).toMatch(new RegExp(`in this chat\\n${kept}; .* join --force\`$`));
 		expect(configText()).toBe(before);
-		expect(await accept(moved(line), force)).toContain(`this device uses r0 at 127.0.0.1:${chat.relayPort}`);
+		expect(await accept(moved(line), force)).toContain(
+			`addresses of this line: r0 at 127.0.0.1:${chat.relayPort}`,
+		);
 		expect(await portOf()).toBe(chat.relayPort);
 		expect(JSON.parse(configText())).toEqual({...JSON.parse(before), replicas: expect.anything()});
 	});
@@ -500,6 +502,14 @@ describe('a line with another address', () => {
 		const before = configText();
 		expect(await accept(line)).toMatch(new RegExp(`restored from a backup, .*: r0 at 127.0.0.1:${port}$`));
 		expect([configText(), await portOf()]).toEqual([before, port]);
+	});
+
+	test('is followed back to a former replica, but not silently', async () => {
+		const {directory, line, accept, port} = await setUp();
+		const places = [{id: 1, host: 'successor', port: 1}];
+		const later = {slot: 9, places, nextId: 2, cluster: line.invitation.cluster};
+		rememberReplicas(await loadContext(flagsOf({directory, flags: {}})), later);
+		expect(await accept(line)).toContain(`this device now uses r0 at 127.0.0.1:${port}`);
 	});
 
 	test('supersedes, with --force, a list of replicas that claims to be newer', async () => {
