@@ -8,6 +8,6 @@ import {loadTests, replaceJest} from './bare-jest.ts';
  */
 replaceJest();
 const names: Record<string, readonly string[]> = {};
-for (const file of process.argv.slice(2)) names[file] = await loadTests(file);
+for (const file of process.argv.slice(2)) names[file] = (await loadTests(file)).map(({name}) => name);
 await endFile();
 process.stdout.write(JSON.stringify(names), () => process.exit(0));

@@ -1,13 +1,97 @@
-const core = (...names: readonly string[]) => names.map(name => `test/consensus/${name}.test.ts`);
+const within = (folder: string, ...names: readonly string[]) => names.map(name => `${folder}/${name}`);
 
-/** The source files that `npm run stryker` can mutate, each with the fast tests that it runs against them. */
+/** Gives the same tests to several files of a folder. */
+const share = (folder: string, names: readonly string[], ...tests: readonly string[]) =>
+	Object.fromEntries(within(folder, ...names).map(name => [`${name}.ts`, tests]));
+
+/**
+ * The source files that `npm run stryker` can mutate, each with the tests that it runs against them. Tests are glob
+ * patterns in `test`, without `.test.ts`. They run in this order, so put the closest ones first.
+ */
 export const ownTests: Readonly<Record<string, readonly string[]>> = {
-	'source/consensus/acceptor.ts': core('*'),
-	'source/consensus/learner.ts': core('*'),
-	'source/consensus/proposer.ts': core('*'),
-	'source/consensus/views.ts': core('views'),
-	'source/consensus/voters.ts': core('voters', 'replica'),
-	'source/chat/state/session-table.ts': ['test/chat/state/session-eviction.test.ts'],
-	'source/replication/replica/driver.ts': ['test/replication/replica/driver.test.ts'],
-	'source/replication/replica/linearizable-reads.ts': ['test/replication/replica/linearizable-reads.test.ts'],
+	// Who is admitted, and as whom; who may read, write, edit or administer what.
+	...share(
+		'source/chat/state',
+		['authorize', 'members', 'device-table', 'invitation-table', 'name-table'],
+		...within('chat/state', 'devices', 'members', 'replicated-state'),
+		...within('chat/endpoint', 'admission', 'profile-publisher'),
+		'chat/server/list-members',
+	),
+	...share(
+		'source/chat/state',
+		['replicated-state', 'references', 'rooms'],
+		...within(
+			'chat/state',
+			'replicated-state',
+			'references',
+			'devices',
+			'members',
+			'session-*',
+			'replica-list',
+		),
+	),
+	...share(
+		'source/chat/endpoint',
+		['admission', 'request-completion', 'client-connection', 'client-endpoint', 'session-router'],
+		...within('chat/endpoint', 'admission', 'client-endpoint', 'read-marks', 'log-reader'),
+		...within('chat/state', 'devices', 'members'),
+		'chat/server/people',
+	),
+	...share('source/chat/protocol', ['identity', 'client-codec'], 'chat/protocol/{identity,client-codec}'),
+	'source/replication/wire/authentication.ts': ['replication/wire/authentication'],
+	...share(
+		'source/replication/peers',
+		['peer-transport', 'peer-connection'],
+		'replication/peers/peer-transport',
+	),
+	'source/chat/server/monitoring/metrics.ts': ['chat/server/monitoring/metrics'],
+	'cli/commands/helpers/name-holders.ts': ['cli/commands/name-holders'],
+
+	// How private messages, and facts about them, leave a replica or an IRC gateway.
+	...share(
+		'source/chat/endpoint',
+		['message-gate', 'log-reader', 'subscriptions'],
+		...within('chat/endpoint', 'message-gate', 'log-reader', 'subscriptions', 'admission'),
+		'chat/server/reading',
+	),
+	...share(
+		'source/chat/endpoint',
+		['read-mark-exchange', 'profile-publisher', 'presence-table'],
+		...within('chat/endpoint', 'profile-publisher', 'read-marks', 'presence', 'admission'),
+	),
+	'source/chat/state/readable-lines.ts': ['chat/state/readable-lines'],
+	'source/chat/server/reference-lookups.ts': ['chat/server/reference-lookups'],
+	'source/chat/server/monitoring/slot-summary.ts': ['chat/server/monitoring/slot-summary'],
+	'source/chat/monitor/recording.ts': ['chat/monitor/recording'],
+	...share(
+		'source/irc',
+		['delivery', 'irc-gateway', 'chat-history', 'history', 'login'],
+		'irc/{history,irc-gateway,login}',
+	),
+
+	// Which value survives a restart, a checkpoint, a change of voters, a backup and a restore.
+	...share(
+		'source/consensus',
+		['replica', 'acceptor', 'learner', 'proposer', 'voters'],
+		'consensus/{acceptor,backlog,learner,paxos-made-simple,proposer,replica,voters}',
+		'consensus/scripts',
+	),
+	...share('source/replication/journal', ['recovery', 'journal-lengths'], 'replication/journal/*'),
+	'source/replication/replica/checkpoints.ts': ['replication/replica/checkpoints', 'chat/log/chat-machine'],
+	'source/replication/replica/hand-over.ts': ['replication/replica/hand-over', 'chat/state/replica-list'],
+	'source/replication/replica/voter-policy.ts': ['chat/server/chat-voters'],
+	'source/chat/state/replica-list.ts': ['chat/state/replica-list'],
+	'source/chat/log/recover-chat.ts': within('chat/log', 'recover-chat', 'chat-machine', 'chat-log'),
+	...share(
+		'source/chat/backup',
+		['journal-values', 'copy-chat', 'restore'],
+		...within('chat/backup', 'journal-values', 'restore', 'stored-backups'),
+	),
+	'source/chat/client/outbox.ts': ['chat/client/outbox', 'simulation/outbox'],
+
+	// The rest of the core and of its driver.
+	'source/consensus/views.ts': ['consensus/views'],
+	'source/chat/state/session-table.ts': ['chat/state/session-eviction'],
+	'source/replication/replica/driver.ts': ['replication/replica/driver'],
+	'source/replication/replica/linearizable-reads.ts': ['replication/replica/linearizable-reads'],
 };
