@@ -162,6 +162,12 @@ describe('the end of an epoch', () => {
 		expect(restarted.replica.status()).toMatchObject({delivered: 1, decided: 1, view: first});
 	});
 
+	test('voids a decision that was waiting behind a hole during a checkpoint', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 2, two), accepted(0, 2));
+		const restarted = new CoreHarness(1, {}, core.replica.toEntries()).receive(0, log(1, replacement));
+		expect(restarted.takeOutput().decisions).toEqual([{slot: 1, value: replacement}]);
+	});
+
 	test('keeps the decisions of the next epoch, even after a restart', () => {
 		const core = new CoreHarness(1).receive(
 			0,
@@ -193,6 +199,14 @@ describe('the end of an epoch', () => {
 		late.receive(0, log(2, one)).receive(0, log(1, replacement, one));
 		expect(late.takeOutput().decisions.map(({value: each}) => each)).toEqual([replacement, one]);
 	});
+});
+
+test('a checkpoint keeps the decisions after its snapshot, even against an own vote for another value', () => {
+	const three = value(request(3));
+	const core = new CoreHarness(1).receive(0, accept(0, 3, one), log(1, one, two, three));
+	core.receive(0, accept(0, 4, noOp), accepted(0, 4)).compact(1);
+	const restarted = new CoreHarness(1, {}, core.replica.toEntries(), 1).tick();
+	expect(restarted.takeOutput().decisions.map(each => each.value)).toEqual([two, three, noOp]);
 });
 
 describe('an epoch', () => {
@@ -245,4 +259,9 @@ test('a replica whose log ends before the epoch of its promise does not vote', (
 	core.receive(0, prepare(first, 1), accept(first, 1, one), prepare(1, 1)).tick(200);
 	const types = new Set(core.takeOutput().messages.map(({message}) => message.type));
 	expect(types).toEqual(new Set(['heartbeat']));
+});
+
+test('a replica whose log ends before the epoch of its promise does not campaign, even as the only voter', () => {
+	const core = new CoreHarness(0, {replicas: 1}, [{type: 'view', view: first}]).tick(200);
+	expect(core.takeMessages('prepare')).toEqual([]);
 });

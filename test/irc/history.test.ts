@@ -2,6 +2,8 @@ import {expect, test} from '@jest/globals';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {History} from '../../source/irc/history.ts';
 import {toHistoryLines} from '../../source/irc/messages.ts';
+import {messageAt, messagesFrom} from '../chat/client/fixtures.ts';
+import {readFrom} from '../support/message-reader.ts';
 
 test('a redacted text is not sent to IRC clients that connect later', () => {
 	const store = new ClientStore();
@@ -19,4 +21,14 @@ test('a redacted text is not sent to IRC clients that connect later', () => {
 		'#main :hello\r\n',
 		'#main :(removed)\r\n',
 	]);
+});
+
+test('a replay gets only the mentions of its nick, and only the part of a shared page that it has missed', async () => {
+	const messages = messagesFrom(1, 600);
+	const store = new ClientStore(async request => readFrom(messages, request));
+	store.append({after: 600, end: 602, messages: [messageAt(601, {text: '@bob hi'}), messageAt(602)]});
+	const history = new History(store);
+	expect(await history.mentions(['bob'], 600)).toMatchObject([{position: 601}]);
+	expect((await history.page('#main', 598)).messages).toMatchObject([{position: 599}, {position: 600}]);
+	expect(await history.startOfLast(3, '#main')).toBe(599);
 });

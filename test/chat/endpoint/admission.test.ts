@@ -6,13 +6,16 @@ import {
 	newCredentials,
 	signedPersonOf,
 } from '../../../source/chat/client/credentials.ts';
-import type {Challenge} from '../../../source/chat/protocol/events.ts';
+import type {EndpointHandlers} from '../../../source/chat/endpoint/client-endpoint.ts';
+import type {Challenge, SignedPerson} from '../../../source/chat/protocol/events.ts';
 import {
 	createIdentity,
 	deviceIdOf,
 	invitationHashOf,
 	newWord,
 } from '../../../source/chat/protocol/identity.ts';
+import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {pollUntil} from '../../support/wait.ts';
 import {healthyState} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
 import {
@@ -178,6 +181,145 @@ describe('a gateway that reconnects with a user who is not a member', () => {
 		replica.isMember = true;
 		expect(await readMessages()).toHaveLength(1);
 	});
+});
+
+/** Starts an endpoint with real members. It never sweeps, so whatever it does, it does at once. */
+async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandlers> = {}) {
+	const chat = new ReplicatedState({sessions: 1});
+	const {members} = chat;
+	const fixture = await startEndpoint({
+		isOpen,
+		limits: {sweepIntervalMs: 600_000},
+		handlers: {
+			chat: () => chat,
+			readDenial: (device, invitation) => members.readDenial(device, invitation, 0),
+			...handlers,
+		},
+	});
+	const [laptop, phone] = [newCredentials(), newCredentials()];
+	const sender = {device: deviceOf(laptop), standing: 'secret', invitation: 'link'} as const;
+	members.open({...sender, nameKey: 'bob', claimsName: true}, 'bob', 0);
+	members.link({...sender, type: 'link'}, 0);
+	members.addDevice(deviceOf(phone), '', 'link', 0);
+	fixture.log.messages.push(messageAt(1, {target: {room: '@bob', readers: [sender.device]}}));
+
+	/** Sends a hello. `read` resolves with the number of messages that the client may read, or with its refusal. */
+	async function connect(credentials: Credentials) {
+		const client = new TestClient(fixture.port);
+		const challenge = await client.next('challenge');
+		client.socket.emit('hello', helloOf('client', credentials, challenge));
+		const refusal = client.next('refused');
+		return {
+			client,
+			sign: (person: Credentials) => signedPersonOf(person, challenge),
+			bring: (name: string, person: SignedPerson) =>
+				client.socket.emit('attachSessions', {secrets: [secretOf(name)], person}),
+			read() {
+				client.socket.emit('read', {id: 0, after: 0, by: 1, limit: 10});
+				return Promise.race([refusal, client.next('read').then(({messages}) => messages.length)]);
+			},
+		};
+	}
+
+	return {
+		...fixture,
+		members,
+		laptop,
+		phone,
+		connect,
+		removePhone: () => members.removeDevice(sender, deviceOf(phone)),
+	};
+}
+
+const deviceOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
+
+describe('a further person on a connection', () => {
+	test.each([true, false])(
+		"is refused with somebody else's signature, which was accepted before (%s) or not",
+		async wasAccepted => {
+			const {connect, laptop} = await startWithMembers(true);
+			const {bring, read, sign} = await connect(newCredentials());
+			const own = sign(newCredentials());
+			if (wasAccepted) bring('a', own);
+			bring('b', {...own, publicKey: laptop.identity.publicKey});
+			expect(await read()).toBe('invalid signature');
+		},
+	);
+
+	test('reads their private messages with one of their devices, until that is removed', async () => {
+		const {connect, phone, removePhone} = await startWithMembers(true);
+		const {bring, client, read, sign} = await connect(newCredentials());
+		bring('a', sign(phone));
+		expect([await read(), client.unreadCount('profile')]).toEqual([1, 1]);
+		removePhone();
+		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 1]);
+		bring('b', sign(phone));
+		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 2]);
+	});
+
+	test.each([
+		['a guest', {}, 8],
+		['a gateway', {secret}, 9],
+	])('can write through %s as one of so many', async (_, rights, count) => {
+		const {connect, requests} = await startWithMembers(true);
+		const {bring, client, read, sign} = await connect({...newCredentials(), ...rights});
+		for (let index = 0; index < 9; index++) {
+			bring(`p${index}`, sign(newCredentials()));
+			client.socket.emit('submit', [{...createOpenRequest(`p${index}`), client: index}]);
+		}
+
+		await read();
+		expect(requests).toHaveLength(count);
+	});
+});
+
+test.each([
+	['an open', true, 0],
+	['a closed', false, 'deviceRemoved'],
+])('a device that is removed from %s chat loses its private messages at once', async (_, isOpen, after) => {
+	const {connect, phone, removePhone} = await startWithMembers(isOpen);
+	const {read} = await connect(phone);
+	expect(await read()).toBe(1);
+	removePhone();
+	expect(await read()).toBe(after);
+});
+
+test('a device with a link is judged again once the replica has caught up', async () => {
+	const confirmations: Array<(slot: number) => void> = [];
+	const {connect, laptop, members} = await startWithMembers(false, {
+		confirm: done => {
+			confirmations.push(done);
+			return () => {};
+		},
+	});
+	const invitation = newWord();
+	members.link(
+		{type: 'link', device: deviceOf(laptop), standing: 'none', invitation: invitationHashOf(invitation)},
+		0,
+	);
+	const {read} = await connect({...newCredentials(), invitation});
+	await pollUntil(() => confirmations.length > 0, 'the hello');
+	members.revoke('bob');
+	confirmations[0]!(1);
+	expect(await read()).toBe('invitationUnknown');
+});
+
+test('a used invitation keeps a new device out of an open chat, but not a guest who has a name', async () => {
+	const {connect, members, requests} = await startWithMembers(true, {readDenial: () => 'invitationUsed'});
+	const guest = newCredentials();
+	members.open(
+		{device: deviceOf(guest), standing: 'open', invitation: null, nameKey: 'eve', claimsName: true},
+		'eve',
+		0,
+	);
+	for (const credentials of [newCredentials(), guest]) {
+		const {client, read} = await connect(credentials);
+		client.attachSessions('a');
+		client.submit(createOpenRequest('a'));
+		await read();
+	}
+
+	expect(requests).toMatchObject([{opener: {device: deviceOf(guest)}}]);
 });
 
 test('only holders of the cluster secret may change the members', async () => {

@@ -2,6 +2,7 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {maxConcurrentReads, type ReadRequest} from '../../../source/chat/protocol/events.ts';
 import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {readNoSlot} from '../../support/message-reader.ts';
 import {messageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
@@ -162,6 +163,13 @@ describe('LogReader', () => {
 		const {target} = await connectReader(fixture.port);
 		fixture.log.messages.push(messageAt(1), messageAt(2, {target}));
 		expect(await read({limit: 1})).toMatchObject({positions: [1]});
+	});
+
+	test("shows a slot without other people's private messages, or those of the next slot", async () => {
+		await start({handlers: {readSlot: async slot => ({...(await readNoSlot(slot)), end: 2})}});
+		const {target} = await connectReader(fixture.port);
+		fixture.log.messages.push(messageAt(1), messageAt(2, {target}), messageAt(3));
+		expect(await read({slot: 1})).toEqual({after: 0, end: 2, positions: [1]});
 	});
 
 	test('leaves out a private message whose reader loses access during the read', async () => {

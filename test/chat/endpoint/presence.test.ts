@@ -117,6 +117,12 @@ describe('PresenceTable', () => {
 		expect(everybody(2)).toBe('');
 	});
 
+	test("shows neither the program's own nick nor anybody for a removed device", () => {
+		table.setClient(connectionOf('a'), [here('system')], true);
+		table.setClient(connectionOf(''), [here('thief')], true);
+		expect(everybody(1)).toBe('');
+	});
+
 	test('marks the list as incomplete for 10 s after starting', () => {
 		expect([9999, 10_000].map(now => table.lists(now).all.isComplete)).toEqual([false, true]);
 	});

@@ -87,3 +87,36 @@ test('a profile is sent again after a rename that was undone', () => {
 	members = new Members(structuredClone(members.state()));
 	expect(publisher.changedProfileOf(visitor)).toEqual(profile);
 });
+
+test("a new device is reported to its person's clients, also behind a gateway, and to nobody else", () => {
+	const {members, publisher} = startPublisher();
+	const visitorOf = (name: string) => ({device: personOf(name), person: personOf(name)});
+	const told: string[] = [];
+	const connectionOf = (name: string, role: string, own: string, ...others: readonly string[]) =>
+		({
+			role,
+			visitor: visitorOf(own),
+			others: new Map(others.map(other => [other, visitorOf(other)])),
+			socket: {emit: () => told.push(name)},
+		}) as unknown as ClientConnection;
+	const connections = [
+		connectionOf('laptop', 'client', 'bob'),
+		connectionOf('gateway', 'client', 'irc', 'bob'),
+		connectionOf('ann', 'client', 'ann'),
+		connectionOf('monitor', 'monitor', 'bob'),
+	];
+	publisher.publishProfiles(connections);
+	told.length = 0;
+	members.link({...opener, type: 'link', invitation: 'word'}, 0);
+	members.addDevice(personOf('thief'), '', 'word', 0);
+	publisher.publishProfiles(connections);
+	expect(told).toEqual(['laptop', 'gateway']);
+});
+
+test('a new client learns who has changed their nick', () => {
+	const {publisher, rename} = startPublisher();
+	rename('robert');
+	const emit = jest.fn();
+	publisher.greet({socket: {emit}} as unknown as ClientConnection);
+	expect(emit.mock.calls).toMatchObject([['roster', {people: [{nick: 'robert', formerNicks: ['bob']}]}]]);
+});

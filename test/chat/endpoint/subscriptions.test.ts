@@ -429,6 +429,26 @@ describe('Subscriptions with real connections', () => {
 		expect(fixture.log.reads).toBe(0);
 	});
 
+	test('sends a live private message to its reader alone, and load to those who have asked for it', async () => {
+		const {endpoint, port} = await startEndpoint();
+		const {client: reader, target} = await connectReader(port);
+		const clients = [reader, await connectClient(port), await connectClient(port)];
+		for (const [index, client] of clients.entries()) {
+			client.socket.emit('subscribe', {after: 0, ...(index === 2 && {hasLoads: true})});
+			await client.next('messages');
+		}
+
+		const next = (client: TestClient) =>
+			Promise.race([
+				client.next('messages').then(page => page.messages.map(({position}) => position)),
+				client.next('refused'),
+			]);
+		endpoint.publishMessages([plainMessageAt(1), plainMessageAt(2, {target})]);
+		expect(await Promise.all(clients.map(next))).toEqual([[1, 2], [1], [1]]);
+		endpoint.publishMessages([plainMessageAt(3), plainMessageAt(4, {target: {room: loadRoom}})]);
+		expect(await Promise.all(clients.map(next))).toEqual([[3], [3], [3, 4]]);
+	});
+
 	test('sends a throttled subscriber only its own private messages', async () => {
 		const {endpoint, port} = await startEndpoint();
 		const [{client, target}, other] = [await connectReader(port), await connectReader(port)];

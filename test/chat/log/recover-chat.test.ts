@@ -76,3 +76,9 @@ test('refuses a log of a newer version with a one-line error, and leaves it unch
 	await expect(verifyStorage(data)).rejects.toThrow('too new');
 	expect(readFileSync(chatLog)).toEqual(before);
 });
+
+test('recovers the hash of the first slot, by which replicas refuse a cluster that was founded twice', async () => {
+	const data = temporaryDirectory();
+	const {chat} = await createSampleReplica(data, 0, 10, [5]);
+	expect((await startStorage(data, 0)).founding).toBe(chat.hashAt(1));
+});

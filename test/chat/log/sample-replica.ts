@@ -73,8 +73,12 @@ export async function openStorage(directory: string, options: StorageOptions = {
 	const {journal, lengths: journalLengths, start, entries} = opened;
 	try {
 		const paths = {...replicaPaths(directory), chatLog: await findChatLog(directory, host.disk)};
-		const {state: chat, chatLog} = await recoverChat({disk: host.disk, paths, start, sessions, onError, log});
-		return {journal, journalLengths, entries, chat, chatLog};
+		const {
+			state: chat,
+			chatLog,
+			founding,
+		} = await recoverChat({disk: host.disk, paths, start, sessions, onError, log});
+		return {journal, journalLengths, entries, chat, chatLog, founding};
 	} catch (error) {
 		await journal.close();
 		throw error;

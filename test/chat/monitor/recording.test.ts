@@ -80,6 +80,15 @@ describe('a recording', () => {
 		expect(cluster.client.messages.map(({text}) => text)).toEqual(['public', 'also public']);
 	});
 
+	test('follows the deletion of its latest message', () => {
+		const {client, cluster, write} = record();
+		client.append(rangeOf([message(1, 'hunter2')]));
+		write();
+		client.append(rangeOf([message(2, '', {reference: {kind: 'delete', position: 1}})]));
+		write();
+		expect(cluster.client.messages[0]).toMatchObject({text: '', isDeleted: true});
+	});
+
 	test('begins with the latest messages only', () => {
 		const {client, cluster, write} = record();
 		client.append(rangeOf(Array.from({length: 1000}, (_, index) => message(index + 1, `${index + 1}`))));

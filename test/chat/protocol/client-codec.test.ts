@@ -4,7 +4,7 @@ import * as wire from '../../../source/chat/protocol/client-codec.ts';
 import type {IndexedResult, MessagePage} from '../../../source/chat/protocol/events.ts';
 import {maxCount, maxTextBytes} from '../../../source/chat/protocol/limits.ts';
 import {encodeRequest} from '../../../source/chat/state/requests.ts';
-import type {SubmittedRequest} from '../../../source/chat/state/types.ts';
+import type {ClientRequest, SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {hostile} from '../../common/hostile-text.ts';
 
@@ -518,6 +518,30 @@ describe('validateRequest', () => {
 		nick: 'alice',
 		claimsName: true,
 	} as const;
+
+	test.each(['invite', 'revoke', 'redact', 'changeReplicas'])('requires the secret for %s', type => {
+		const change = {...opening, type} as ClientRequest;
+		expect([false, true].map(isTrusted => wire.validateRequest(change, isTrusted))).toEqual([
+			expect.stringContaining('requires the cluster secret'),
+			undefined,
+		]);
+	});
+
+	test('refuses an inviter whose nick is invalid', () => {
+		const invite = {...opening, type: 'invite', invitation: '', access: 'write', validForMs: 1} as const;
+		expect(wire.validateRequest({...invite, inviter: 'a b'}, true)).toBeDefined();
+	});
+
+	test.each([{kind: 'delete'}, {kind: 'react', emoji: '+1'}] as const)(
+		'allows no text, which could not be erased, with %j',
+		reference => {
+			const target = {reference: {...reference, position: 1}};
+			expect(['', 'hi'].map(text => wire.validateRequest({...request, text, target}))).toEqual([
+				undefined,
+				'a deletion or a reaction cannot have text',
+			]);
+		},
+	);
 
 	test.each([
 		['a message', request],

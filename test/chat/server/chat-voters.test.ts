@@ -79,6 +79,10 @@ describe('nextVoters', () => {
 		expect(nextOf(voters, wanted, heard)).toBe(expected);
 	});
 
+	test('adds one replica and removes another in one change', () => {
+		expect(nextOf('0a 1a 2a', [3], '1a 3a', [2])).toBe('4: 0a 1a 3a');
+	});
+
 	test('puts a reachable replica first if the leader is leaving', () => {
 		expect(nextOf('0a 1a 2a 3a 4a', [], '2a 3a 4a', [0, 4])).toBe('4: 2a 3a 1a');
 	});

@@ -58,6 +58,12 @@ describe('ReferenceLookups', () => {
 		expect(createLookups([messageAt(1)], {isDecided: true}).lookups.add(replyTo(1))).toBe(false);
 	});
 
+	test('leaves a request without a reference alone', () => {
+		const {target: _, ...plain} = replyTo(1);
+		const {lookups} = createLookups([messageAt(1)]);
+		expect([lookups.add(plain), lookups.add({type: 'raiseLogVersion', version: 1})]).toEqual([false, false]);
+	});
+
 	test('finds no original at a position that was dropped', async () => {
 		const {lookups, stamped} = createLookups([messageAt(5)]);
 		lookups.add(replyTo(4));

@@ -2,6 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {DeviceTable} from '../../../source/chat/state/device-table.ts';
 import {linkValidForMs} from '../../../source/chat/state/invitation-table.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
@@ -174,6 +175,19 @@ function testDevices(kind: 'open' | 'closed'): void {
 		]);
 	});
 
+	test('keep working when they present their link again, but leave it used after its maker is gone', () => {
+		const chat = createChat(kind);
+		expect([chat.add('phone', 'first'), chat.open('phone', 'bob', {word: 'first'}).denial]).toEqual([
+			undefined,
+			undefined,
+		]);
+		chat.remove('phone', 'laptop');
+		expect([chat.add('thief', 'first'), chat.remove('phone', 'phone')]).toEqual([
+			'invitationUsed',
+			'lastDevice',
+		]);
+	});
+
 	test('all end with a revocation, which does not revive a removed first device', () => {
 		const chat = createChat(kind);
 		const session = chat.open('phone', 'bob');
@@ -262,6 +276,35 @@ describe('links', () => {
 	});
 });
 
+test('a device waits for the log only if a link may still make it somebody else', () => {
+	const chat = createChat('open');
+	chat.link('laptop', 'unused');
+	chat.invite('eve', 'ordinary');
+	const mayBeLinked = (device: string, word: string) =>
+		chat.state.members.mayBeLinked(idOf(device), idOf(word));
+	expect(['unused', 'unknown', 'first', 'ordinary'].map(word => mayBeLinked('new', word))).toEqual([
+		true,
+		true,
+		false,
+		false,
+	]);
+	expect(['phone', 'desk'].map(device => mayBeLinked(device, 'unused'))).toEqual([false, false]);
+});
+
+test('a removed device never acts as its person again, even once its removal is forgotten', () => {
+	const table = new DeviceTable();
+	const add = (id: string) => table.add('first', {id, name: '', addedAt: 1});
+	add('kept');
+	table.remove('first', 'first');
+	for (let index = 0; index <= 1000; index++) {
+		add(`d${index}`);
+		table.remove('first', `d${index}`);
+	}
+
+	expect(['first', 'd0', 'd1'].map(id => table.personOf(id))).toEqual(['', 'd0', '']);
+	expect(['first', 'kept', 'd1', ''].map(id => table.devicesOf(id).length)).toEqual([1, 0, 0, 0]);
+});
+
 test('a removed first device stays removed after its person has been evicted', () => {
 	const chat = createChat('open');
 	chat.remove('phone', 'laptop');
@@ -306,6 +349,30 @@ describe('nicks', () => {
 		// A new leader's clock may be behind.
 		chat.time = 1000;
 		expect(chat.open('new', 'carl', {word: 'for carl'}).denial).toBe('nameTaken');
+	});
+
+	test('can be respelled without using up a rename, which frees the old spelling', () => {
+		const chat = createChat('closed');
+		for (const nick of ['ian', ...'abcdef', 'lan']) expect(rename(chat, 'phone', nick)).toBeUndefined();
+		const spelledLike = (nick: string) => chat.state.members.spelledLike(nick).map(name => name.nick);
+		expect(['ian', 'lan', 'bob'].map(spelledLike)).toEqual([[], ['lan'], ['bob']]);
+		for (const nick of ['ann', 'ANN', 'Ann', 'aNN', 'AnN', 'anN', 'ANn', 'anna'])
+			expect(rename(chat, 'desk', nick)).toBeUndefined();
+	});
+
+	test('return, with a recovery, to the one that the operator names', () => {
+		const chat = createChat('closed');
+		for (const nick of ['robert', 'thief']) rename(chat, 'phone', nick);
+		chat.invite('robert', 'back', 'recovery');
+		expect(chat.state.members.namesOf(bob).nick).toBe('robert');
+	});
+
+	test('that were reissued belong to their new owner alone', () => {
+		const chat = createChat('closed');
+		chat.change('operator', {type: 'revoke'}, {hasSecret: true}, 'bob');
+		chat.invite('bob', 'again', 'write', {reissues: true});
+		chat.open('new', 'bob', {word: 'again'});
+		expect(chat.open('new', 'bob').say()?.author).toBe(idOf('new'));
 	});
 
 	test('go to the latest invitation', () => {
@@ -385,6 +452,7 @@ describe('names that look different but that clients take for one', () => {
 			{...head, type: 'openSession', claimsName: true},
 			{...head, type: 'openSession', claimsName: true, intent: 'rename'},
 			{...head, type: 'invite', invitation: idOf('twin'), access: 'write', validForMs: 1000},
+			{...head, type: 'invite', invitation: idOf('twin'), access: 'gateway', validForMs: 1000},
 		];
 		for (const step of [
 			() => chat.invite(nick, 'word'),
@@ -392,7 +460,7 @@ describe('names that look different but that clients take for one', () => {
 			() => chat.change('operator', {type: 'revoke'}, {hasSecret: true}, nick),
 		]) {
 			expect(step()).toBeUndefined();
-			expect(attempts.map(each => chat.complete('laptop', each))).toEqual(Array(3).fill('nameTaken'));
+			expect(attempts.map(each => chat.complete('laptop', each))).toEqual(Array(4).fill('nameTaken'));
 		}
 	});
 

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {Access, InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
+import type {InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
@@ -12,7 +12,7 @@ const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
 	invitation: null,
 	...change,
 });
-const invite = (word: string, nick = 'bob', access: Access = 'write'): InviteRequest => ({
+const invite = (word: string, nick = 'bob', access: InviteRequest['access'] = 'write'): InviteRequest => ({
 	type: 'invite',
 	invitation: hash(word),
 	access,
@@ -48,6 +48,41 @@ describe('names', () => {
 			members.revoke(programNameKey);
 			for (const each of [members, reopened(members)]) expect(each.open(claim, 'n', 0)).toBe('nameTaken');
 		}
+	});
+
+	test('that look like the system nick can be neither claimed nor invited in a new chat', () => {
+		const members = new Members();
+		expect(members.open(opener(programNameKey, {standing: 'open'}), 'n', 0)).toBe('nameTaken');
+		expect(members.invite(invite('word', programNameKey), 0)).toBe('nameTaken');
+	});
+
+	test('lose only the spelling that their owner has replaced', () => {
+		const members = new Members();
+		const claim = (person: string, nameKey: string, nick: string) =>
+			members.open(opener(person, {standing: 'open', intent: 'rename', nameKey}), nick, 0);
+		// Log version 19 could give one spelling to two people.
+		claim('sam', 'sam', 'sam');
+		for (const [key, nick] of [
+			['first', 'first'],
+			['fam', 'ſam'],
+			['fam', 'fam'],
+		])
+			claim('eve', key!, nick!);
+		const keysOf = (nick: string) => members.spelledLike(nick).map(({key}) => key);
+		expect(['sam', 'fam', 'first'].map(keysOf)).toEqual([['sam'], ['fam'], ['first']]);
+	});
+
+	test('are listed for members other than gateways', () => {
+		const members = new Members();
+		for (const [nick, access] of [
+			['bob', 'write'],
+			['irc', 'gateway'],
+		] as const) {
+			members.invite(invite(nick, nick, access), 0);
+			members.open(opener(nick, {invitation: hash(nick)}), nick, 0);
+		}
+
+		expect(members.memberNicks()).toEqual(['bob']);
 	});
 
 	test("of load tests are not claimed, and may be another user's name", () => {
@@ -89,6 +124,19 @@ describe('people who have written', () => {
 			expect(people.map(person => each.hasSpoken(person))).toEqual([false, false, true, true, false]);
 			expect(people.map(person => each.isRegular(person))).toEqual([true, false, false, true, false]);
 		}
+	});
+
+	test('lose their name in the order of fewest messages and longest absence, unless they are new', () => {
+		const people = Array.from({length: 5000}, (_, index) => `s${index}`);
+		const messagesOf = (index: number) => (index >= 4002 ? 0 : [1, 2, 3].includes(index) ? 1 : 2);
+		const members = new Members({
+			...noMembers,
+			strangers: people.map((person, index) => [hash(person), messagesOf(index), 0]),
+			names: {owned: people.map(key => [hash(key), [{key, nick: key}]]), retired: []},
+		});
+		for (const person of ['s1', 'new']) come(members, person);
+		expect(people.filter(key => members.ownerOf(key) === undefined)).toEqual(['s2']);
+		expect([members.hasSpoken(hash('s2')), members.spelledLike('s2')]).toEqual([false, []]);
 	});
 
 	test('are evicted last, and newcomers get time to write first', () => {
@@ -143,6 +191,72 @@ describe('a closed chat', () => {
 			expect(members.readDenial(hash(person), hash('word'), 0)).toBeUndefined();
 			expect(members.open(opener(person, {invitation: hash('word')}), 'n', 0)).toBe('readOnly');
 		}
+	});
+
+	test('a read-only invitation makes nobody a member, even while the chat is open', () => {
+		const members = new Members();
+		members.invite(invite('word', 'bob', 'read'), 0);
+		members.open(opener('bob', {standing: 'open', invitation: hash('word')}), 'n', 0);
+		expect(members.readDenial(hash('bob'), null, 0)).toBe('notMember');
+	});
+
+	test('a read-only invitation neither reserves a name nor conflicts with its owner', () => {
+		const members = new Members();
+		members.invite(invite('earlier', 'bob', 'read'), 0);
+		expect(members.spelledLike('bob')).toEqual([]);
+		members.invite(invite('word'), 0);
+		members.open(opener('bob', {invitation: hash('word')}), 'n', 0);
+		expect(members.invite(invite('later', 'bob', 'read'), 0)).toBeUndefined();
+		for (const word of ['earlier', 'later'])
+			expect(members.readDenial(hash('x'), hash(word), 0)).toBeUndefined();
+	});
+
+	test('a guest from the time when it was open gets in only under an invited name', () => {
+		const members = new Members();
+		members.open(opener('guest', {standing: 'open'}), 'n', 0);
+		members.invite(invite('word'), 0);
+		members.open(opener('ann', {standing: 'secret'}), 'n', 0);
+		members.invite(invite('link', 'ann', 'recovery'), 0);
+		expect(
+			['word', 'link'].map(word => members.open(opener('guest', {invitation: hash(word)}), 'n', 0)),
+		).toEqual(['notInvitedName', 'invitationIsLink']);
+		expect(['word', 'link', 'none'].map(word => members.invitedNameKey(hash(word)))).toEqual([
+			'bob',
+			undefined,
+			undefined,
+		]);
+	});
+
+	test('a load session that redeems an invitation gets the invited name, and no other', () => {
+		const members = new Members();
+		members.invite(invite('word'), 0);
+		members.open(opener('eve', {invitation: hash('word'), nameKey: 'admin', claimsName: false}), 'admin', 0);
+		expect(members.namesOf(hash('eve')).nick).toBe('bob');
+	});
+
+	test("a member leaves another's invitation unused, and a used one cannot be issued again", () => {
+		const members = new Members();
+		for (const nick of ['ann', 'bob']) members.invite(invite(nick, nick), 0);
+		members.open(opener('ann', {invitation: hash('ann')}), 'n', 0);
+		for (const claimsName of [true, false])
+			expect(members.open(opener('ann', {invitation: hash('bob'), claimsName}), 'n', 0)).toBeUndefined();
+		expect(members.readDenial(hash('bob'), hash('bob'), 0)).toBeUndefined();
+		expect(members.invite(invite('ann', 'eve'), 0)).toBe('invitationUsed');
+	});
+
+	test('an open invitation outlasts the revocation of another name, and a table full of expired ones', () => {
+		const token = {madeAt: 0, usedBy: null, access: 'write'} as const;
+		const invitations = Array.from({length: 1000}, (_, index) => {
+			const key = `n${index}`;
+			return {...token, hash: hash(key), validForMs: index === 0 ? 9 : 1, name: {key, nick: key}};
+		});
+		const members = new Members({...noMembers, invitations});
+		members.invite(invite('word'), 5);
+		members.revoke('bob');
+		expect(['n0', 'n1'].map(word => members.readDenial(hash('x'), hash(word), 5))).toEqual([
+			undefined,
+			'invitationUnknown',
+		]);
 	});
 
 	test('a gateway invitation grants gateway status until it is revoked', () => {
@@ -231,6 +345,31 @@ describe('revocation', () => {
 		expect(chat.members.isMember(hash('eve'))).toBe(true);
 	});
 
+	test('gives its sender no session to write in', () => {
+		const {apply} = createChat();
+		apply(revoke);
+		expect(apply(request('c0', 2, 1))).toMatchObject([{status: 'expired'}]);
+	});
+
+	test('ends a load session, which has no name to lose', () => {
+		const {apply} = createChat();
+		apply(open('c2', opener('eve', {nameKey: 'load', claimsName: false})));
+		const load = (sequence: number) => ({...request('c2', 2, sequence), target: {room: '#load'}});
+		expect(apply(load(1), revoke, load(2)).map(({status}) => status)).toEqual(['ok', 'opened', 'expired']);
+	});
+
+	test.each<[string, (members: Members) => unknown]>([
+		['a revocation', members => members.revoke('eve')],
+		['a recovery', members => members.invite(invite('back', 'eve', 'recovery'), 0)],
+		['the removal of a device', members => members.removeDevice(opener('eve'), hash('phone'))],
+	])('is announced to the endpoint, which disconnects the devices: %s', (_, remove) => {
+		const {members} = createChat().chat;
+		members.link({...opener('eve'), type: 'link', invitation: hash('link')}, 0);
+		members.addDevice(hash('phone'), '', hash('link'), 0);
+		remove(members);
+		expect(members.removalCount).toBe(1);
+	});
+
 	test('ends sessions under a retired name, even those that need no membership', () => {
 		const {apply} = createChat();
 		apply(open('c2', opener('eve', secret)));
@@ -274,4 +413,38 @@ test('the replicated state denies a session with a taken name, and a message who
 	const restored = new ReplicatedState({sessions: 9}, chat.state());
 	for (const {members} of [chat, restored])
 		expect(['alice', 'eve'].map(person => members.hasSpoken(hash(person)))).toEqual([true, false]);
+});
+
+test('a load session, which may bear any nick, can only post labelled messages to #load', () => {
+	const chat = new ReplicatedState({sessions: 9});
+	const head = {client: 'c', nick: 'admin'};
+	const by = opener('eve', {standing: 'open', claimsName: false});
+	chat.apply(1, {at: 1, requests: [{...head, type: 'openSession', nonce: 'x', opener: by}]});
+	const reference = {kind: 'reply', position: 9} as const;
+	const targets = [
+		{room: '#ops'},
+		{room: '#load', isTopic: true},
+		{room: '#load', reference},
+		{room: '#load'},
+	] as const;
+	const requests = targets.map(
+		(target, index): Request => ({
+			...head,
+			type: 'message',
+			session: 1,
+			sequence: index + 1,
+			text: 'x',
+			target,
+		}),
+	);
+	const {messages, results} = chat.apply(2, {at: 1, requests});
+	expect(results.slice(0, 3)).toMatchObject(Array(3).fill({denial: 'loadOnly'}));
+	expect(messages).toMatchObject([{nick: '[admin]'}]);
+});
+
+test('a denied request gets the same answer after a snapshot', () => {
+	const chat = new ReplicatedState({sessions: 9});
+	const request = {type: 'openSession', client: 'c', nonce: 'x', nick: 'bob', opener: opener('bob')} as const;
+	const {results} = chat.apply(1, {at: 1, requests: [request]});
+	expect([new ReplicatedState({sessions: 9}, chat.state()).resultOf(request)]).toEqual(results);
 });

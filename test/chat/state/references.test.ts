@@ -10,13 +10,7 @@ import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {toOriginal} from '../../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
-import type {
-	ChatMessage,
-	MessageRequest,
-	Reference,
-	Request,
-	Target,
-} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, MessageRequest, Reference, Request} from '../../../source/chat/state/types.ts';
 
 const idOf = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const salt = '5'.repeat(32);
@@ -59,7 +53,7 @@ class Chat {
 	}
 
 	/** Returns the position of the message, or its denial. */
-	say(name: string, text: string, target?: Target): number | string {
+	say(name: string, text: string, target?: MessageRequest['target']): number | string {
 		if (!this.#sessions.has(name)) this.open(name);
 		const session = this.#sessions.get(name)!;
 		session.sequence++;
@@ -76,6 +70,13 @@ class Chat {
 		const text =
 			reference.kind === 'delete' || reference.kind === 'react' ? '' : `text ${this.messages.length}`;
 		return this.say(name, text, {reference, salt, ...(room && {room})});
+	}
+
+	/** Returns the denial, if there is one. */
+	redact(position: number, nonce = 'n'): string | undefined {
+		const root = idOf('root');
+		const result = this.apply({type: 'redact', client: root, nonce, nick: 'root', device: root, position});
+		return result.status === 'denied' ? result.denial : undefined;
 	}
 
 	whisper(from: string, to: string): number | string {
@@ -150,6 +151,55 @@ describe('References', () => {
 		expect(chat.refer('bob', {kind: 'reply', position: 1}, '@ann')).toBe('messageUnknown');
 	});
 
+	test('declines a reply to a private message that was addressed to a room, or has no salt', () => {
+		const chat = new Chat();
+		chat.whisper('ann', 'bob');
+		const reference = {kind: 'reply', position: 1} as const;
+		expect([chat.refer('bob', reference, '#main'), chat.say('bob', 'hi', {reference})]).toEqual([
+			'messageUnknown',
+			'messageUnknown',
+		]);
+	});
+
+	test('keeps a reply in the room that it names, and a notice a notice', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		const reference = {kind: 'reply', position: 1} as const;
+		chat.say('bob', 'beep', {room: '#main', isNotice: true, reference});
+		expect(chat.messages[1]?.target).toEqual({isNotice: true, reference: {...reference, nick: 'ann'}});
+	});
+
+	test('keeps two different reactions of one person, and lets them delete a message that they cannot edit further', () => {
+		const chat = new Chat();
+		chat.say('ann', 'hi');
+		for (const emoji of ['+1', 'eyes'] as const) chat.refer('bob', {kind: 'react', position: 1, emoji});
+		expect(chat.state.references.reactionsOf(1)).toHaveLength(2);
+		for (let count = 0; count < maxEditsPerMessage; count++) chat.refer('ann', {kind: 'edit', position: 1});
+		expect(chat.refer('ann', {kind: 'delete', position: 1})).toEqual(expect.any(Number));
+	});
+
+	test('redacts only the message that is named, once, with the topic that it has set', () => {
+		const chat = new Chat();
+		for (const room of ['#dev', '#ops']) chat.say('ann', 'password', {room, isTopic: true});
+		chat.say('ann', 'hi');
+		chat.refer('ann', {kind: 'edit', position: 3});
+		chat.say('ann', 'last');
+		const results = [0, 6, 2, 2, 5].map((position, index) => chat.redact(position, `n${index}`));
+		expect(results).toEqual(['messageUnknown', 'messageUnknown', undefined, 'messageRedacted', undefined]);
+		expect([...chat.state.references.erased]).toEqual([2, 5]);
+		expect(chat.state.rooms.state().map(({topic}) => topic)).toEqual(['password', '', '']);
+	});
+
+	test('keeps edits, reactions and redactions in a snapshot', () => {
+		const chat = new Chat();
+		for (const text of ['kept', 'redacted']) chat.say('ann', text);
+		for (const reference of kinds(1).slice(1, 3)) chat.refer('ann', reference);
+		chat.redact(2);
+		const {references, redacted} = new ReplicatedState({sessions: 1000}, chat.state.state());
+		expect([references.editsOf(1), references.reactionsOf(1)?.length]).toEqual([[3], 1]);
+		expect([[...references.erased], [...redacted]]).toEqual([[2], [[2, 'root']]]);
+	});
+
 	test('declines a duplicate of a declined request, although it would be allowed by now', () => {
 		const chat = new Chat();
 		expect(chat.refer('bob', {kind: 'reply', position: 1})).toBe('messageUnknown');
@@ -203,14 +253,7 @@ describe('References', () => {
 		const chat = new Chat();
 		chat.say('ann', 'hi');
 		for (const _ of [1, 2]) chat.refer('ann', {kind: 'edit', position: 1});
-		chat.apply({
-			type: 'redact',
-			client: idOf('root'),
-			nonce: 'n',
-			nick: 'root',
-			device: idOf('root'),
-			position,
-		});
+		chat.redact(position);
 		expect([...chat.state.references.erased]).toEqual([1, 2, 3]);
 		expect([...chat.state.redacted]).toEqual([[1, 'root']]);
 	});
@@ -241,5 +284,48 @@ describe('References', () => {
 				}
 			}),
 		);
+	});
+});
+
+describe('a private message', () => {
+	const toBob = {room: '@bob', readers: [idOf('ann'), idOf('bob')], salt};
+
+	test('is declined if its name has another owner by now, or is not the person that the sender means', () => {
+		const chat = new Chat();
+		for (const name of ['bob', 'eve']) chat.open(name);
+		const stamps = [
+			{nameKey: 'eve'},
+			{nameKey: 'bob', recipient: idOf('eve')},
+			{nameKey: 'bob', recipient: idOf('bob')},
+		];
+		expect(stamps.map(stamp => chat.say('ann', 'secret', {...toBob, ...stamp}))).toEqual([
+			'recipientChanged',
+			'recipientChanged',
+			1,
+		]);
+		const reference = {kind: 'reply', position: 1} as const;
+		expect(chat.say('ann', 'more', {reference, salt, nameKey: 'eve'})).toBe('otherConversation');
+	});
+
+	test('to oneself stays so, even if the replica took the device for another person', () => {
+		const chat = new Chat();
+		expect(chat.say('ann', 'note', {room: '@ann', nameKey: 'ann', readers: [idOf('ann')], salt})).toBe(1);
+		chat.say('ann', 'note', {room: '@ann', nameKey: 'ann', readers: [idOf('phone'), idOf('ann')], salt});
+		expect(chat.messages.map(({target}) => target?.readers)).toEqual([[idOf('ann')], [idOf('ann')]]);
+	});
+
+	test('can be deleted and reacted to after its recipient has left, but gets no new text', () => {
+		const chat = new Chat();
+		chat.open('bob');
+		chat.whisper('ann', 'bob');
+		chat.apply({
+			type: 'revoke',
+			client: 'root',
+			device: idOf('root'),
+			nonce: '1',
+			nick: 'bob',
+			nameKey: 'bob',
+		});
+		expect(kinds(1).map(each => chat.refer('ann', each))).toEqual(['nameUnknown', 'nameUnknown', 2, 3]);
 	});
 });

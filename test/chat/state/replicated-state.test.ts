@@ -1,6 +1,7 @@
 import {execFileSync} from 'node:child_process';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
+import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
@@ -599,4 +600,17 @@ test('stores the voters of the latest epoch in its state', () => {
 	chat.apply(1, {at: 1, requests: [], next});
 	chat.apply(2, noOp);
 	expect(chat.state().configuration).toEqual(next);
+});
+
+test('replays evictions from the log, and continues from the state that a restore has written into it', () => {
+	const [chat, replayed] = [new ReplicatedState({sessions: 1}), new ReplicatedState({sessions: 1})];
+	const topic = {...messageRequest('ann', 1, 1, 'plans'), target: {isTopic: true}} as const;
+	for (const request of [openRequest('ann'), topic, openRequest('bob'), {type: 'fillSlot', slot: 4} as const])
+		replayed.replay(decodeLogLines(chat.apply(chat.appliedSlot + 1, slotOf(0, request)).logText)!, chat.end);
+	expect(replayed.state()).toEqual(chat.state());
+	const {end, ...state} = chat.state();
+	const trimmed = new ReplicatedState({sessions: 1});
+	trimmed.replay([{position: 1, slot: 5, state}], end);
+	replayed.replay([{position: 1, slot: 5, state: {...state, rooms: []}}], end);
+	for (const each of [trimmed, replayed]) expect(each.state()).toEqual(chat.state());
 });

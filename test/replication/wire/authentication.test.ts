@@ -51,6 +51,20 @@ describe('proofOf', () => {
 			expect(isValidProof(proof, secret, 'dialer', {...handshake, ...other})).toBe(false);
 	});
 
+	test("depends on the server's certificate, and on every part of the storage that it vouches for", () => {
+		const storage = {storageId: 's', durableRecords: 1, run: 'r'};
+		const changes = [{}, {storageId: 't'}, {durableRecords: 2}, {run: 'q'}];
+		const variants = [
+			{},
+			{certificate: 'a'},
+			{certificate: 'b'},
+			...changes.map(change => ({storage: {...storage, ...change}})),
+		];
+		expect(new Set(variants.map(each => proofOf(secret, 'dialer', {...handshake, ...each}))).size).toBe(
+			variants.length,
+		);
+	});
+
 	test('rejects malformed proofs without throwing', () => {
 		const proof = proofOf(secret, 'dialer', handshake);
 		const wrong = [

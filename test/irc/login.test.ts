@@ -1,0 +1,18 @@
+import {expect, test} from '@jest/globals';
+import {newWord} from '../../source/chat/protocol/identity.ts';
+import {credentialsOfNick, credentialsOfPassword} from '../../source/irc/login.ts';
+
+test('a password that somebody has made up yields no key, since others could guess it', () => {
+	for (const password of ['', 'hunter2', 'invitation-', 'invitation-hunter2'])
+		expect(credentialsOfPassword(password)).toBeUndefined();
+});
+
+test("a client without a password gets a key that depends on both its nick and its gateway's secret", () => {
+	const [own, other] = [newWord(), newWord()];
+	const logins = [
+		credentialsOfNick(own, 'ann'),
+		credentialsOfNick(own, 'bob'),
+		credentialsOfNick(other, 'ann'),
+	];
+	expect(new Set(logins.map(({identity}) => identity.publicKey)).size).toBe(3);
+});
