@@ -30,5 +30,6 @@ test('a replay gets only the mentions of its nick, and only the part of a shared
 	const history = new History(store);
 	expect(await history.mentions(['bob'], 600)).toMatchObject([{position: 601}]);
 	expect((await history.page('#main', 598)).messages).toMatchObject([{position: 599}, {position: 600}]);
+	expect((await history.page('#ops', 598)).messages).toEqual([]);
 	expect(await history.startOfLast(3, '#main')).toBe(599);
 });

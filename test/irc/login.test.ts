@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {newWord} from '../../source/chat/protocol/identity.ts';
-import {credentialsOfNick, credentialsOfPassword} from '../../source/irc/login.ts';
+import {credentialsOfNick, credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
 
 test('a password that somebody has made up yields no key, since others could guess it', () => {
 	for (const password of ['', 'hunter2', 'invitation-', 'invitation-hunter2'])
@@ -15,4 +15,9 @@ test("a client without a password gets a key that depends on both its nick and i
 		credentialsOfNick(other, 'ann'),
 	];
 	expect(new Set(logins.map(({identity}) => identity.publicKey)).size).toBe(3);
+});
+
+test("each invitation's password yields a key of its own", () => {
+	const keyOf = () => credentialsOfPassword(shortPasswordOf(newWord()))!.identity.publicKey;
+	expect(keyOf()).not.toBe(keyOf());
 });

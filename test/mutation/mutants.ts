@@ -1391,6 +1391,36 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/consensus/replica.ts', [
+		'a checkpoint journals a decision that the end of the epoch may void',
+		'test consensus/voters waiting behind a hole during a checkpoint',
+		' || learner.provisional.has(slot)',
+	]),
+	...mutantsOf('source/chat/endpoint/admission.ts', [
+		'a verified signature is accepted for any key',
+		"test chat/endpoint/admission is refused with somebody else's signature",
+		'signatures.has(signed.publicKey + signed.signature)',
+		'signatures.has(signed.signature)',
+		'signatures.add(signed.publicKey + signed.signature)',
+		'signatures.add(signed.signature)',
+	]),
+	...mutantsOf('source/chat/backup/journal-values.ts', [
+		'a backup takes the vote that it reads last',
+		'test chat/backup/journal-values prefers the highest view',
+		'entry.view > view',
+		'entry.view !== view',
+	]),
+	...mutantsOf('source/chat/backup/copy-chat.ts', [
+		'a backup takes a last slot whose hash covers wrong lines',
+		"test chat/backup/restore prefers a journal's decision",
+		'last && isFollowing && last.end.slot',
+		'last && last.end.slot',
+	]),
+	...mutantsOf('source/chat/client/outbox.ts', [
+		'a message beyond the searched ones is called unsent',
+		'test chat/client/outbox shows a message as',
+		'last === end && ',
+	]),
 	...mutantsOf('source/replication/peers/transfer-source.ts', [
 		'a replica that trails by one large slot fetches each slot from every peer (seed 798502892)',
 		'test replication/peers/flow-control asks only one peer for each further slot',

@@ -211,6 +211,7 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 		const refusal = client.next('refused');
 		return {
 			client,
+			refusal,
 			sign: (person: Credentials) => signedPersonOf(person, challenge),
 			bring: (name: string, person: SignedPerson) =>
 				client.socket.emit('attachSessions', {secrets: [secretOf(name)], person}),
@@ -234,6 +235,32 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 const deviceOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
 
 describe('a further person on a connection', () => {
+	test.each([
+		{type: 'link', invitation: 'a'.repeat(32)},
+		{type: 'addDevice', name: ''},
+		{type: 'removeDevice', removed: 'a'.repeat(32)},
+		{type: 'revoke'},
+	])('can neither change devices through a gateway nor borrow its secret: %j', async change => {
+		const {connect, phone, requests} = await startWithMembers(true);
+		const {bring, client, read, sign} = await connect({...newCredentials(), secret});
+		bring('a', sign(phone));
+		client.socket.emit('submit', [{...createOpenRequest('a'), ...change, client: 0}]);
+		await read();
+		expect([requests, client.unreadCount('results')]).toEqual([[], 1]);
+	});
+
+	test('owns a session only until that is attached without them', async () => {
+		const {connect, phone, requests} = await startWithMembers(true);
+		const own = newCredentials();
+		const {bring, client, read, sign} = await connect(own);
+		bring('a', sign(phone));
+		client.socket.emit('submit', [{...createOpenRequest('a'), client: 0}]);
+		client.socket.emit('attachSessions', {secrets: [secretOf('a')]});
+		client.socket.emit('submit', [{...createOpenRequest('a'), client: 1}]);
+		await read();
+		expect(requests).toMatchObject([phone, own].map(each => ({opener: {device: deviceOf(each)}})));
+	});
+
 	test.each([true, false])(
 		"is refused with somebody else's signature, which was accepted before (%s) or not",
 		async wasAccepted => {
@@ -284,7 +311,7 @@ test.each([
 	expect(await read()).toBe(after);
 });
 
-test('a device with a link is judged again once the replica has caught up', async () => {
+test('a device with a link is not welcomed if the link turns out to be void when the replica has caught up', async () => {
 	const confirmations: Array<(slot: number) => void> = [];
 	const {connect, laptop, members} = await startWithMembers(false, {
 		confirm: done => {
@@ -297,11 +324,31 @@ test('a device with a link is judged again once the replica has caught up', asyn
 		{type: 'link', device: deviceOf(laptop), standing: 'none', invitation: invitationHashOf(invitation)},
 		0,
 	);
-	const {read} = await connect({...newCredentials(), invitation});
+	const {client, read} = await connect({...newCredentials(), invitation});
 	await pollUntil(() => confirmations.length > 0, 'the hello');
 	members.revoke('bob');
 	confirmations[0]!(1);
-	expect(await read()).toBe('invitationUnknown');
+	expect([await read(), client.unreadCount('welcome')]).toEqual(['invitationUnknown', 0]);
+});
+
+test('a revoked member does not get the message that follows the revocation', async () => {
+	const {connect, endpoint, laptop, log, members} = await startWithMembers(false);
+	const {client, refusal} = await connect(laptop);
+	client.socket.emit('subscribe', {after: 1});
+	await client.next('messages');
+	members.revoke('bob');
+	endpoint.publishMessages(log.write(1));
+	expect(await Promise.race([refusal, client.next('messages')])).toBe('notMember');
+});
+
+test('a private message and a reply get a salt, so that the log hash confirms no guess at their text', async () => {
+	const {connect, laptop, requests} = await startWithMembers(true);
+	const {client, read} = await connect(laptop);
+	client.attachSessions('a');
+	const targets = [{room: '@bob'}, {reference: {kind: 'reply', position: 1}}] as const;
+	client.submit(...targets.map((target, index) => ({...createRequest('a', index + 1), target})));
+	await read();
+	expect(requests).toMatchObject(Array(2).fill({target: {salt: expect.stringMatching(/^[\da-f]{32}$/)}}));
 });
 
 test('a used invitation keeps a new device out of an open chat, but not a guest who has a name', async () => {

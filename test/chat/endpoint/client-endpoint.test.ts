@@ -131,6 +131,21 @@ describe('ClientEndpoint: handshake', () => {
 		await client.closed;
 		expect(requests).toEqual([]);
 	});
+
+	test.each([
+		['read', {id: 0, after: 0, by: 1, limit: 1}],
+		['hash', {slot: 0}],
+		['confirm', {round: 1}],
+		['presence', []],
+		['readMarks', []],
+	])('serves no %s before the hello', async (event, payload) => {
+		const {port} = await startEndpoint({limits: {protocolErrors: 1}});
+		const client = new TestClient(port);
+		const challenge = await client.next('challenge');
+		client.socket.emit(event, payload);
+		client.socket.emit('hello', helloOf('client', newCredentials(), challenge));
+		expect(await Promise.race([client.next('refused'), client.next('welcome')])).toMatch(/unexpected event/);
+	});
 });
 
 describe('ClientEndpoint: administrators', () => {

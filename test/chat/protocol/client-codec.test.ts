@@ -388,12 +388,18 @@ test('ignores inherited keys', () => {
 	).toBeUndefined();
 });
 
-test('a client can supply neither the original of a reference nor its readers', () => {
+test('a client can supply neither the original of a reference nor its readers, name key or salt', () => {
 	const reference = {kind: 'delete', position: 1};
 	const original = {author: '0f'.repeat(16), nick: 'alice', room: '#main', readers: null};
 	const row = [2, 7, 1, 'alice', ''];
 	expect(wire.decodeRequests([[...row, {reference}, original]], attached)).toBeUndefined();
-	const target = {reference: {...reference, original}, original, readers: [original.author]};
+	const target = {
+		reference: {...reference, original},
+		original,
+		readers: [original.author],
+		nameKey: 'bob',
+		salt: '0'.repeat(32),
+	};
 	expect(wire.decodeRequests([[...row, target]], attached)).toEqual([
 		{
 			type: 'message',

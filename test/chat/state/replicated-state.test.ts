@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {createVersionRequest, latestLogVersion} from '../../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {
 	ChatValue,
@@ -613,4 +614,15 @@ test('replays evictions from the log, and continues from the state that a restor
 	trimmed.replay([{position: 1, slot: 5, state}], end);
 	replayed.replay([{position: 1, slot: 5, state: {...state, rooms: []}}], end);
 	for (const each of [trimmed, replayed]) expect(each.state()).toEqual(chat.state());
+});
+
+test('no two requests share a key, under which the queue of a replica would drop one of them', () => {
+	const requests = [
+		messageRequest('ann', 1, 1),
+		messageRequest('ann', 2, 1),
+		messageRequest('ann', 1, 2),
+		messageRequest('bob', 1, 1),
+	];
+	const all = [...requests, ...requests.map(each => ({...each, original: null}))];
+	expect(new Set(all.map(requestFunctions.keyOf)).size).toBe(all.length);
 });

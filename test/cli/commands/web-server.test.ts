@@ -63,7 +63,7 @@ test('rejects other methods, unknown paths and foreign hosts', async () => {
 
 test('shows a closed chat only to viewers with the full link', async () => {
 	const {get, follow} = await start({key: 'word'});
-	for (const path of ['/events', '/events?', '/events?wor', '/events?word2'])
+	for (const path of ['/events', '/events?', '/events?wor', '/events?word2', '/events?ward'])
 		expect([path, (await get(path)).status]).toEqual([path, 403]);
 	expect(await (await follow('/events?word'))(5)).toContain('now');
 });
