@@ -121,6 +121,16 @@ describe('Outbox', () => {
 		expect(file.entries.map(({cluster}) => cluster)).toEqual(['own', 'other']);
 	});
 
+	test('leaves its own request in flight alone when it reconnects', async () => {
+		const {file, outbox} = adopt({entry: queued});
+		outbox.onConnected('own');
+		outbox.add(9, {nick: 'amy', text: 'next'});
+		outbox.onSending(9, secret, 2);
+		outbox.onConnected('own');
+		await setImmediate();
+		expect(file.entries[1]?.delivery).toEqual(sent.delivery);
+	});
+
 	test('takes over each message of abandoned files once', () => {
 		const files = [fileOf(queued), fileOf(queued, {...queued, id: 'b'})] as const;
 		mergeOutboxes(files[0], [files[1]]);

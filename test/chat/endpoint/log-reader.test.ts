@@ -129,6 +129,26 @@ describe('LogReader', () => {
 		}
 	});
 
+	test('skips no edited match when it pages, not even at the end of the range', async () => {
+		await start({handlers: {lastEditOf: position => ({5: 50, 30: 150})[position]}});
+		const {log} = fixture;
+		log.write(200);
+		log.messages[19] = messageAt(20, {text: 'needle'});
+		for (const [position, edit] of [
+			[5, 50],
+			[30, 150],
+		] as const) {
+			log.messages[edit - 1] = messageAt(edit, {
+				text: 'needle',
+				target: {reference: {kind: 'edit', position}},
+			});
+			log.currentTexts.set(position, 'needle');
+		}
+
+		expect(await read({text: 'needle', by: 1, limit: 1})).toMatchObject({positions: [5]});
+		expect(await read({text: 'needle', before: 31})).toMatchObject({positions: [5, 20, 30]});
+	});
+
 	test.each([{text: 'pin4'}, {text: 'pin4', room: '@'}, {from: 'ann'}, {room: '@'}, {}])(
 		"does the same work for %j whatever other people's private messages say",
 		async filter => {
