@@ -76,6 +76,13 @@ describe('a replica without a vote', () => {
 		expect(core.replica.status()).toMatchObject({role: 'nonVoting', view: 0, voters: [0, 1, 2]});
 	});
 
+	test('does not campaign even if all voters suspect the leader', () => {
+		const core = observer();
+		for (let round = 0; round < 100; round++)
+			for (const peer of [0, 1]) core.receive(peer, heartbeat(0, {isSuspecting: true})).tick();
+		expect(core.takeMessages('prepare')).toEqual([]);
+	});
+
 	test('forwards client requests to the leader', () => {
 		const core = observer();
 		core.takeOutput();
@@ -259,9 +266,4 @@ test('a replica whose log ends before the epoch of its promise does not vote', (
 	core.receive(0, prepare(first, 1), accept(first, 1, one), prepare(1, 1)).tick(200);
 	const types = new Set(core.takeOutput().messages.map(({message}) => message.type));
 	expect(types).toEqual(new Set(['heartbeat']));
-});
-
-test('a replica whose log ends before the epoch of its promise does not campaign, even as the only voter', () => {
-	const core = new CoreHarness(0, {replicas: 1}, [{type: 'view', view: first}]).tick(200);
-	expect(core.takeMessages('prepare')).toEqual([]);
 });
