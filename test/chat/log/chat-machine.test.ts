@@ -1,14 +1,17 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {defaults} from '../../../source/chat/cluster.ts';
+import {ChatMachine} from '../../../source/chat/log/chat-machine.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {ChatValue, Request, RequestResult} from '../../../source/chat/state/types.ts';
+import type {ChatValue, RequestResult} from '../../../source/chat/state/types.ts';
 import {noOp, type Slot} from '../../../source/consensus/index.ts';
 import type {SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {firstVoters} from '../../consensus/core-harness.ts';
+import {ManualClock} from '../../replication/manual-clock.ts';
+import {clusterAt} from '../client/fixtures.ts';
 import {createDisk, LoneReplica, paths} from './lone-replica.ts';
 
 /** Opens the only session of this log. */
-const opening: Request = {type: 'openSession', client: 'a'.repeat(32), nonce: 'a', nick: 'ada'};
+const opening = {type: 'openSession', client: 'a'.repeat(32), nonce: 'a', nick: 'ada'} as const;
 /** A log without messages. Its first slot names the voters. */
 const log: readonly ChatValue[] = [
 	{...noOp, next: firstVoters(3)},
@@ -177,6 +180,15 @@ test.each([
 	['an unknown session', {session: 1000}, false],
 	['a gap in the sequence', {sequence: 9}, false],
 	['a declined reply', {sequence: 3, target: {reference: {kind: 'reply', position: 99}}}, false],
+	[
+		'an edit of an erased message',
+		{
+			sequence: 3,
+			original: {author: '', nick: 'ada', room: '#main', readers: null},
+			target: {reference: {kind: 'edit', position: 1}},
+		},
+		true,
+	],
 	['a duplicate of a message that still exists', {sequence: 2}, false],
 	['a duplicate of an erased message', {sequence: 1}, true],
 ] as const)('whether %s clears the journal', async (_name, fields, isCleared) => {
@@ -195,4 +207,65 @@ test.each([
 	const clearJournal = jest.spyOn(machine, 'clearJournal');
 	machine.apply([{slot: 4, value: {at: 1000, requests: [{...message, ...fields}]}}]);
 	expect(clearJournal).toHaveBeenCalledTimes(Number(isCleared));
+});
+
+describe('ChatMachine', () => {
+	/** Creates a machine whose appends complete when the test calls them, in `appends`. */
+	function createMachine() {
+		const appends: Array<() => void> = [];
+		const published: string[] = [];
+		const machine = new ChatMachine({
+			state: new ReplicatedState({sessions: 10}),
+			storage: {
+				append: (_text, _end, done) => appends.push(done),
+				checkpoint: ({end}) => ({persist: async () => end, release: async () => {}}),
+				read() {},
+				async close() {},
+			},
+			cluster: {...clusterAt(1), checkpointBytes: 10_000},
+			transfers: {send() {}} as never,
+			clock: new ManualClock(),
+			pendingRequests: () => [],
+		});
+		machine.listeners.push({
+			onResults: (messages, results) =>
+				published.push(...messages.map(({text}) => text), ...results.map(({status}) => status)),
+		});
+		const message = {
+			type: 'message',
+			client: opening.client,
+			session: 1,
+			sequence: 1,
+			nick: 'ada',
+			text: 'hi',
+		} as const;
+		machine.apply(
+			[opening, message].map((request, index) => ({slot: index + 1, value: {at: 0, requests: [request]}})),
+		);
+		return {appends, machine, message, published};
+	}
+
+	test('publishes messages and results, also those of a retry, only once they are in the chat log', () => {
+		const {appends, machine, message, published} = createMachine();
+		machine.publishResults([message]);
+		expect(published).toEqual([]);
+		for (const done of appends) done();
+		expect(published).toEqual(['hi', 'opened', 'ok', 'ok']);
+		expect(machine.founding).toBe(machine.hashAt(1));
+	});
+
+	test('asks for a checkpoint once a text is erased, or the journal is long', () => {
+		const {machine} = createMachine();
+		expect([0, 10_001].map(bytes => machine.isCheckpointDue(bytes))).toEqual([false, true]);
+		machine.state.references.erase(1);
+		expect(machine.isCheckpointDue(0)).toBe(true);
+	});
+
+	test('takes no checkpoint among the slots of a cluster from before the restore', () => {
+		const {machine} = createMachine();
+		machine.onTransfer(1, {type: 'logBytes', fromByte: 0, data: '', hash: null, logBytes: 0, restoredAt: 3});
+		expect(machine.checkpoint()).toBeUndefined();
+		machine.apply([{slot: 3, value: noOp}]);
+		expect(machine.checkpoint()).toBeDefined();
+	});
 });
