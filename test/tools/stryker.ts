@@ -57,7 +57,8 @@ const configuration = {
 	timeoutMS: 20_000,
 	incremental: incremental ?? false,
 	incrementalFile: join(results, 'report.json'),
-	reporters: ['progress-append-only', 'clear-text', 'html', 'json'],
+	// An incremental run writes the JSON report itself, and two writers would garble it.
+	reporters: ['progress-append-only', 'clear-text', 'html', ...(incremental ? [] : ['json'])],
 	clearTextReporter: {reportTests: false, logTests: false},
 	htmlReporter: {fileName: join(results, 'report.html')},
 	jsonReporter: {fileName: join(results, 'report.json')},

@@ -254,6 +254,31 @@ describe('ChatMachine', () => {
 		expect(machine.founding).toBe(machine.hashAt(1));
 	});
 
+	test('publishes a long stretch of slots once, after its last chunk', () => {
+		const {appends, machine, message, published} = createMachine();
+		const text = 'x'.repeat(70_000);
+		machine.apply(
+			[2, 3].map(sequence => ({
+				slot: sequence + 1,
+				value: {at: 0, requests: [{...message, sequence, text}]},
+			})),
+		);
+		const counts = appends.map(done => {
+			done();
+			return published.length;
+		});
+		expect(counts).toEqual([3, 3, 7]);
+	});
+
+	test('clears the journal of an erased text that shares its slot with other requests of its client', () => {
+		const {machine, message} = createMachine();
+		machine.state.references.erase(1);
+		const clearJournal = jest.spyOn(machine, 'clearJournal');
+		const requests = [{...message, sequence: 9}, {...message, session: 9}, message];
+		machine.apply([{slot: 3, value: {at: 0, requests}}]);
+		expect(clearJournal).toHaveBeenCalled();
+	});
+
 	test('asks for a checkpoint once a text is erased, or the journal is long', () => {
 		const {machine} = createMachine();
 		expect([0, 10_001].map(bytes => machine.isCheckpointDue(bytes))).toEqual([false, true]);
