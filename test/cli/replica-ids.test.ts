@@ -1,4 +1,4 @@
-import {readdirSync, writeFileSync} from 'node:fs';
+import {readdirSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {failure, success} from './results.ts';
@@ -29,7 +29,18 @@ describe('a cluster.json whose ids are not 0 to 2f', () => {
 		expect(await directory.run(['found', '--secret-file', 'key'])).toEqual(refusal);
 	});
 
-	test('serves for a restore, and for the restored chat', async () => {
+	test.each([
+		['secret', /secret is missing, but replicas here were started with it/],
+		['secret --secret-file key', /this cluster already had a secret/],
+	])('is not blamed for a lost secret: %s', async (command, reason) => {
+		const directory = await TestDirectory.create(1);
+		await directory.run(['secret']);
+		renumber(directory);
+		rmSync(join(directory.path, 'data', 'secret'));
+		expect(await directory.run(command.split(' '))).toEqual(failure(2, reason));
+	});
+
+	test('can be used to restore a chat and run it', async () => {
 		const directory = await TestDirectory.create(1);
 		await directory.run([], 'before\n');
 		renumber(directory);
