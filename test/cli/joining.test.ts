@@ -313,12 +313,12 @@ test('no sequence of joins changes what an earlier selection means, or stores a 
 		const home = new Home();
 		await home.setUp();
 		for (const step of sequence) {
-			if (await home.join(step)) accepted.add(step.kind);
+			if (await home.join(step)) accepted.add(step.kind).add(step.isForced ? 'forced' : 'plain');
 			await home.check();
 		}
 	});
 	await fc.assert(property, {numRuns: 35});
-	expect([...accepted]).toEqual(expect.arrayContaining(['write', 'read', 'repeated']));
+	expect([...accepted]).toEqual(expect.arrayContaining(['write', 'read', 'repeated', 'forced', 'plain']));
 }, 300_000);
 
 test.each(['write', 'recovery'] as const)(
@@ -515,10 +515,8 @@ describe('a line with another address', () => {
 	test('supersedes, with --force, a list of replicas that claims to be newer', async () => {
 		const {chat, directory, line, accept, portOf, port} = await setUp(await startChat(false));
 		// A list from slot 0 would replace any other.
-		await chat.operator.administer(
-			{type: 'changeReplicas', after: 0, places: [{id: 0, host: '127.0.0.1', port}]},
-			'ann',
-		);
+		const places = [{id: 0, host: '127.0.0.1', port}];
+		expect(await chat.operator.administer({type: 'changeReplicas', after: 0, places}, 'ann')).toBeUndefined();
 		const planted = {
 			slot: 1e9,
 			places: [{id: 7, host: 'thief', port: 1}],

@@ -208,7 +208,7 @@ describe('the end of an epoch', () => {
 	});
 });
 
-test('a checkpoint keeps the decisions after its snapshot, even against an own vote for another value', () => {
+test('a checkpoint keeps the decisions after its snapshot, even against its own vote for another value', () => {
 	const three = value(request(3));
 	const core = new CoreHarness(1).receive(0, accept(0, 3, one), log(1, one, two, three));
 	core.receive(0, accept(0, 4, noOp), accepted(0, 4)).compact(1);

@@ -25,7 +25,7 @@ describe('JournalValues', () => {
 		expect([values.latest(1), values.decided(1)]).toEqual([proposedIn(4), undefined]);
 	});
 
-	test('takes a decision without a value for the highest vote, and ignores one without a vote', () => {
+	test('resolves a decision without a value to the highest vote, and ignores one without a vote', () => {
 		expect(merge(vote(4), vote(3), decided).decided(1)).toEqual(proposedIn(4));
 		expect(merge(decided, vote(3), vote(4)).latest(1)).toEqual(proposedIn(4));
 	});

@@ -113,7 +113,7 @@ describe('Outbox', () => {
 		expect(file.entries).toEqual([queued]);
 	});
 
-	test('ties a reply that was written offline to the first cluster that it reaches, and saves it by itself', async () => {
+	test('ties a reply that was written offline to the first cluster that it reaches, and saves it automatically', async () => {
 		const {file, outbox} = adopt({entry: queued});
 		outbox.add(9, {nick: 'amy', text: 'next', target: reply});
 		outbox.onConnected('other');

@@ -234,7 +234,7 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 
 const deviceOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
 
-describe('a further person on a connection', () => {
+describe('an additional person on a connection', () => {
 	test.each([
 		{type: 'link', invitation: 'a'.repeat(32)},
 		{type: 'addDevice', name: ''},
@@ -249,7 +249,7 @@ describe('a further person on a connection', () => {
 		expect([requests, client.unreadCount('results')]).toEqual([[], 1]);
 	});
 
-	test('owns a session only until that is attached without them', async () => {
+	test('loses a session that is reattached without their signature', async () => {
 		const {connect, phone, requests} = await startWithMembers(true);
 		const own = newCredentials();
 		const {bring, client, read, sign} = await connect(own);
@@ -287,7 +287,7 @@ describe('a further person on a connection', () => {
 	test.each([
 		['a guest', {}, 8],
 		['a gateway', {secret}, 9],
-	])('can write through %s as one of so many', async (_, rights, count) => {
+	])('counts towards the limit on the writers of %s', async (_, rights, count) => {
 		const {connect, requests} = await startWithMembers(true);
 		const {bring, client, read, sign} = await connect({...newCredentials(), ...rights});
 		for (let index = 0; index < 9; index++) {

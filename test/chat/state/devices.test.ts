@@ -276,7 +276,7 @@ describe('links', () => {
 	});
 });
 
-test('a device waits for the log only if a link may still make it somebody else', () => {
+test('a new device waits for the log only while its link is unused or unknown', () => {
 	const chat = createChat('open');
 	chat.link('laptop', 'unused');
 	chat.invite('eve', 'ordinary');

@@ -307,7 +307,7 @@ describe('a private message', () => {
 		expect(chat.say('ann', 'more', {reference, salt, nameKey: 'eve'})).toBe('otherConversation');
 	});
 
-	test('to oneself stays so, even if the replica took the device for another person', () => {
+	test('to oneself has one reader, even if the replica took the device for another person', () => {
 		const chat = new Chat();
 		expect(chat.say('ann', 'note', {room: '@ann', nameKey: 'ann', readers: [idOf('ann')], salt})).toBe(1);
 		chat.say('ann', 'note', {room: '@ann', nameKey: 'ann', readers: [idOf('phone'), idOf('ann')], salt});

@@ -41,7 +41,7 @@ describe('ReplicaList', () => {
 		expect(new ReplicaList().change(change, 9, votersOf(0, 1, 2))).toBe('replicasChanged');
 	});
 
-	test('keeps a leaving replica until an epoch without it has named the next one without it', () => {
+	test('keeps a leaving replica until two consecutive epochs exclude it', () => {
 		const chat = new ReplicatedState({sessions: 1});
 		const places = placesOf('0 1 2- 3');
 		const change = {

@@ -39,7 +39,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		}
 	});
 
-	testOnMountedDisk('blames the target if that is full, whichever file finds it so', async () => {
+	testOnMountedDisk('blames a full target, whichever write fails', async () => {
 		const disk = await MountedDisk.mount(join(directory.path, 'disk'), 4);
 		onCleanup(() => disk.unmount());
 		for (const kilobytes of [4, 8, 12, 16, 20]) {

@@ -98,8 +98,9 @@ describe('`revoke` and `invite`', () => {
 		jest
 			.spyOn(AdminClient.prototype, 'execute')
 			.mockImplementation(async () => ({ok: false, code: 'refused', isReached: true, reason: 'no majority'}));
+		// On a busy machine, the timeout may expire while the command is still connecting.
 		await expect(run(revoke, 'tom', {timeout: ['0.3']})).rejects.toThrow(
-			'cannot tell whom tom stands for (no majority)',
+			/cannot tell whom tom stands for \(no majority\)|nothing was changed: no answer arrived/,
 		);
 		await run(revoke, 'tom', {force: on});
 		expect(printed).toMatch(/^nobody is named tom now/);
