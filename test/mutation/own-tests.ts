@@ -46,6 +46,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	),
 	'source/chat/server/monitoring/metrics.ts': ['chat/server/monitoring/metrics'],
 	'cli/commands/helpers/name-holders.ts': ['cli/commands/name-holders'],
+	...share('source/node', ['join', 'open-node'], 'node/{join,faults,node}'),
 
 	// How private messages, and facts about them, leave a replica or an IRC gateway.
 	...share(
@@ -94,6 +95,11 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		...within('chat/backup', 'journal-values', 'restore', 'stored-backups'),
 	),
 	'source/chat/client/outbox.ts': ['chat/client/outbox', 'simulation/outbox'],
+	'source/chat/log/log-fetcher.ts': ['chat/log/log-fetcher'],
+	'source/chat/server/operator-commands.ts': ['chat/server/operator-commands'],
+	'source/node/node-state.ts': ['node/{node-state,snapshot-equivalence}'],
+	...share('source/node', ['snapshot-fetcher', 'snapshot-files'], 'node/snapshot-transfer'),
+	'source/node/recovery.ts': ['node/{faults,members}'],
 
 	// The rest of the core and of its driver.
 	'source/consensus/views.ts': ['consensus/views'],

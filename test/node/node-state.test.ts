@@ -140,6 +140,27 @@ describe('NodeState', () => {
 		expect(applyTo(state, request(2))).toEqual([]);
 	});
 
+	test('never applies a request of a previous run again, or gives its outcome to the next', () => {
+		const state = found();
+		applyTo(state, request(1));
+		expect([state.outcomesFor(0, 2).size, state.outcomesFor(1, 1).size]).toEqual([0, 0]);
+		applyTo(state, request(2, add, {run: 2}));
+		expect(applyTo(state, request(1))).toEqual([]);
+	});
+
+	test('refuses a slot out of order', () => {
+		expect(() => found().apply(3, {at: 0, requests: [request(1)]})).toThrow('after slot 1');
+	});
+
+	test('forgets the members and their sessions in a recovery', () => {
+		const state = found();
+		applyTo(state, request(1, join('b:1', 1, 1)));
+		const storageId = storageIds[2]!;
+		state.refound({id: 0, address: 'c:1', storageId}, 7);
+		expect(state).toMatchObject({configuration: {voters: [{id: 0, storageId}]}, nextId: 1});
+		expect(applyTo(state, request(1))).toEqual([1]);
+	});
+
 	test('hashes whether a command has failed, but not the message', () => {
 		const hashAfter = (state: NodeState, command: string) => {
 			applyTo(state, request(1, command));
@@ -196,7 +217,7 @@ describe('members', () => {
 		expect(idsOf(state)).toEqual(['0 leaving', 1]);
 		changeVoters(state, 1);
 		expect(idsOf(state)).toEqual([1]);
-		expect(applyTo(state, request(3))).toEqual([]);
+		expect(applyTo(state, request(1), request(3))).toEqual([]);
 	});
 
 	test('a member that is removed while the leader gives it a vote stays', () => {

@@ -1,4 +1,4 @@
-import {readdirSync, writeFileSync} from 'node:fs';
+import {readdirSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import type {SnapshotRequest} from '../../source/node/snapshot-fetcher.ts';
@@ -11,7 +11,7 @@ import {temporaryDirectory} from '../support/temporary-directory.ts';
 const partBytes = 10;
 
 /** Creates a fetcher, and two peers that each have their own snapshots. */
-function createTransfer() {
+function createTransfer(appliedSlot = 0) {
 	const clock = new ManualClock();
 	const host = {clock, disk: systemDisk};
 	const directories = [temporaryDirectory(), temporaryDirectory()] as const;
@@ -21,7 +21,7 @@ function createTransfer() {
 	const lines: string[] = [];
 	const fetcher = new SnapshotFetcher({
 		transfers: {send: (to, message) => requests.push([to, message as SnapshotRequest]), onProgress() {}},
-		appliedSlot: () => 0,
+		appliedSlot: () => appliedSlot,
 		onSnapshot: content => installed.push(content.toString()),
 		nameOf: peer => `n${peer}`,
 		now: () => clock.now(),
@@ -96,6 +96,25 @@ describe('a snapshot transfer', () => {
 		expect([owner.isLatestDamaged, installed]).toEqual([false, [rewritten]]);
 	});
 
+	test('never installs a snapshot that is not ahead of the state', async () => {
+		const {answer, fetcher, installed, requests, takeSnapshot} = createTransfer(1);
+		await takeSnapshot(0, 1);
+		fetcher.requestFrom(0);
+		while (requests.length > 0) await answer();
+		expect(installed).toEqual([]);
+	});
+
+	test('ignores a repeated part', async () => {
+		const {answer, fetcher, installed, requests, takeSnapshot} = createTransfer();
+		await takeSnapshot(0, 1);
+		fetcher.requestFrom(0);
+		requests.push(requests[0]!);
+		for (let count = 0; count < 3; count++) await answer();
+		expect(requests).toEqual([[0, {type: 'snapshotRequest', slot: 1, fromByte: 2 * partBytes}]]);
+		while (requests.length > 0) await answer();
+		expect(installed).toEqual(['1'.repeat(50)]);
+	});
+
 	test('switches to another peer if a snapshot is damaged', async () => {
 		const {answer, fetcher, installed, lines, requests, takeSnapshot} = createTransfer();
 		await Promise.all([takeSnapshot(0, 1), takeSnapshot(1, 2)]);
@@ -106,4 +125,17 @@ describe('a snapshot transfer', () => {
 		while (requests.length > 0) await answer();
 		expect(installed).toEqual(['2'.repeat(50)]);
 	});
+});
+
+test('a node never starts from a snapshot that is damaged or missing', async () => {
+	const {directories, peers, takeSnapshot} = createTransfer();
+	const read = () => peers[0]!.readLatest();
+	const path = join(directories[0], 'snapshot-1');
+	expect(await read()).toBeUndefined();
+	await takeSnapshot(0, 1);
+	expect(`${await read()}`).toBe('1'.repeat(50));
+	writeFileSync(path, '7'.repeat(50));
+	await expect(read()).rejects.toThrow('is damaged');
+	rmSync(path);
+	await expect(read()).rejects.toThrow('is missing');
 });

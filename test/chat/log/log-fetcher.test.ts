@@ -1,10 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import {LogFetcher} from '../../../source/chat/log/log-fetcher.ts';
 import type {ChatPeerMessage, LogBytes, LogTransfer} from '../../../source/chat/protocol/messages.ts';
+import {findText, type RedactedSlot, withoutTexts} from '../../../source/chat/state/redaction.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {requestFunctions} from '../../../source/chat/state/requests.ts';
 import type {Request} from '../../../source/chat/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {nextHash} from '../../../source/replication/index.ts';
 import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
 import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {FlowControl} from '../../../source/replication/peers/flow-control.ts';
@@ -64,6 +66,7 @@ class TestNetwork {
 	workedMs = 0;
 	readonly requests: Array<readonly [peer: ReplicaId, fromByte: number]> = [];
 	readonly mismatches: ReplicaId[] = [];
+	readonly redacted: RedactedSlot[] = [];
 	caughtUp = 0;
 
 	constructor({slots = 100, textBytes = 10, leader = null}: Options = {}) {
@@ -113,7 +116,8 @@ class TestNetwork {
 		);
 		return new LogFetcher({
 			end: () => replica.chat.end,
-			apply: slots => {
+			apply: (slots, redacted) => {
+				this.redacted.push(...redacted);
 				for (const {lines, end} of slots) replica.chat.replay(lines, end);
 				replica.append(slots.map(({text}) => text).join(''));
 				this.workedMs += this.msPerPart;
@@ -288,6 +292,33 @@ describe('a peer that sends invalid bytes', () => {
 			isPart(message) && network.mismatches.length < 3 ? {...message, data: 'rubbish\n'} : message;
 		expect(network.run(25_000)).toBe(false);
 		expect(network.run(10_000)).toBe(true);
+	});
+});
+
+describe('a slot with an erased text', () => {
+	/** Lets r0 fetch slot 4 from peers that have erased its text, and whose record also lists `otherTexts`. */
+	function fetchErased(otherTexts: RedactedSlot['texts']) {
+		const network = new TestNetwork({slots: 4});
+		const {log, marks} = network.replicas[1]!;
+		const [start, end] = marks.slice(3) as [LogPoint, LogPoint];
+		const lines = Buffer.from(log.slice(start.bytes));
+		const texts = [findText(lines, start.bytes, end.position)!, ...otherTexts];
+		const erased = withoutTexts(lines, start.bytes, {texts});
+		const record = {slot: 4, texts, hash: end.hash, redactedHash: nextHash(start.hash, erased)};
+		network.intercept = (_from, message) =>
+			isPart(message) ? {...message, data: `${erased}`, redacted: [record]} : message;
+		network.run(100);
+		return {network, record};
+	}
+
+	test('is applied together with its record', () => {
+		const {network, record} = fetchErased([]);
+		expect([network.behind.chat.appliedSlot, network.redacted]).toEqual([4, [record]]);
+	});
+
+	test.each([0, 1e6])('is refused if its record would erase byte %d, in another slot', from => {
+		const {network} = fetchErased([[from, from + 1]]);
+		expect([network.behind.chat.appliedSlot, network.redacted]).toEqual([3, []]);
 	});
 });
 

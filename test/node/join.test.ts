@@ -1,0 +1,83 @@
+import {describe, expect, test} from '@jest/globals';
+import {handleJoinRequest, JoinClient, type JoinResponse} from '../../source/node/join.ts';
+import type {Join} from '../../source/node/requests.ts';
+import {systemHost} from '../../source/replication/index.ts';
+import {refusedWith} from './refusal.ts';
+
+const key = Buffer.from('the secret');
+const newcomer = {address: 'new:1', storageId: '0'.repeat(32), apply() {}};
+
+/** Returns a member of a cluster, which records the nodes that it admits. */
+function createMember(cluster = 'ours') {
+	const admitted: Join[] = [];
+	const node = {
+		description: {cluster, nextId: 1, members: [], version: 1},
+		addMember: async (join: Join) => admitted.push(join),
+	};
+	return {admitted, node, answer: (body: string) => handleJoinRequest(body, key, node)};
+}
+
+function joinThrough(post: (body: string) => Promise<JoinResponse>) {
+	const joinChannel = {listen: async () => {}, post: (_: string, body: string) => post(body)};
+	return new JoinClient({...systemHost, joinChannel}, key, () => {}).join(['member:1'], newcomer);
+}
+
+/** Resolves with a genuine request to join, as an eavesdropper would see it. */
+async function overhearRequest(): Promise<string> {
+	const {answer} = createMember();
+	let last = '';
+	await joinThrough(body => {
+		last = body;
+		return answer(body);
+	});
+	return last;
+}
+
+describe('an overheard request to join', () => {
+	test.each([
+		['address', 'new:1', 'thief:1'],
+		['storage', newcomer.storageId, '1'.repeat(32)],
+		['id', '"nextId":1', '"nextId":2'],
+		['cluster', 'ours', 'theirs'],
+		['nonce', '"nonce":"', '"nonce":"0'],
+	])('is refused with another %s', async (_, genuine, forged) => {
+		const {admitted, answer} = createMember();
+		const {status} = await answer((await overhearRequest()).replace(genuine, forged));
+		expect([status, admitted]).toEqual([403, []]);
+	});
+
+	test('is refused by another cluster with the same secret', async () => {
+		const {admitted, answer} = createMember('theirs');
+		const {status} = await answer(await overhearRequest());
+		expect([status, admitted]).toEqual([409, []]);
+	});
+});
+
+test('a node that is still starting admits nobody', async () => {
+	expect(await handleJoinRequest(await overhearRequest(), key, undefined)).toMatchObject({status: 503});
+});
+
+describe('a joining node', () => {
+	const refusal = refusedWith('MISCONFIGURED', 'cannot prove that it knows the secret');
+
+	test('refuses an answer that was altered', async () => {
+		const {answer} = createMember();
+		const joined = joinThrough(async request => {
+			const {status, body} = await answer(request);
+			return {status, body: body.replace('"id":1', '"id":0')};
+		});
+		await expect(joined).rejects.toMatchObject(refusal);
+	});
+
+	test("does not ask to join if it lacks the cluster's version", async () => {
+		const {admitted, answer, node} = createMember();
+		node.description.version = 2;
+		await expect(joinThrough(answer)).rejects.toThrow('has version 2');
+		expect(admitted).toEqual([]);
+	});
+
+	test('refuses an answer to an earlier request', async () => {
+		const earlier = await createMember().answer(await overhearRequest());
+		await expect(joinThrough(async () => earlier)).rejects.toMatchObject(refusal);
+	});
+});
