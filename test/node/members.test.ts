@@ -2,10 +2,12 @@ import {execFileSync} from 'node:child_process';
 import {chmodSync, existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import type {JournalEntry} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
 import {storagePath} from '../../source/node/node-directory.ts';
-import {nodeCodecs} from '../../source/node/requests.ts';
+import {recoverDirectory} from '../../source/node/recovery.ts';
+import {type NodeRequest, nodeCodecs} from '../../source/node/requests.ts';
 import {createStorage, logStart, systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
@@ -218,24 +220,56 @@ describe('recoverCluster', () => {
 		expect(await lock(newcomer, 'lost', 'alice')).toBeNull();
 	});
 
-	test('reports the last decided slot, because an undecided vote may have lost to another command', async () => {
-		const identity = {cluster: '0c'.repeat(16), id: 0, storageId: '0a'.repeat(16)};
-		const voters = ['0a', '0b', '0d'].map((text, id) => ({id, storageId: text.repeat(16)}));
+	const voters = ['0a', '0b', '0d'].map((text, id) => ({id, storageId: text.repeat(16)}));
+	const epochStart = (epoch: number): JournalEntry<NodeRequest> => ({
+		type: 'decided',
+		slot: epoch + 1,
+		value: {at: 1000, requests: [], next: {epoch, voters}},
+	});
+	const firstEpochVote = (slot: number): JournalEntry<NodeRequest> => ({
+		type: 'accepted',
+		view: 0,
+		slot,
+		value: {at: 2000, requests: []},
+	});
+
+	/** Creates a survivor with this journal, and returns the options for its recovery. */
+	async function createSurvivor(...entries: readonly JournalEntry<NodeRequest>[]) {
+		const identity = {cluster: '0c'.repeat(16), ...voters[0]!};
 		const from = join(directory, 'survivor');
 		await systemHost.disk.ensurePrivateDirectory(from);
 		await createStorage(systemHost.disk, nodeCodecs.values, storagePath(from), identity, {
 			start: logStart,
-			entries: [
-				{type: 'decided', slot: 1, value: {at: 1000, requests: [], next: {epoch: 0, voters}}},
-				{type: 'accepted', view: 0, slot: 2, value: {at: 2000, requests: []}},
-			],
+			entries,
 		});
+		return {...createSum(), directory: join(directory, 'new'), address: addressOf(1), from, log() {}};
+	}
 
+	test('reports the last decided slot, because an undecided vote may have lost to another command', async () => {
 		const lines: string[] = [];
-		const options = {...createSum(), directory: join(directory, 'new'), address: addressOf(1)};
-		const recovery = await recoverCluster({...options, from, log: line => lines.push(line)});
+		const options = await createSurvivor(epochStart(0), firstEpochVote(2));
+		const recovery = await recoverCluster({...options, log: line => lines.push(line)});
 		expect(recovery).toMatchObject({slot: 1, time: 1000, unconfirmedSlots: 1});
 		expect(lines.at(-1)).toContain('may have replaced acknowledged commands');
+	});
+
+	test('does not apply a vote beyond the end of its epoch', async () => {
+		const options = await createSurvivor(epochStart(0), firstEpochVote(3), epochStart(1));
+		expect(await recoverCluster(options)).toMatchObject({slot: 2, unconfirmedSlots: 0});
+	});
+
+	test('refuses a survivor that has none of the log', async () => {
+		await expect(recoverCluster(await createSurvivor())).rejects.toMatchObject(
+			refusedWith('STORAGE_LOST', 'has not received any of the log'),
+		);
+	});
+
+	test('takes the generation from the clock, but raises it even if the clock is behind', async () => {
+		const options = await createSurvivor(epochStart(0));
+		const at = (time: number) => ({...systemHost, clock: {...systemHost.clock, time: () => time}});
+		const again = {...options, from: options.directory, directory: join(directory, 'newer')};
+		expect(await recoverDirectory(options, at(500), options.log)).toMatchObject({generation: 500});
+		expect(await recoverDirectory(again, at(100), options.log)).toMatchObject({generation: 501});
 	});
 
 	test('names `from` if other users can access that directory', async () => {
