@@ -9,6 +9,7 @@ import {
 	inviteeConfig,
 } from '../../source/chat/client/invitation.ts';
 import {connect} from '../../source/chat/index.ts';
+import type {MemberList} from '../../source/chat/protocol/events.ts';
 import {newWord} from '../../source/chat/protocol/identity.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
@@ -141,6 +142,8 @@ describe('the chats of a device', () => {
 			failure(1, /belongs to somebody else/),
 		);
 		expect(await run('rita', [], 'hello\n')).toEqual(failure(1, /read-only/));
+		const {members} = JSON.parse((await club.run(['members', '--json'])).stdout) as MemberList;
+		expect(members.find(({nick}) => nick === 'mal')?.devices).toHaveLength(1);
 	});
 
 	test("another chat's data directory is ignored, except by commands that need it", async () => {

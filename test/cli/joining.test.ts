@@ -409,6 +409,19 @@ describe.each([{}, force])("a member's link never replaces the operator's key, w
 	});
 });
 
+test.each([{}, force])(
+	'a line whose nick the chat refuses leaves no folder, with the flags %j',
+	async flags => {
+		const directory = temporaryDirectory();
+		process.env.HOME = directory;
+		const genuine = await chats[2]!.invite(newNick(), 'write');
+		const invitation = {...genuine.invitation, nick: newNick()};
+		const forged = {cluster: {...genuine.cluster, invitation}, invitation};
+		await expect(acceptInvitation(forged, flagsOf({directory, flags}, false))).rejects.toThrow(UserError);
+		expect(joinedChats()).toEqual([]);
+	},
+);
+
 describe('a line with another address', () => {
 	/** Makes a member, and returns a line for them that leads through the relay. */
 	async function setUp(chat = chats[2]!) {
