@@ -422,6 +422,15 @@ test.each([{}, force])(
 	},
 );
 
+test('a recovery replaces a removed key, even if an open chat still lets that key connect', async () => {
+	const selection = {directory: temporaryDirectory(), flags: {}};
+	process.env.HOME = selection.directory;
+	const nick = newNick();
+	for (const access of ['write', 'recovery'] as const)
+		await acceptInvitation(await chats[1]!.invite(nick, access), flagsOf(selection, false));
+	expect(await observe(selection)).toMatchObject({nick});
+});
+
 describe('a line with another address', () => {
 	/** Makes a member, and returns a line for them that leads through the relay. */
 	async function setUp(chat = chats[2]!) {
