@@ -4,7 +4,7 @@ import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {ManualClock} from '../../replication/manual-clock.ts';
 
 const ids = [0, 1, 2];
-/** What one of three replicas knows. `peerSlots` has the delivered slot of each peer that it hears from. */
+/** The state of a healthy leader with two peers. `peerSlots` has the delivered slot of each peer that it hears from. */
 const healthy = {
 	id: 0,
 	phase: 'leading',
