@@ -1,4 +1,5 @@
 import {createHmac} from 'node:crypto';
+import {isCount, isRandomId} from '../common/checks.ts';
 import {messageOf} from '../common/errors.ts';
 import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
@@ -10,7 +11,7 @@ import {unlessAborted} from './abort.ts';
 import {assertTableFits, type ProgramOptions, type VersionTypes} from './command-types.ts';
 import {refusal} from './node-errors.ts';
 import type {Join, Member} from './requests.ts';
-import {decodeJoin} from './requests.ts';
+import {decodeJoin, decodeMember, decodeVersionRequest} from './requests.ts';
 import {assertImplemented, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
@@ -53,8 +54,9 @@ const statuses = {ok: 200, malformed: 400, otherSecret: 403, outdated: 409, notR
 /** Signs a request or response with HMAC-SHA256, proving knowledge of the secret. */
 const signatureOf = (key: Buffer, ...content: readonly unknown[]): string =>
 	createHmac('sha256', key).update(JSON.stringify(content)).digest('hex');
+/** Whether `proof` signs the content. Content that is nested too deeply to be serialized has no signature. */
 const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): boolean =>
-	isSameDigest(proof, () => signatureOf(key, ...content));
+	attempt(() => isSameDigest(proof, () => signatureOf(key, ...content))) ?? false;
 
 /** The part of a running node that handles join requests. */
 type JoinHandler = {
@@ -96,6 +98,16 @@ export async function handleJoinRequest(
 /** Parses untrusted JSON. Returns an empty object if it is malformed. */
 const parseObject = (text: string): Readonly<Record<string, unknown>> =>
 	attempt(() => JSON.parse(text)) ?? {};
+
+/** Decodes the answer to a query, or to a request to join; undefined if it is malformed. */
+function decodeAnswer(data: unknown, isWelcome: boolean): ClusterDescription | JoinWelcome | undefined {
+	const {cluster, id, members: list} = (data ?? {}) as Record<string, unknown>;
+	const versions = decodeVersionRequest(data);
+	const members = Array.isArray(list) ? list.map(decodeMember) : undefined;
+	if (!versions || !isRandomId(cluster) || !members?.every(each => each !== undefined)) return undefined;
+	if (!isWelcome) return {...versions, cluster, members};
+	return isCount(id) ? {...versions, cluster, members, id} : undefined;
+}
 
 /** A transient failure that is worth retrying. Any other error needs the operator's attention. */
 class RetryLater extends Error {
@@ -162,7 +174,7 @@ export class JoinClient {
 		}
 	}
 
-	/** Fetches the cluster description from an address; undefined on a timeout or an invalid signature. */
+	/** Fetches the cluster description from an address; undefined on a timeout or an invalid answer. */
 	describe(address: string): Promise<ClusterDescription | undefined> {
 		return this.#request(address, queryTimeoutMs).catch(() => undefined);
 	}
@@ -219,6 +231,8 @@ export class JoinClient {
 		const {answer, proof} = parseObject(body);
 		if (!isSigned(proof, key, 'response', nonce, answer))
 			throw refusal('MISCONFIGURED', `${address} cannot prove that it knows the secret`);
-		return answer as ClusterDescription;
+		const decoded = decodeAnswer(answer, join !== undefined);
+		if (!decoded) throw refusal('MISCONFIGURED', `${address} sent a malformed answer: check \`join\``);
+		return decoded;
 	}
 }

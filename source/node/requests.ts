@@ -90,7 +90,8 @@ const values = createValueCodec<NodeRequest>({
 	mayAccompanyVoterChange: () => true,
 });
 
-function decodeVersionRequest(data: unknown): VersionRequest | undefined {
+/** Decodes a version with its command types and the next member id; undefined if one of them is malformed. */
+export function decodeVersionRequest(data: unknown): VersionRequest | undefined {
 	const {version, nextId, commandTypes} = (data ?? {}) as Record<string, unknown>;
 	if (!isCount(version) || !isCount(nextId)) return undefined;
 	if (commandTypes === undefined) return {version, nextId};
@@ -113,6 +114,13 @@ export function decodeJoin(data: unknown): Join | undefined {
 	return isAddress(address) && isRandomId(storageId) && isCount(nextId) && isCount(version)
 		? {address, storageId, nextId, version}
 		: undefined;
+}
+
+/** Decodes an untrusted member; undefined if it is malformed. */
+export function decodeMember(data: unknown): Member | undefined {
+	const {id, address, storageId, isLeaving} = (data ?? {}) as Record<string, unknown>;
+	if (!isCount(id) || !isAddress(address) || !isRandomId(storageId)) return undefined;
+	return {id, address, storageId, ...(isLeaving === true && {isLeaving})};
 }
 
 const transfers: TransferCodec<SnapshotTransfer> = {

@@ -5,10 +5,12 @@ import {systemHost} from '../../source/replication/index.ts';
 import {refusedWith} from './refusal.ts';
 
 const key = Buffer.from('the secret');
+const [ours, theirs] = ['a'.repeat(32), 'b'.repeat(32)];
+const deep = `${'['.repeat(30_000)}${']'.repeat(30_000)}`;
 const newcomer = {address: 'new:1', storageId: '0'.repeat(32), apply() {}};
 
 /** Returns a member of a cluster, which records the nodes that it admits. */
-function createMember(cluster = 'ours') {
+function createMember(cluster = ours) {
 	const admitted: Join[] = [];
 	const node = {
 		description: {cluster, nextId: 1, members: [], version: 1},
@@ -38,7 +40,7 @@ describe('an overheard request to join', () => {
 		['address', 'new:1', 'thief:1'],
 		['storage', newcomer.storageId, '1'.repeat(32)],
 		['id', '"nextId":1', '"nextId":2'],
-		['cluster', 'ours', 'theirs'],
+		['cluster', ours, theirs],
 		['nonce', '"nonce":"', '"nonce":"0'],
 	])('is refused with another %s', async (_, genuine, forged) => {
 		const {admitted, answer} = createMember();
@@ -47,7 +49,7 @@ describe('an overheard request to join', () => {
 	});
 
 	test('is refused by another cluster with the same secret', async () => {
-		const {admitted, answer} = createMember('theirs');
+		const {admitted, answer} = createMember(theirs);
 		const {status} = await answer(await overhearRequest());
 		expect([status, admitted]).toEqual([409, []]);
 	});
@@ -56,6 +58,14 @@ describe('an overheard request to join', () => {
 test('a node that is still starting admits nobody', async () => {
 	expect(await handleJoinRequest(await overhearRequest(), key, undefined)).toMatchObject({status: 503});
 });
+
+test.each(['nonce', 'cluster', 'join', 'proof'])(
+	'a request with a deeply nested %s is refused',
+	async field => {
+		const request = `${(await overhearRequest()).slice(0, -1)},"${field}":${deep}}`;
+		expect([400, 403]).toContain((await createMember().answer(request)).status);
+	},
+);
 
 describe('a joining node', () => {
 	const refusal = refusedWith('MISCONFIGURED', 'cannot prove that it knows the secret');
@@ -74,6 +84,42 @@ describe('a joining node', () => {
 		node.description.version = 2;
 		await expect(joinThrough(answer)).rejects.toThrow('has version 2');
 		expect(admitted).toEqual([]);
+	});
+
+	test('refuses a deeply nested answer', async () => {
+		const body = `{"answer":${deep},"proof":"${'0'.repeat(64)}"}`;
+		await expect(joinThrough(async () => ({status: 200, body}))).rejects.toMatchObject(refusal);
+	});
+
+	test.each([
+		{cluster: {}},
+		{members: null},
+		{members: [null]},
+		{members: [{id: 0, address: 'nowhere', storageId: ours}]},
+		{nextId: -1},
+		{version: '1'},
+		{commandTypes: [1]},
+	])('refuses a signed answer with %j', async fields => {
+		const {answer, node} = createMember();
+		Object.assign(node.description, fields);
+		await expect(joinThrough(answer)).rejects.toMatchObject(refusedWith('MISCONFIGURED', 'malformed'));
+	});
+
+	test('refuses a signed welcome without a valid id', async () => {
+		const {answer, node} = createMember();
+		node.addMember = async () => -1;
+		await expect(joinThrough(answer)).rejects.toMatchObject(refusedWith('MISCONFIGURED', 'malformed'));
+	});
+
+	test('ignores an unknown field, but only if the signature covers it', async () => {
+		const {answer, node} = createMember();
+		Object.assign(node.description, {later: 'signed'});
+		expect(await joinThrough(answer)).toEqual({cluster: ours, id: 1, members: [], nextId: 1, version: 1});
+		const altered = joinThrough(async request => {
+			const {status, body} = await answer(request);
+			return {status, body: body.replace('signed', 'forged')};
+		});
+		await expect(altered).rejects.toMatchObject(refusal);
 	});
 
 	test('refuses an answer to an earlier request', async () => {
