@@ -9,7 +9,7 @@ import {safeNick} from '../common/safe-text.ts';
 import {addClient, type Device, type Progress, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
-import {ircText, splitText} from './line.ts';
+import {formatLine, ircText, splitText} from './line.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 
@@ -499,7 +499,10 @@ export class Delivery {
 	#newBatch(type: string): Batch {
 		if (!this.#connection.enabled.has('batch')) return {id: undefined, enclose: lines => lines};
 		const id = `history${++this.#batchCount}`;
-		const [begin, end] = [`:${serverName} BATCH +${id} ${type}\r\n`, `:${serverName} BATCH -${id}\r\n`];
+		const [begin, end] = [
+			formatLine(`:${serverName} BATCH +${id} ${type}`),
+			`:${serverName} BATCH -${id}\r\n`,
+		];
 		return {id, enclose: lines => `${begin}${lines}${end}`};
 	}
 

@@ -24,6 +24,13 @@ export function parseLine(line: string): IrcLine | undefined {
 /** Sanitizes untrusted text for one IRC line. */
 export const ircText = (text: string): string => safeLine(text, {keepsJoiners: true});
 
+/** Maximum line length in bytes, including CRLF but excluding tags. */
+export const maxLineBytes = 512;
+
+/** Completes a line without tags, whatever it quotes: replaces control characters, cuts it to fit, and adds CRLF. */
+export const formatLine = (line: string): string =>
+	`${splitText(line.replace(/\p{Cc}/gu, '?'), maxLineBytes - 2)[0]}\r\n`;
+
 /** Splits text losslessly into parts of at most `maxBytes` of UTF-8, at word boundaries where possible. */
 export function splitText(text: string, maxBytes: number): readonly string[] {
 	const parts: string[] = [];

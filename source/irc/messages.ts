@@ -1,8 +1,9 @@
+import {roomPattern} from '../chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
 import {isPrivate, roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeNick} from '../common/safe-text.ts';
-import {ircText, splitText} from './line.ts';
+import {ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 
 /** The IRCv3 capabilities that clients may request. */
@@ -20,9 +21,6 @@ export const capabilities = [
 
 export const serverName = 'paxos-chat';
 
-/** Maximum line length in bytes, including CRLF but excluding tags. */
-export const maxLineBytes = 512;
-
 export const maskOf = (nick: string, userName = nick): string => `${nick}!${userName}@${serverName}`;
 
 /** The tags that a client has negotiated: `time` (IRCv3 server-time) and `msgid` (message-tags). */
@@ -34,7 +32,13 @@ export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
 export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
 	const {nick, target, text} = message;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
-	if (target?.isTopic) return format([`TOPIC ${nameOf(message)} :${ircText(text.trim())}`]);
+	if (target?.isTopic) {
+		// A second line would replace the topic, so one that does not fit is cut.
+		const command = `TOPIC ${nameOf(message)} :`;
+		const maxBytes = maxLineBytes - Buffer.byteLength(`:${mask} ${command}\r\n`);
+		return format([command + splitText(ircText(text.trim()), maxBytes)[0]]);
+	}
+
 	// IRC cannot edit a line once it is shown, so describe the change in a notice, which bots do not answer.
 	if (isAmendment(message))
 		return format(
@@ -43,8 +47,9 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 				mask,
 			),
 		);
-	const [, invitedTo] = (isPrivate(message) && invitation.exec(text)) || [];
-	if (invitedTo && text.startsWith(actionOf(nick))) return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
+	const [, invitedTo = ''] = (isPrivate(message) && invitation.exec(text)) || [];
+	if (roomPattern.test(invitedTo) && text.startsWith(actionOf(nick)))
+		return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
 	return format(toTextCommands(message, mask));
 }
 

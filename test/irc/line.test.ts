@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {parseLine, splitText} from '../../source/irc/line.ts';
-import {invitationTo, maxLineBytes, toLines, toText} from '../../source/irc/messages.ts';
+import {maxLineBytes, parseLine, splitText} from '../../source/irc/line.ts';
+import {invitationTo, toLines, toText} from '../../source/irc/messages.ts';
 import {SharedLines} from '../../source/irc/shared-lines.ts';
 
 test.each([
