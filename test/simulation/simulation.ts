@@ -66,7 +66,8 @@ export class Simulation extends World {
 	readonly replicas: number;
 	readonly founders: number;
 	readonly options: Settings;
-	readonly cluster: ClusterConfig;
+	/** The configuration that a replica reads when it starts. */
+	cluster: ClusterConfig;
 	readonly endpointLimits: Partial<EndpointLimits>;
 	readonly machines: readonly ReplicaMachine[];
 	readonly clients: SimulatedClient[] = [];

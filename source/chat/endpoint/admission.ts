@@ -71,12 +71,12 @@ export type AdmissionOptions = {
 	readonly readDenial: (device: string, invitation: string | null) => Denial | undefined;
 	/** Returns false if this replica may be missing decisions that the cluster has made. */
 	readonly isUpToDate: () => boolean;
-	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members'>;
+	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'writerOf'>;
 	/** Returns 128 random bits in hex. */
 	readonly newSalt: () => string;
 };
 
-/** Authenticates connections, checks read access, and adds the verified sender and readers to requests. */
+/** Authenticates connections, checks their rights, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
 	/**
@@ -192,14 +192,33 @@ export class Admission {
 		return isTrusted || this.#options.isOpen ? undefined : this.#options.readDenial(device, invitation);
 	}
 
+	/**
+	 * Returns the reason the visitor may not write now, or undefined if they may. The log cannot decide that alone,
+	 * because it knows only whether the chat was open when a session began.
+	 */
+	writeDenial(visitor: Visitor): Denial | undefined {
+		const refusal = this.refusalOf(visitor);
+		if (refusal || visitor.isTrusted) return refusal;
+		const {members} = this.#options.chat();
+		if (visitor.person === '') return 'deviceRemoved';
+		if (this.#options.isOpen || members.isMember(visitor.person)) return undefined;
+		return members.invitationOf(visitor.invitation)?.access === 'read' ? 'readOnly' : 'notMember';
+	}
+
 	/** Returns the request in the form in which it is replicated, or the reason it is denied. */
 	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Denial {
 		const {chat, isOpen} = this.#options;
 		if (visitor.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
 		if (request.type === 'openSession' && this.#reusesInvitation(visitor)) return 'invitationUsed';
-		return (
-			this.refusalOf(visitor) ?? completeRequest(request, visitor, chat(), isOpen, this.#options.newSalt)
-		);
+		const denial = this.#isJoining(request, visitor) ? this.refusalOf(visitor) : this.writeDenial(visitor);
+		return denial ?? completeRequest(request, visitor, chat(), isOpen, this.#options.newSalt);
+	}
+
+	/** Whether a request may redeem an invitation or a link, or follow one that has. The log then decides on it. */
+	#isJoining({type}: ClientRequest, {invitation}: Visitor): boolean {
+		if (type === 'message') return false;
+		const found = this.#options.chat().members.invitationOf(invitation);
+		return found?.usedBy === null && found.access !== 'read';
 	}
 
 	/**

@@ -106,19 +106,21 @@ export class ClientConnection implements ConnectionUsage {
 		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
 	}
 
-	/** Whether the person uses this connection, either as its visitor or as an additional user with access. */
-	hasPerson(person: string): boolean {
-		if (person === this.visitor!.person) return person !== '';
-		if (this.others.size === 0) return false;
+	/** Finds a person who uses this connection, either as its visitor or as an additional user with access. */
+	findPerson(person: string): Visitor | undefined {
+		if (person !== '' && person === this.visitor!.person) return this.visitor!;
+		if (this.others.size === 0) return undefined;
 		const {devicesOf, hasAccess} = this.#people;
-		return devicesOf(person).some(({id}) => this.others.has(id) && hasAccess(this.others.get(id)!));
+		return devicesOf(person)
+			.map(({id}) => this.others.get(id))
+			.find(other => other && hasAccess(other));
 	}
 
 	/**
 	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
 	 */
 	mayRead({target}: ChatMessage): boolean {
-		return target?.readers === undefined || target.readers.some(person => this.hasPerson(person));
+		return target?.readers === undefined || target.readers.some(person => this.findPerson(person));
 	}
 
 	/** Whether the send queue exceeds a soft limit. */

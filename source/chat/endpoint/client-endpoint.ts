@@ -61,7 +61,7 @@ export type EndpointHandlers = LogHandlers & {
 	/** See `AdmissionOptions.isUpToDate`. */
 	readonly isUpToDate: () => boolean;
 	/** Returns the parts of the replicated state that the endpoint reads. */
-	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms'>;
+	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms' | 'writerOf'>;
 	readonly serviceState: () => ServiceState;
 	/** Returns the initial status for a new monitor. Updates are sent with `Publisher.sendStatus`. */
 	readonly status: () => Status;
@@ -241,6 +241,7 @@ export class ClientEndpoint {
 			scheduler,
 			limits,
 			clock: host.clock,
+			admission: this.#admission,
 			subscribers: () => this.#subscriptions.connections,
 		});
 		this.#profiles = new ProfilePublisher({
@@ -422,6 +423,7 @@ export class ClientEndpoint {
 		if (!isDenial(reason)) return createRejection(request, 'refused', reason);
 		const isEarly =
 			this.#admission.awaitsConfirmation(visitor) ||
+			((reason === 'readOnly' || reason === 'notMember') && !this.#handlers.isUpToDate()) ||
 			(request.type === 'message' && request.session > this.#handlers.serviceState().appliedSlot);
 		return isEarly
 			? createRejection(request, 'busy', 'this replica does not know your session yet')
@@ -481,6 +483,8 @@ export class ClientEndpoint {
 		if (members === this.#checked?.members && members.removalCount === this.#checked.removalCount) return;
 		this.#checked = {members, removalCount: members.removalCount};
 		for (const connection of this.#connections) this.#checkAccess(connection);
+		// A gateway that has the secret stays connected, and learns of its owner's removal only from the profile.
+		this.#profiles.publishProfiles(this.#connections);
 	}
 
 	#checkAccess(connection: ClientConnection): void {

@@ -229,7 +229,7 @@ class SectionBuffer {
 
 	constructor(readSection: LogHandlers['readSection'], connection: ClientConnection) {
 		this.#readSection = readSection;
-		this.#isReader = person => connection.hasPerson(person);
+		this.#isReader = person => connection.findPerson(person) !== undefined;
 	}
 
 	/** Returns the section that contains `position`, or the last one. It is valid until the next call. */

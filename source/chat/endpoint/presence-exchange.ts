@@ -2,7 +2,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import type {Clock} from '../../replication/index.ts';
 import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import type {Members} from '../state/members.ts';
-import {mayMultiplex} from './admission.ts';
+import {type Admission, mayMultiplex} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
 import type {EndpointLimits} from './limits.ts';
@@ -13,6 +13,7 @@ type PresenceExchangeOptions = {
 	readonly sendToPeers: (event: 'people', people: PeerPeople) => void;
 	/** Returns the replicated state, which records who owns each nick. */
 	readonly chat: () => {readonly members: Members};
+	readonly admission: Pick<Admission, 'writeDenial'>;
 	readonly network: Pick<ClientNetwork, 'publish'>;
 	readonly clock: Pick<Clock, 'now'>;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
@@ -40,13 +41,13 @@ export class PresenceExchange {
 
 	constructor(options: PresenceExchangeOptions) {
 		this.#options = options;
-		this.#table = new PresenceTable(options.clock.now(), () => options.chat().members);
+		this.#table = new PresenceTable(options.clock.now(), () => options.chat().members, options.admission);
 	}
 
 	setClient(connection: ClientConnection, people: readonly Presence[]): void {
 		const isGateway = mayMultiplex(connection.visitor!, this.#options.chat().members);
 		const own = isGateway ? people : people.slice(0, maxPresenceEntries);
-		this.#table.setClient(connection, own, isGateway);
+		this.#table.setClient(connection, own);
 		connection.presenceBytes = 2 * own.reduce((sum, each) => sum + charactersOf(each), 0);
 	}
 

@@ -3,7 +3,8 @@ import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import {byNick, mergePresence} from '../protocol/presence-lists.ts';
 import {type Members, programNameKey} from '../state/members.ts';
-import type {Visitor} from './admission.ts';
+import {type Admission, mayMultiplex} from './admission.ts';
+import type {ClientConnection} from './client-connection.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
 
 /** Grace period: a person who reconnects within this time is never shown as having left. */
@@ -14,15 +15,11 @@ const maxLost = 5000;
 
 type People = readonly Presence[];
 /** A client connection. It may announce only nicks that are unclaimed or owned by one of its users. */
-type Connection = {
-	readonly visitor: Pick<Visitor, 'person' | 'invitation'> | null;
-	readonly network: string;
-	hasPerson(person: string): boolean;
-};
+type Connection = Pick<ClientConnection, 'visitor' | 'network' | 'findPerson'>;
 /**
  * A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second.
  */
-type NamedPeople = {readonly people: People; readonly isGateway: boolean; nameKeys?: readonly string[]};
+type NamedPeople = {readonly people: People; nameKeys?: readonly string[]};
 /** A disconnected person within the grace period. `isOwn` is true if they were connected to this replica. */
 type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOwn: boolean};
 
@@ -34,20 +31,22 @@ type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOw
 export class PresenceTable {
 	readonly #startedAt: number;
 	readonly #members: () => Members;
+	readonly #admission: Pick<Admission, 'writeDenial'>;
 	readonly #clients = new Map<Connection, NamedPeople>();
 	readonly #peers = new Map<ReplicaId, PeerPeople>();
 	/** People who have lost their last connection, keyed by nick. */
 	readonly #lost = new Map<string, Lost>();
 	readonly #newcomers = new Newcomers(gracePeriodMs);
 
-	constructor(startedAt: number, members: () => Members) {
+	constructor(startedAt: number, members: () => Members, admission: Pick<Admission, 'writeDenial'>) {
 		this.#startedAt = startedAt;
 		this.#members = members;
+		this.#admission = admission;
 	}
 
-	/** Replaces a connection's presence list. A gateway's users are exempt from the newcomer limits. */
-	setClient(connection: Connection, people: People, isGateway: boolean): void {
-		this.#clients.set(connection, {people, isGateway});
+	/** Replaces a connection's presence list. */
+	setClient(connection: Connection, people: People): void {
+		this.#clients.set(connection, {people});
 	}
 
 	loseClient(connection: Connection, now: number): void {
@@ -97,26 +96,28 @@ export class PresenceTable {
 	 */
 	#peopleOf(connection: Connection, named: NamedPeople) {
 		const members = this.#members();
-		const {person: visitor, invitation} = connection.visitor!;
-		const invitedNameKey = members.isRegular(visitor) ? undefined : members.invitedNameKey(invitation);
+		const visitor = connection.visitor!;
+		const isGateway = mayMultiplex(visitor, members);
+		const invitation = members.invitationOf(visitor.invitation);
+		const invitedKey = invitation?.access === 'link' ? undefined : invitation?.name.key;
 		const regulars: Presence[] = [];
 		const newcomers: Array<readonly [person: string, Newcomer]> = [];
 		named.nameKeys ??= named.people.map(({nick}) => nameKeyOf(nick));
-		for (const [index, presence] of named.people.entries()) {
+		for (const [index, announced] of named.people.entries()) {
 			const nameKey = named.nameKeys[index]!;
-			if (nameKey === programNameKey || visitor === '') continue;
 			const owner = members.ownerOf(nameKey);
-			if (owner !== undefined && !connection.hasPerson(owner)) continue;
-			if (named.isGateway || (owner !== undefined && members.isRegular(owner))) regulars.push(presence);
-			// An invited person who has not claimed a nick yet may appear only under the invitation's nick.
-			else if (owner !== undefined || nameKey === (invitedNameKey ?? nameKey)) {
-				const person = owner ?? visitor;
-				const isSilent = !members.hasSpoken(person);
-				const {away, nick, rooms} = presence;
-				const withoutText = {nick, rooms, away: away === null ? null : ''};
-				const shown = isSilent ? withoutText : presence;
-				newcomers.push([person, {presence: shown, nameKey, isSilent, network: connection.network}]);
-			}
+			const user = connection.findPerson(owner ?? visitor.person);
+			if (!user || nameKey === programNameKey) continue;
+			const mayWrite = !this.#admission.writeDenial(user);
+			// Readers and invited newcomers may use no unowned nick but their invitation's.
+			const isBound =
+				!mayWrite || (invitedKey !== undefined && !isGateway && !members.isRegular(user.person));
+			if (isBound && owner === undefined && nameKey !== invitedKey) continue;
+			const isRegular = isGateway || (owner !== undefined && members.isRegular(owner));
+			const isSilent = !isRegular && !members.hasSpoken(user.person);
+			const presence = mayWrite && !isSilent ? announced : withoutText(announced);
+			if (isRegular) regulars.push(presence);
+			else newcomers.push([user.person, {presence, nameKey, isSilent, network: connection.network}]);
 		}
 
 		return {regulars, newcomers};
@@ -136,6 +137,8 @@ export class PresenceTable {
 		}
 	}
 }
+
+const withoutText = ({away, nick, rooms}: Presence): Presence => ({nick, rooms, away: away && ''});
 
 /** Returns the approximate JSON length of a presence entry. */
 export const charactersOf = ({away, nick, realName = '', rooms}: Presence): number =>

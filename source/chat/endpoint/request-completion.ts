@@ -15,11 +15,16 @@ import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} fr
 export function completeRequest(
 	request: ClientRequest,
 	{device, invitation, isTrusted}: Pick<Opener, 'device' | 'invitation'> & {readonly isTrusted: boolean},
-	{members, logVersion}: Pick<ReplicatedState, 'members' | 'logVersion'>,
+	chat: Pick<ReplicatedState, 'members' | 'logVersion' | 'writerOf'>,
 	isOpen: boolean,
 	newSalt: () => string,
 ): SubmittedRequest | Denial {
+	const {members, logVersion} = chat;
 	if (request.type === 'message') {
+		const writer = chat.writerOf(request.client);
+		const opener = writer && 'device' in writer ? writer.device : device;
+		// The message will be the opener's, but it is the sender whose rights were checked.
+		if (opener !== device && members.personOf(opener) !== members.personOf(device)) return 'otherName';
 		const {target} = request;
 		const nick = target?.room?.startsWith('@') ? target.room.slice(1) : undefined;
 		const named = nick === undefined ? undefined : {nameKey: resolveNameKey(nick, members)};

@@ -185,10 +185,9 @@ export class Members {
 		return names.length > 0 ? names : this.#invitations.spelledLike(nick);
 	}
 
-	/** Returns the key of the name that an invitation was issued for, given the hash of its secret word. */
-	invitedNameKey(invitation: string | null): string | undefined {
-		const found = this.#invitations.get(invitation);
-		return found?.access === 'link' ? undefined : found?.name.key;
+	/** Returns an invitation or a link, given the hash of its secret word. */
+	invitationOf(hash: string | null): StoredInvitation | undefined {
+		return this.#invitations.get(hash);
 	}
 
 	/**

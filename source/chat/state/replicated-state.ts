@@ -10,7 +10,7 @@ import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
 import {requestFunctions} from './requests.ts';
 import {isLoad, Rooms} from './rooms.ts';
-import {authorOf, type SessionEntry, SessionTable} from './session-table.ts';
+import {authorOf, type SessionEntry, SessionTable, type Writer} from './session-table.ts';
 import type {StateContent} from './state-codec.ts';
 import type {
 	ChatMessage,
@@ -113,6 +113,11 @@ export class ReplicatedState {
 	/** Returns the log hash after a slot, or undefined if the slot is not applied yet or is too old. */
 	hashAt(slot: Slot): string | undefined {
 		return this.#hashes.at(slot);
+	}
+
+	/** Returns who opened a client's current session, if it has one. */
+	writerOf(client: string): Writer | undefined {
+		return this.#sessions.get(client)?.writer;
 	}
 
 	/** Applies the next slot. Throws if `slot` is any other, which would leave a gap in the log. */

@@ -15,6 +15,7 @@ import {
 	newWord,
 } from '../../../source/chat/protocol/identity.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
+import type {Access, ClientRequest} from '../../../source/chat/state/types.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {healthyState} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
@@ -73,17 +74,8 @@ describe('the client handshake', () => {
 	});
 
 	test('determines the opener that is recorded for a session', async () => {
-		const {port, requests} = await startEndpoint({
-			isOpen: false,
-			handlers: {
-				readDenial: () => undefined,
-				confirm: done => {
-					done(0);
-					return () => {};
-				},
-			},
-		});
-		const [member, operator] = [newCredentials(), {...newCredentials(), secret}];
+		const {laptop: member, port, requests} = await startWithMembers(false);
+		const operator = {...newCredentials(), secret};
 		const word = newWord();
 		for (const credentials of [{...member, invitation: word}, operator]) {
 			const client = await connectClient(port, credentials);
@@ -224,6 +216,7 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 
 	return {
 		...fixture,
+		chat,
 		members,
 		laptop,
 		phone,
@@ -233,6 +226,54 @@ async function startWithMembers(isOpen: boolean, handlers: Partial<EndpointHandl
 }
 
 const deviceOf = ({identity}: Credentials) => deviceIdOf(identity.publicKey);
+
+describe('a guest whose session began before the chat was closed', () => {
+	/** Resolves with `accepted`, `busy` or the denial of one request. The guest has an invitation with this access. */
+	async function outcomeOf(
+		request: ClientRequest,
+		{access = 'read' as Access, claimsName = true, isUpToDate = true, isSentByMember = false} = {},
+	) {
+		const {chat, connect, laptop, members, requests} = await startWithMembers(false, {
+			isUpToDate: () => isUpToDate,
+			serviceState: () => ({...healthyState, appliedSlot: 1}),
+		});
+		const guest = {...newCredentials(), invitation: newWord()};
+		const common = {device: deviceOf(guest), invitation: invitationHashOf(guest.invitation)};
+		const opener = {...common, claimsName, nameKey: 'allce', standing: 'open'} as const;
+		chat.apply(1, {at: 0, requests: [{...createOpenRequest('a'), opener}]});
+		members.invite({...common, type: 'invite', access, nick: 'eve', nameKey: 'eve', validForMs: 1000}, 0);
+		const {client, read} = await connect(isSentByMember ? laptop : guest);
+		client.attachSessions('a');
+		client.submit(request);
+		await read();
+		if (requests.length > 0) return 'accepted';
+		const [result] = await client.next('results');
+		return result!.status === 'refused' ? result!.reason : result!.status;
+	}
+
+	const [message, opening] = [createRequest('a', 1), createOpenRequest('a', 'eve')];
+	const link = {...opening, type: 'link', invitation: 'a'.repeat(32)} as const;
+
+	test.each<[string, ClientRequest, Parameters<typeof outcomeOf>[1], string]>([
+		['cannot post as a reader', message, {}, 'readOnly'],
+		['cannot post in a load session', {...message, target: {room: '#load'}}, {claimsName: false}, 'readOnly'],
+		['cannot put an opening into the log', opening, {}, 'readOnly'],
+		['cannot put a link into the log', link, {}, 'readOnly'],
+		['cannot lend the session to a member', message, {isSentByMember: true}, 'otherName'],
+		['cannot post with an unused invitation', message, {access: 'write'}, 'notMember'],
+		['can redeem an invitation', opening, {access: 'write'}, 'accepted'],
+		['can link at a replica that has missed the redemption', link, {access: 'write'}, 'accepted'],
+		[
+			'waits at a replica that has missed the new session',
+			{...message, session: 2},
+			{access: 'write'},
+			'busy',
+		],
+		['waits at a replica that is behind', message, {isUpToDate: false}, 'busy'],
+	])('%s', async (_, request, options, outcome) => {
+		expect(await outcomeOf(request, options)).toBe(outcome);
+	});
+});
 
 describe('an additional person on a connection', () => {
 	test.each([

@@ -1,5 +1,6 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
 import {PresenceTable} from '../../../source/chat/endpoint/presence-table.ts';
 import {decodePeerPeople, serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
@@ -15,11 +16,25 @@ const nicksOf = (people: readonly Presence[]) => people.map(({nick}) => nick).jo
 describe('PresenceTable', () => {
 	let members: Members;
 	let table: PresenceTable;
-	const connectionOf = (person: string, network = person, invitation: string | null = null) => ({
-		visitor: {person, invitation},
-		network,
-		hasPerson: (other: string) => other === person,
-	});
+	/** The people who may not write. */
+	let readers: string[];
+	const connectionOf = (person: string, network = person, rights: Partial<Visitor> = {}) => {
+		const visitor: Visitor = {
+			role: 'client',
+			device: person,
+			person,
+			invitation: null,
+			isTrusted: false,
+			proof: null,
+			...rights,
+		};
+		return {
+			visitor,
+			network,
+			findPerson: (other: string) => (other && other === person ? visitor : undefined),
+		};
+	};
+	const gatewayOf = (person: string) => connectionOf(person, person, {isTrusted: true});
 	const claim = (person: string, nick: string) =>
 		members.open(
 			{
@@ -35,19 +50,22 @@ describe('PresenceTable', () => {
 	const everybody = (now: number) => nicksOf(table.lists(now).all.people);
 	beforeEach(() => {
 		members = new Members();
-		table = new PresenceTable(0, () => members);
+		readers = [];
+		table = new PresenceTable(0, () => members, {
+			writeDenial: ({person}) => (readers.includes(person) ? 'readOnly' : undefined),
+		});
 	});
 
 	test('lists the people of all replicas, sorted by nick', () => {
-		table.setClient(connectionOf('a'), [here('dora'), here('alice')], true);
+		table.setClient(gatewayOf('a'), [here('dora'), here('alice')]);
 		table.setPeer(2, {connected: [here('bob')], lost: []});
 		expect(everybody(1)).toBe('alice bob dora');
 		expect(nicksOf(table.lists(1).own.connected)).toBe('dora alice');
 	});
 
 	test('keeps a disconnected person for 10 s', () => {
-		const connection = connectionOf('a');
-		table.setClient(connection, [here('alice')], true);
+		const connection = gatewayOf('a');
+		table.setClient(connection, [here('alice')]);
 		table.loseClient(connection, 1000);
 		expect(table.lists(10_999)).toMatchObject({
 			own: {connected: [], lost: [here('alice')]},
@@ -66,9 +84,9 @@ describe('PresenceTable', () => {
 	});
 
 	test('immediately drops people who are removed from a list', () => {
-		const connection = connectionOf('a');
-		table.setClient(connection, [here('alice')], true);
-		table.setClient(connection, [here('alice2')], true);
+		const connection = gatewayOf('a');
+		table.setClient(connection, [here('alice')]);
+		table.setClient(connection, [here('alice2')]);
 		table.setPeer(1, {connected: [here('bob')], lost: []});
 		table.setPeer(1, {connected: [], lost: []});
 		expect(everybody(1)).toBe('alice2');
@@ -76,15 +94,15 @@ describe('PresenceTable', () => {
 
 	test('prefers the presence of an open connection to that of a lost one', () => {
 		table.setPeer(2, {connected: [], lost: [here('alice', ['#main', '#ops'])]});
-		table.setClient(connectionOf('a'), [here('alice', ['#main'], 'lunch')], true);
+		table.setClient(gatewayOf('a'), [here('alice', ['#main'], 'lunch')]);
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main'], 'lunch')]);
 	});
 
 	test('keeps the latest presence across several reconnects', () => {
 		table.setPeer(2, {connected: [here('alice')], lost: []});
 		table.losePeer(2, 1);
-		const connection = connectionOf('a');
-		table.setClient(connection, [here('alice', [], 'lunch')], true);
+		const connection = gatewayOf('a');
+		table.setClient(connection, [here('alice', [], 'lunch')]);
 		table.lists(1000);
 		table.loseClient(connection, 1001);
 		expect(table.lists(1002).all.people).toEqual([here('alice', [], 'lunch')]);
@@ -94,7 +112,7 @@ describe('PresenceTable', () => {
 	test('produces valid lists even if a person is in different rooms on each device', () => {
 		for (const device of ['a', 'b']) {
 			const rooms = Array.from({length: 50}, (_, room) => `#${device}${room}`);
-			table.setClient(connectionOf(device), [here('alice', rooms)], true);
+			table.setClient(gatewayOf(device), [here('alice', rooms)]);
 		}
 
 		const {own, all} = table.lists(1);
@@ -103,23 +121,23 @@ describe('PresenceTable', () => {
 	});
 
 	test('merges the rooms of several connections, and shows away only if all are away', () => {
-		table.setClient(connectionOf('a'), [here('alice', ['#main', '#ops'], 'lunch')], true);
+		table.setClient(gatewayOf('a'), [here('alice', ['#main', '#ops'], 'lunch')]);
 		table.setPeer(1, {connected: [here('alice', ['#main', '#dev'], '')], lost: []});
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'], 'lunch')]);
-		table.setClient(connectionOf('a'), [here('alice', [])], true);
+		table.setClient(gatewayOf('a'), [here('alice', [])]);
 		expect(table.lists(1).all.people).toEqual([here('alice', ['#main', '#ops', '#dev'])]);
 	});
 
 	test('hides a nick as soon as it belongs to someone else', () => {
-		table.setClient(connectionOf('mallory'), [here('Alice')], true);
+		table.setClient(gatewayOf('mallory'), [here('Alice')]);
 		expect(everybody(1)).toBe('Alice');
 		claim('alice', 'alice');
 		expect(everybody(2)).toBe('');
 	});
 
 	test("shows neither the program's own nick nor anybody for a removed device", () => {
-		table.setClient(connectionOf('a'), [here('system')], true);
-		table.setClient(connectionOf(''), [here('thief')], true);
+		table.setClient(gatewayOf('a'), [here('system')]);
+		table.setClient(gatewayOf(''), [here('thief')]);
 		expect(everybody(1)).toBe('');
 	});
 
@@ -131,11 +149,10 @@ describe('PresenceTable', () => {
 		const reason = 'x'.repeat(200);
 		for (let connection = 0; connection < 10; connection++)
 			table.setClient(
-				connectionOf('a'),
+				gatewayOf('a'),
 				Array.from({length: 1000}, (_, index) => here(`bot${connection}-${index}`, [], reason)),
-				true,
 			);
-		table.setClient(connectionOf('b'), [here('zoe')], true);
+		table.setClient(gatewayOf('b'), [here('zoe')]);
 		const {all, own} = table.lists(1);
 		expect(nicksOf(own.connected).slice(0, 3)).toBe('zoe');
 		expect(all.people.at(-1)).toEqual(here('zoe'));
@@ -146,11 +163,11 @@ describe('PresenceTable', () => {
 	test('shows one nick per silent newcomer, and few such newcomers per network', () => {
 		const names = (connection: number) =>
 			Array.from({length: 20}, (_, index) => here(`x${connection}-${index}`));
-		for (let count = 0; count < 60; count++) table.setClient(connectionOf('eve', 'net'), names(count), false);
+		for (let count = 0; count < 60; count++) table.setClient(connectionOf('eve', 'net'), names(count));
 		expect(everybody(0)).toBe('x0-0');
 		for (let count = 60; count < 120; count++)
-			table.setClient(connectionOf(`eve${count}`, 'net'), names(count), false);
-		table.setClient(connectionOf('bob'), [here('bob')], false);
+			table.setClient(connectionOf(`eve${count}`, 'net'), names(count));
+		table.setClient(connectionOf('bob'), [here('bob')]);
 		expect(everybody(1000).split(' ')).toHaveLength(9);
 		expect(everybody(2000)).toContain('bob');
 	});
@@ -163,7 +180,7 @@ describe('PresenceTable', () => {
 			if (second % 2 === 0)
 				connections = connections.map((_, index) => connectionOf(`eve${(second % 7) * 10 + index}`, 'net'));
 			for (const connection of connections)
-				table.setClient(connection, second % 3 === 0 ? [] : [here(`x${second}`, [`#r${second}`])], false);
+				table.setClient(connection, second % 3 === 0 ? [] : [here(`x${second}`, [`#r${second}`])]);
 			lists.add(JSON.stringify(table.lists(second * 1000).all.people));
 		}
 
@@ -176,7 +193,7 @@ describe('PresenceTable', () => {
 		claim('ann', 'ann');
 		claim('ann', 'ann2');
 		const change = (now: number, ...people: readonly Presence[]) => {
-			table.setClient(connection, people, false);
+			table.setClient(connection, people);
 			return table.lists(now).all.people;
 		};
 		expect(change(0, ann)).toEqual([here('ann', ['#main'], '')]);
@@ -188,11 +205,41 @@ describe('PresenceTable', () => {
 		expect(nicksOf(change(61_000, here('ann2')))).toBe('ann2');
 	});
 
+	test('shows a regular who may no longer write under their own nick only, without free text', () => {
+		claim('eve', 'eve');
+		for (let count = 0; count < 8; count++) members.countMessage('eve');
+		table.setClient(connectionOf('eve'), [
+			{...here('eve', [], 'moved'), realName: 'moved'},
+			here('helpdesk'),
+		]);
+		readers.push('eve');
+		expect(table.lists(0).all.people).toEqual([here('eve', [], '')]);
+	});
+
+	test("does not lend a gateway's right to write to a reader behind it", () => {
+		claim('eve', 'eve');
+		readers.push('eve');
+		table.setClient({...gatewayOf('a'), findPerson: connectionOf('eve').findPerson}, [
+			here('eve', [], 'moved'),
+		]);
+		expect(table.lists(0).all.people).toEqual([here('eve', [], '')]);
+	});
+
+	test('treats a gateway like any newcomer once it is revoked', () => {
+		const common = {device: 'gate', nameKey: 'gate', invitation: 'word'};
+		members.invite({...common, type: 'invite', access: 'gateway', nick: 'gate', validForMs: 1000}, 0);
+		members.open({...common, claimsName: true, standing: 'open'}, 'gate', 0);
+		table.setClient(connectionOf('gate'), [here('ann'), here('bob')]);
+		expect(everybody(0)).toBe('ann bob');
+		members.revoke('gate');
+		expect(everybody(1)).toBe('ann');
+	});
+
 	test("shows a read-only guest under the invitation's nick, without free text", () => {
 		const change = {type: 'invite', invitation: 'word', access: 'read', validForMs: 1000} as const;
 		members.invite({...change, device: 'operator', nick: 'press', nameKey: nameKeyOf('press')}, 0);
 		const press = {...here('Press', ['#main'], 'see example.com'), realName: 'example.com', userName: 'ads'};
-		table.setClient(connectionOf('guest', 'net', 'word'), [here('ann'), press], false);
+		table.setClient(connectionOf('guest', 'net', {invitation: 'word'}), [here('ann'), press]);
 		expect(table.lists(0).all.people).toEqual([here('Press', ['#main'], '')]);
 	});
 });

@@ -107,7 +107,7 @@ function testDevices(kind: 'open' | 'closed'): void {
 
 	test('keep their private messages even if a lagging replica took the device for a person', () => {
 		const chat = createChat(kind);
-		const request = chat.complete('tablet', {...chat.open('phone', 'bob').message('@ann')});
+		const request = createChat(kind).complete('tablet', chat.open('phone', 'bob').message('@ann'));
 		expect(request).toMatchObject({target: {readers: [idOf('tablet'), ann]}});
 		expect(chat.apply(request).messages[0]?.target?.readers).toEqual([bob, ann]);
 	});

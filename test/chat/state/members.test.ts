@@ -220,11 +220,6 @@ describe('a closed chat', () => {
 		expect(
 			['word', 'link'].map(word => members.open(opener('guest', {invitation: hash(word)}), 'n', 0)),
 		).toEqual(['notInvitedName', 'invitationIsLink']);
-		expect(['word', 'link', 'none'].map(word => members.invitedNameKey(hash(word)))).toEqual([
-			'bob',
-			undefined,
-			undefined,
-		]);
 	});
 
 	test('a load session that redeems an invitation gets the invited name, and no other', () => {

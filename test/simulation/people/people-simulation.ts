@@ -77,7 +77,7 @@ export class PeopleSimulation extends Simulation {
 				...(hasSmallBudgets && {writeBytesPerSecond: 32_768, queueRequests: 8}),
 				...options,
 				sessions: options.sessions ? 8 : 1000,
-				open: random.chance(0.5),
+				open: options.open ?? random.chance(0.5),
 				checksClients: false,
 				endpointLimits: {...randomLimits(random), ...(hasSmallBudgets && {writeBurstSeconds: 0.25})},
 			},
@@ -90,9 +90,7 @@ export class PeopleSimulation extends Simulation {
 	async run(): Promise<void> {
 		const {community} = this;
 		this.cover(this.cluster.open ? 'people met in an open chat' : 'people met in a closed chat');
-		this.start();
-		community.start(community.gather());
-		await this.#requireSettled();
+		await this.start().perform(community.gather());
 		await this.#chatAmidFaults();
 		await this.#heal();
 		await this.#requireSettled();
@@ -103,7 +101,42 @@ export class PeopleSimulation extends Simulation {
 		await this.#requireService();
 		await this.#requireUpToDate();
 		for (const terminal of community.terminals) terminal.checkOutbox();
+		if (this.cluster.open && this.random.chance(0.5)) await this.closeChat();
 		await checkRestore(this, community.transcript.entries.length);
+	}
+
+	/** Runs the simulation until this activity and all others have ended. */
+	async perform(activity: unknown): Promise<void> {
+		this.community.start(activity);
+		await this.#requireSettled();
+	}
+
+	/** Closes the chat by restarting one replica after another. Everybody keeps writing, during that and afterwards. */
+	async closeChat(): Promise<void> {
+		const {community, ids, random} = this;
+		const talk = () =>
+			Promise.all(
+				community.seats.map(seat => seat.terminal.say(seat, {kind: 'public', room: '#main'}, 'still here')),
+			);
+		heal(this, ids);
+		await this.perform(community.joinAsReader('eve', random.chance(0.3)));
+		const guests = community.people
+			.filter(each => each.isGuest || each.isRevoked)
+			.flatMap(each => each.devices);
+		for (const device of guests) device.isThreatened = true;
+		this.cluster = {...this.cluster, open: false};
+		for (const machine of this.machines) {
+			community.start(talk());
+			await this.advance(random.below(30));
+			machine.crash();
+			machine.start();
+			await this.advance(random.below(300));
+		}
+
+		this.cover('a chat was closed while its guests were writing');
+		for (const device of guests) community.transcript.forbid(device);
+		await this.perform(talk());
+		await this.perform(Promise.all(community.seats.map(({session}) => session.rename(session.nick))));
 	}
 
 	get #openTerminals(): readonly Terminal[] {
@@ -119,7 +152,9 @@ export class PeopleSimulation extends Simulation {
 		);
 		try {
 			for (const request of requests) {
-				if (!('nonce' in request) || !nonces.includes(request.nonce)) continue;
+				if (!('nonce' in request)) continue;
+				transcript.onStored(request);
+				if (!nonces.includes(request.nonce)) continue;
 				transcript.onGranted(request, slot);
 				if (request.type === 'redact') this.checker.onErased(request.position);
 			}

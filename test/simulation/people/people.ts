@@ -11,6 +11,8 @@ export class Person {
 	readonly devices: Device[] = [];
 	/** Set as soon as the operator asks for the revocation. */
 	isRevoked = false;
+	/** Whether the person may write only because the chat is open. */
+	isGuest = false;
 
 	constructor(nick: string) {
 		this.nicks = [nick];

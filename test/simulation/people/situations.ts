@@ -2,6 +2,8 @@
 export const peopleSituations = [
 	'people met in an open chat',
 	'people met in a closed chat',
+	'a chat was closed while its guests were writing',
+	'a reader was refused in a session from before the chat was closed',
 	'a guest joined without an invitation',
 	'an outsider was denied access',
 	'a read-only guest received a message',

@@ -1,6 +1,6 @@
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
 import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import type {ChatMessage, EmojiName, Request} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, EmojiName, Request, SessionlessRequest} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Device, hasAccessAt, type Person} from './people.ts';
@@ -19,6 +19,8 @@ export type Submission = {
 	readonly device: Device;
 	readonly intent: Intent;
 	readonly text: string;
+	/** Whether every replica already knew that the device may not write. */
+	readonly isForbidden: boolean;
 	result?: SubmitResult;
 	entry?: Entry;
 };
@@ -35,7 +37,7 @@ export type Entry = Pick<Submission, 'intent' | 'text'> & {
 	isRedacted: boolean;
 };
 
-type Rule = 'privacy' | 'delivery' | 'liveness';
+type Rule = 'privacy' | 'rights' | 'delivery' | 'liveness';
 
 /** Throws a violation of `rule` unless the condition holds. */
 export function demand(condition: unknown, rule: Rule, problem: () => string): asserts condition {
@@ -91,6 +93,8 @@ export class Transcript {
 	/** The nonces of the renames that have succeeded. A late copy of one must not change the nick again. */
 	readonly #renames = new Set<string>();
 	readonly #submissions: Submission[] = [];
+	/** The devices that every replica knows may not write, each with the length of `sentNonces` at that time. */
+	readonly #forbidden = new Map<string, number>();
 	readonly #isOpen: boolean;
 
 	constructor(isOpen: boolean) {
@@ -106,7 +110,7 @@ export class Transcript {
 	submit(device: Device, intent: Intent, words: string): Submission {
 		const number = this.#submissions.length;
 		const text = intent.kind === 'delete' || intent.kind === 'react' ? '' : `<${number}> ${words}`;
-		const submission = {number, device, intent, text};
+		const submission = {number, device, intent, text, isForbidden: this.#forbidden.has(device.id)};
 		this.#submissions.push(submission);
 		return submission;
 	}
@@ -121,6 +125,24 @@ export class Transcript {
 		return this.#findTextless(person.id, original.position) !== undefined;
 	}
 
+	/** Records that every replica knows that a device has lost the right to write. */
+	forbid({id}: Device): void {
+		this.#forbidden.set(id, this.sentNonces.length);
+	}
+
+	/** Checks a request other than a message. The log stores it even if it is denied. */
+	onStored(request: SessionlessRequest): void {
+		const since = this.#forbidden.get(
+			request.type === 'openSession' ? request.opener!.device : request.device,
+		);
+		const isAllowed = since === undefined || this.sentNonces.indexOf(request.nonce) < since;
+		demand(
+			isAllowed,
+			'rights',
+			() => `the ${request.type} of ${request.nick} was sent without the right to write`,
+		);
+	}
+
 	onLogged({author, position, slot, target, text}: ChatMessage): void {
 		const [submission = this.#findTextless(author, target?.reference?.position)] = this.quotedIn(text);
 		demand(submission, 'delivery', () => `nobody has asked for #${position}`);
@@ -129,6 +151,7 @@ export class Transcript {
 		demand(!submission.entry, 'delivery', () => `<${number}> is in the chat twice`);
 		demand(result?.status !== 'failed', 'delivery', () => `<${number}> has failed, but is in the chat`);
 		demand(hasAccessAt(device, slot), 'privacy', () => `<${number}> is from a device without access`);
+		demand(!submission.isForbidden, 'rights', () => `<${number}> was sent without the right to write`);
 		const entry = {
 			intent,
 			text: submission.text,
@@ -172,6 +195,7 @@ export class Transcript {
 		else if (request.type === 'invite' && request.access === 'recovery') {
 			const person = this.ownerOf(request.nick)!;
 			lockOut(person.devices);
+			person.isGuest = false;
 			person.nicks.push(request.nick);
 		} else if (request.type === 'openSession' && request.opener?.intent === 'rename') {
 			const {person} = devices.find(({id}) => id === request.opener?.device)!;
