@@ -1229,7 +1229,8 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'a person appears under a name that another person owns',
 			'test chat/endpoint/presence hides a nick as soon as',
-			'if (owner !== undefined && !connection.hasPerson(owner)) continue;',
+			'connection.findPerson(owner ?? visitor.person)',
+			'visitor',
 		],
 		[
 			'users disappear as soon as their replica disconnects',
@@ -1391,6 +1392,17 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/endpoint/admission.ts', [
+		'a guest keeps writing after the chat is closed',
+		'test simulation/people/directed guests stop writing',
+		'this.writeDenial(visitor);',
+		'this.refusalOf(visitor);',
+	]),
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
+		"a gateway learns of its owner's removal only at the next sweep",
+		'test irc/access exactly the access',
+		'from the profile.\n\t\tthis.#profiles.publishProfiles(this.#connections);',
+	]),
 	...mutantsOf('source/consensus/replica.ts', [
 		'a checkpoint journals a decision that the end of the epoch may void',
 		'test consensus/voters waiting behind a hole during a checkpoint',
