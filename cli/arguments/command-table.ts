@@ -379,7 +379,7 @@ export const commands = {
 		group: 'Operate',
 		description: 'create a new cluster from a backup',
 		arguments: 'SOURCE',
-		flags: ['last', 'asConfigured'],
+		flags: ['last', 'asConfigured', 'dropInvitations'],
 		examples: [
 			['paxos-chat restore monday', 'from a backup, or from the DATA of another cluster'],
 			['paxos-chat restore data.old --last 1000', 'keep only the latest 1000 messages'],

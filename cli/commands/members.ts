@@ -28,7 +28,7 @@ export async function showMembers(flags: Flags): Promise<number> {
 	return exitCodes.success;
 }
 
-const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
+export const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
 	write: 'person',
 	read: 'read-only',
 	gateway: 'gateway',

@@ -1,22 +1,43 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
+import {joinWithAnd} from '../../source/common/join-with-and.ts';
+import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer} from '../cluster/cluster-access.ts';
+import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
-import {printLine} from '../output.ts';
+import {log, printLine} from '../output.ts';
 import {describeOwner, findHolders, type NameHolders, refuseOthers} from './helpers/name-holders.ts';
 
-/** `paxos-chat revoke NAME`: removes the person who has or had this name, and retires their names. */
+/** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'revoke');
 	const holders = await findHolders(context, name);
 	if (holders) refuseOthers(context, name, holders);
-	await administer(context, name, {type: 'revoke'});
 	const removal = holders ? describeRemoval(name, holders) : `nobody is named ${name} now`;
-	printLine(`${removal}, and any invitation for ${name} is void`);
+	// The log cancels the open invitations for one name only, so each of the person's other names takes a step.
+	const steps = [
+		{name, needsForce: flags.force, outcome: `${removal}, and any invitation for ${name} is void`},
+		...(holders?.owner?.alsoInvited ?? []).map(spellings => ({
+			name: spellings[0]!,
+			needsForce: spellings.length > 1,
+			outcome: `also cancelled the invitations for ${joinWithAnd(spellings)}`,
+		})),
+	];
+	const commands = steps.map(
+		step => `${programName} revoke ${step.name}${step.needsForce ? ' --force' : ''}${clusterFlags(flags)}`,
+	);
+	for (const [index, step] of steps.entries()) {
+		await administer(context, step.name, {type: 'revoke'}).catch((error: unknown) => {
+			if (steps.length > 1) log(`to finish, run: ${commands.slice(index).join('; ')}`);
+			throw error;
+		});
+		printLine(step.outcome);
+	}
+
 	return exitCodes.success;
 }
 

@@ -15,7 +15,13 @@ import {log} from '../../output.ts';
 import {openAdminClient} from '../faults.ts';
 
 /** A person, by their current nick. `owned` is the one of their names that has the key. */
-export type NameOwner = {readonly nick: string; readonly owned: string; readonly isMember: boolean};
+export type NameOwner = {
+	readonly nick: string;
+	readonly owned: string;
+	readonly isMember: boolean;
+	/** For each of the person's other names that has open invitations, the ways in which those spell it. */
+	readonly alsoInvited: ReadonlyArray<readonly string[]>;
+};
 
 /** The holders of a name's key. Replicas list only members; of the others, only this user and the renamed are known. */
 export type NameHolders = {
@@ -55,8 +61,15 @@ function holdersIn(
 ): NameHolders {
 	const key = nameKeyOf(name);
 	const hasKey = (other: string | null) => other !== null && nameKeyOf(other) === key;
+	const named = invitations.filter(({kind}) => kind !== 'link' && kind !== 'recovery');
+	const spellings = Map.groupBy(new Set(named.map(each => each.name!)), nameKeyOf);
+	const invitedAmong = (names: readonly string[]) =>
+		names
+			.filter(each => !hasKey(each))
+			.map(each => spellings.get(nameKeyOf(each)))
+			.filter(each => each !== undefined);
 	const ownerAmong = (nick: string, names: readonly string[], isMember: boolean) =>
-		names.filter(hasKey).map(owned => ({nick, owned, isMember}));
+		names.filter(hasKey).map(owned => ({nick, owned, isMember, alsoInvited: invitedAmong(names)}));
 	const [owner] = [
 		...members.flatMap(({nick, formerNicks}) =>
 			nick === null ? [] : ownerAmong(nick, [nick, ...(formerNicks ?? renames.nicksOf(nick))], true),
@@ -64,7 +77,6 @@ function holdersIn(
 		...(own.nick === null ? [] : ownerAmong(own.nick, nicksOf(own), false)),
 		...(renames.isKnown(name) ? ownerAmong(renames.nickOf(name), renames.nicksOf(name), false) : []),
 	];
-	const named = invitations.filter(({kind}) => kind !== 'link' && kind !== 'recovery');
 	return {owner, invitations: named.filter(each => hasKey(each.name))};
 }
 

@@ -11,6 +11,7 @@ import {findChatLog} from '../../../source/chat/directory/paths.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
 import {readStateCache} from '../../../source/chat/log/state-cache.ts';
 import {createIdentity} from '../../../source/chat/protocol/identity.ts';
+import {listMembers} from '../../../source/chat/server/list-members.ts';
 import {annotatedText} from '../../../source/chat/state/amendments.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {latestLogVersion} from '../../../source/chat/state/log-version.ts';
@@ -87,7 +88,13 @@ describe.each([19, 20])('a backup of log version %i', version => {
 
 	test('keeps its people, their private conversation and their rights to their messages', async () => {
 		const {restored, connect} = await startFrom(copyBackup(`backup-${version}`));
-		expect(restored).toMatchObject({messages: 14, members: ['alice', 'carol', 'robert (2 devices)']});
+		expect(restored.messages).toBe(14);
+		const {members} = listMembers(restored.members, 0);
+		expect(members.map(({devices, nick}) => `${nick} ${devices.length}`).sort()).toEqual([
+			'alice 1',
+			'carol 1',
+			'robert 2',
+		]);
 		const [alice, bob, carol] = [
 			await connect('alice'),
 			await connect('phone', 'bob'),

@@ -2,6 +2,7 @@ import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals
 import {type FlagTexts, parseFlags} from '../../../cli/arguments/flags.ts';
 import {invite} from '../../../cli/commands/invite.ts';
 import {revoke} from '../../../cli/commands/revoke.ts';
+import {Client} from '../../../source/chat/client/client.ts';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
@@ -91,6 +92,28 @@ describe('`revoke` and `invite`', () => {
 		expect(printed).toMatch(
 			/^anna is no longer a member.*\nwarning: this affects fred .*\nfred .formerly alf. is no longer a member/,
 		);
+	});
+
+	test("cancel the invitations for a person's former nicks, and no others", async () => {
+		await addPerson('bob', 'robert', await addInvitation('bob'));
+		await Promise.all(['bob', 'bobby'].map(name => addInvitation(name, 'read')));
+		await run(revoke, 'robert');
+		expect(printed).toMatch(/\nalso cancelled the invitations for bob\n$/);
+		await expect(run(revoke, 'bob')).rejects.toThrow('nobody has this name');
+		expect(await run(revoke, 'bobby')).toBe(0);
+	});
+
+	test('print the commands that are left if a step fails', async () => {
+		await addPerson('kim', 'kimberly', await addInvitation('kim'));
+		for (const name of ['kim', 'klm']) await addInvitation(name, 'read');
+		const {administer} = Client.prototype;
+		jest
+			.spyOn(Client.prototype, 'administer')
+			.mockImplementationOnce(administer)
+			.mockImplementationOnce(async () => ({code: 'closed', reason: 'interrupted'}));
+		await expect(run(revoke, 'kimberly')).rejects.toThrow('interrupted');
+		expect(printed).toMatch(/to finish, run: npx paxos-chat revoke kim --force --config \S+ --data \S+\n$/);
+		expect(await run(revoke, 'kim', {force: on})).toBe(0);
 	});
 
 	test('change nothing without --force if no replica lists the members', async () => {
