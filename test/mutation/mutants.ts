@@ -1229,8 +1229,8 @@ const networkMutants: readonly Mutant[] = [
 		[
 			'a person appears under a name that another person owns',
 			'test chat/endpoint/presence hides a nick as soon as',
-			'connection.findPerson(owner ?? visitor.person)',
-			'visitor',
+			'connection.findPerson(owner ?? connection.visitor!.person)',
+			'{...connection.visitor!, ...(owner && {person: owner})}',
 		],
 		[
 			'users disappear as soon as their replica disconnects',

@@ -40,6 +40,7 @@ import {shareOf} from './fair-share.ts';
 import {defaultEndpointLimits, type EndpointLimits} from './limits.ts';
 import {type LogHandlers, LogReader} from './log-reader.ts';
 import {MessageGate} from './message-gate.ts';
+import {loggedNameOf} from './nicks.ts';
 import {PresenceExchange} from './presence-exchange.ts';
 import {ProfilePublisher} from './profile-publisher.ts';
 import {Publisher} from './publisher.ts';
@@ -434,10 +435,15 @@ export class ClientEndpoint {
 		const reason = this.#validateCommand(connection, command);
 		// Log before executing, because the command may kill this replica.
 		const refusal = reason === undefined ? '' : `; refused: ${reason}`;
+		const {address, role, visitor} = connection;
+		const isAdministrator = role === 'administrator';
+		const by = isAdministrator
+			? command.by
+			: loggedNameOf(visitor?.person ?? '', this.#handlers.chat().members);
 		this.#options.accessLog?.add(
-			connection.address,
-			`${command.by} sent the command ${command.kind}${refusal}`,
-			connection.role === 'administrator',
+			address,
+			`${by} sent the command ${command.kind}${refusal}`,
+			isAdministrator,
 		);
 		if (reason !== undefined) {
 			connection.socket.emit('commandResult', {ok: false, reason});

@@ -1,5 +1,7 @@
 import {isDeepStrictEqual} from 'node:util';
 import type {Presence} from '../protocol/events.ts';
+import type {Name} from '../state/name-table.ts';
+import type {Visitor} from './admission.ts';
 
 /** Minimum interval between visible changes to a newcomer's presence. */
 const minChangeMs = 30_000;
@@ -12,8 +14,8 @@ const maxSilentPerNetwork = 8;
  */
 export type Newcomer = {
 	readonly presence: Presence;
-	/** The normalized nick; see `nameKeyOf`. */
-	readonly nameKey: string;
+	readonly user: Visitor;
+	readonly name: Name;
 	/** Whether the person has yet to send a message. */
 	readonly isSilent: boolean;
 	readonly network: string;

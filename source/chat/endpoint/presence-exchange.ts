@@ -15,7 +15,7 @@ type PresenceExchangeOptions = {
 	readonly chat: () => {readonly members: Members};
 	readonly admission: Pick<Admission, 'writeDenial'>;
 	readonly network: Pick<ClientNetwork, 'publish'>;
-	readonly clock: Pick<Clock, 'now'>;
+	readonly clock: Pick<Clock, 'now' | 'time'>;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
 	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn' | 'listCharactersPerMs'>;
 	/** Returns the connections that are subscribed to the chat. */
@@ -41,7 +41,7 @@ export class PresenceExchange {
 
 	constructor(options: PresenceExchangeOptions) {
 		this.#options = options;
-		this.#table = new PresenceTable(options.clock.now(), () => options.chat().members, options.admission);
+		this.#table = new PresenceTable(options.clock, () => options.chat().members, options.admission);
 	}
 
 	setClient(connection: ClientConnection, people: readonly Presence[]): void {

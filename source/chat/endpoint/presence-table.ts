@@ -1,11 +1,14 @@
 import type {ReplicaId} from '../../consensus/index.ts';
+import type {Clock} from '../../replication/index.ts';
 import type {PeerPeople, PeopleList, Presence} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import {byNick, mergePresence} from '../protocol/presence-lists.ts';
-import {type Members, programNameKey} from '../state/members.ts';
-import {type Admission, mayMultiplex} from './admission.ts';
+import type {Members} from '../state/members.ts';
+import type {Name} from '../state/name-table.ts';
+import {type Admission, mayMultiplex, type Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
+import {mayAppearAs} from './nicks.ts';
 
 /** Grace period: a person who reconnects within this time is never shown as having left. */
 const gracePeriodMs = 10_000;
@@ -29,6 +32,7 @@ type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOw
  * to leave during a failover. Times are milliseconds on a monotonic clock.
  */
 export class PresenceTable {
+	readonly #clock: Pick<Clock, 'time'>;
 	readonly #startedAt: number;
 	readonly #members: () => Members;
 	readonly #admission: Pick<Admission, 'writeDenial'>;
@@ -38,8 +42,13 @@ export class PresenceTable {
 	readonly #lost = new Map<string, Lost>();
 	readonly #newcomers = new Newcomers(gracePeriodMs);
 
-	constructor(startedAt: number, members: () => Members, admission: Pick<Admission, 'writeDenial'>) {
-		this.#startedAt = startedAt;
+	constructor(
+		clock: Pick<Clock, 'now' | 'time'>,
+		members: () => Members,
+		admission: Pick<Admission, 'writeDenial'>,
+	) {
+		this.#clock = clock;
+		this.#startedAt = clock.now();
 		this.#members = members;
 		this.#admission = admission;
 	}
@@ -73,8 +82,8 @@ export class PresenceTable {
 		const clients = Array.from(this.#clients, client => this.#peopleOf(...client));
 		const newcomers = new Map<string, Newcomer>();
 		// Show each newcomer under the first nick of their oldest connection.
-		for (const [person, newcomer] of clients.flatMap(each => each.newcomers))
-			if (!newcomers.has(person)) newcomers.set(person, newcomer);
+		for (const newcomer of clients.flatMap(each => each.newcomers))
+			if (!newcomers.has(newcomer.user.person)) newcomers.set(newcomer.user.person, newcomer);
 		const own = merge([...clients.map(each => each.regulars), this.#shownNewcomers(newcomers, now)]);
 		const connected = merge([own, ...peers.map(each => each.connected)]);
 		const nicks = new Set(connected.map(({nick}) => nick));
@@ -90,44 +99,46 @@ export class PresenceTable {
 		};
 	}
 
-	/**
-	 * Splits a connection's presence list into regulars and newcomers, dropping impersonated nicks. Ownership
-	 * is checked on every call because it can change.
-	 */
+	/** Splits a connection's presence list into regulars and newcomers. Rights can change, so none is cached. */
 	#peopleOf(connection: Connection, named: NamedPeople) {
 		const members = this.#members();
-		const visitor = connection.visitor!;
-		const isGateway = mayMultiplex(visitor, members);
-		const invitation = members.invitationOf(visitor.invitation);
-		const invitedKey = invitation?.access === 'link' ? undefined : invitation?.name.key;
+		const isGateway = mayMultiplex(connection.visitor!, members);
 		const regulars: Presence[] = [];
-		const newcomers: Array<readonly [person: string, Newcomer]> = [];
+		const newcomers: Newcomer[] = [];
 		named.nameKeys ??= named.people.map(({nick}) => nameKeyOf(nick));
 		for (const [index, announced] of named.people.entries()) {
-			const nameKey = named.nameKeys[index]!;
-			const owner = members.ownerOf(nameKey);
-			const user = connection.findPerson(owner ?? visitor.person);
-			if (!user || nameKey === programNameKey) continue;
-			const mayWrite = !this.#admission.writeDenial(user);
-			// Readers and invited newcomers may use no unowned nick but their invitation's.
-			const isBound =
-				!mayWrite || (invitedKey !== undefined && !isGateway && !members.isRegular(user.person));
-			if (isBound && owner === undefined && nameKey !== invitedKey) continue;
+			const name = {key: named.nameKeys[index]!, nick: announced.nick};
+			const owner = members.ownerOf(name.key);
+			// An owned nick stands for its owner, and any other for the person who opened the connection.
+			const user = connection.findPerson(owner ?? connection.visitor!.person);
+			if (!user || !this.#mayAppearAs(name, user)) continue;
+			if (!owner && !isGateway && !this.#mayUseUnowned(name, user)) continue;
 			const isRegular = isGateway || (owner !== undefined && members.isRegular(owner));
 			const isSilent = !isRegular && !members.hasSpoken(user.person);
-			const presence = mayWrite && !isSilent ? announced : withoutText(announced);
+			// Readers and silent newcomers put no text on other people's screens.
+			const presence = isSilent || this.#admission.writeDenial(user) ? withoutText(announced) : announced;
 			if (isRegular) regulars.push(presence);
-			else newcomers.push([user.person, {presence, nameKey, isSilent, network: connection.network}]);
+			else newcomers.push({user, name, presence, isSilent, network: connection.network});
 		}
 
 		return {regulars, newcomers};
 	}
 
+	#mayAppearAs(name: Name, {invitation, person}: Visitor): boolean {
+		return mayAppearAs(name, this.#members(), {person, invitation, time: this.#clock.time()});
+	}
+
+	/** Readers and invited newcomers may use no unowned nick but that of their invitation. */
+	#mayUseUnowned({key}: Name, user: Visitor): boolean {
+		const invitation = this.#members().invitationOf(user.invitation);
+		const invitedKey = invitation?.access === 'link' ? undefined : invitation?.name.key;
+		if (key === invitedKey) return true;
+		return !this.#admission.writeDenial(user) && (!invitedKey || this.#members().isRegular(user.person));
+	}
+
 	#shownNewcomers(present: ReadonlyMap<string, Newcomer>, now: number): People {
-		const members = this.#members();
-		return [...this.#newcomers.update(present, now)].flatMap(([person, {nameKey, presence}]) =>
-			members.isTaken(nameKey, person) ? [] : presence,
-		);
+		const shown = [...this.#newcomers.update(present, now).values()];
+		return shown.flatMap(({name, presence, user}) => (this.#mayAppearAs(name, user) ? presence : []));
 	}
 
 	#lose(people: People, lostAt: number, isOwn: boolean): void {

@@ -2,11 +2,11 @@ import {isNickOf} from '../client/names.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import {isAmendment} from '../state/amendments.ts';
 import {spellingLogVersion} from '../state/log-version.ts';
-import type {Members} from '../state/members.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import {createTarget, normalizeRequest} from '../state/requests.ts';
 import {toRoomName} from '../state/rooms.ts';
 import type {ClientRequest, Denial, MessageRequest, Opener, SubmittedRequest} from '../state/types.ts';
+import {mayAppearAs, resolveNameKey} from './nicks.ts';
 
 /**
  * Fills in the fields that only the replica may set: the authenticated sender, a name's key and spelling, or a
@@ -21,13 +21,16 @@ export function completeRequest(
 ): SubmittedRequest | Denial {
 	const {members, logVersion} = chat;
 	if (request.type === 'message') {
-		const writer = chat.writerOf(request.client);
+		const writer = chat.writerOf(request);
 		const opener = writer && 'device' in writer ? writer.device : device;
 		// The message will be the opener's, but it is the sender whose rights were checked.
 		if (opener !== device && members.personOf(opener) !== members.personOf(device)) return 'otherName';
+		if (writer?.kind === 'person' && !mayAppearAs({key: writer.nameKey, nick: request.nick}, members))
+			return 'nameTaken';
 		const {target} = request;
 		const nick = target?.room?.startsWith('@') ? target.room.slice(1) : undefined;
-		const named = nick === undefined ? undefined : {nameKey: resolveNameKey(nick, members)};
+		const named =
+			nick === undefined ? undefined : {nameKey: resolveNameKey({key: nameKeyOf(nick), nick}, members)};
 		const recipient = named && members.ownerOf(named.nameKey);
 		// A key also finds the owner of a look-alike, whom the sender has not named.
 		if (recipient !== undefined && !isAmendment(request) && !isNickOf(members.namesOf(recipient), nick!))
@@ -49,7 +52,7 @@ export function completeRequest(
 		return normalizeRequest({...request, device, standing});
 	const nameKey = nameKeyOf(request.nick);
 	// The log compares only stamped spellings, so the names that have no stamp rely on this check.
-	const isSpellingFree = (nick: string) => resolveNameKey(nick, members) === nameKeyOf(nick);
+	const isSpellingFree = (nick: string) => mayAppearAs({key: nameKeyOf(nick), nick}, members);
 	if (isClaim(request) && !isSpellingFree(request.nick)) return 'nameTaken';
 	// An older replica would drop the stamps, and write a different log.
 	const mayStamp = logVersion.version >= spellingLogVersion;
@@ -74,13 +77,3 @@ const isClaim = (request: ClientRequest): boolean =>
 	request.type === 'invite'
 		? request.access === 'write' || request.access === 'gateway'
 		: request.type === 'openSession' && request.claimsName;
-
-/**
- * Returns the key of the name that a client means by `nick`. Clients compare names with `toRoomName`, which
- * equates some that do not look alike and so have different keys, such as `sam` and `ſam`, or `Ν` and `ν`.
- */
-function resolveNameKey(nick: string, members: Pick<Members, 'spelledLike'>): string {
-	const key = nameKeyOf(nick);
-	const keys = members.spelledLike(nick).map(name => name.key);
-	return keys.includes(key) ? key : (keys[0] ?? key);
-}

@@ -32,8 +32,8 @@ export type RequestIntakeOptions = {
 	/** Receives the results of duplicate requests, which had already been applied. */
 	readonly onAnswered: (results: readonly RequestResult[]) => void;
 	readonly onRejected: (rejections: readonly Rejection[]) => void;
-	/** Reports that requests from this address and nick are being throttled. */
-	readonly onLimited: (address: string, nick: string, reason: ClientLimitedEvent['reason']) => void;
+	/** Reports that requests from this address and person are being throttled. */
+	readonly onLimited: (address: string, person: string, reason: ClientLimitedEvent['reason']) => void;
 	/** Returns the last slot that this replica has applied. */
 	readonly appliedSlot: () => Slot;
 	/** Returns the members from the replicated state. */
@@ -120,6 +120,7 @@ type Submission = {readonly requests: readonly SubmittedRequest[]; readonly conn
 type WaitingRequest = {
 	readonly request: SubmittedRequest;
 	readonly connection: ClientConnection;
+	readonly person: string;
 	/** The share whose write budget pays for the request. */
 	readonly payer: string;
 };
@@ -228,7 +229,7 @@ export class RequestIntake {
 	}
 
 	#enqueueOf(
-		{isTrusted}: Visitor,
+		{isTrusted, person}: Visitor,
 		share: readonly string[],
 		requests: readonly SubmittedRequest[],
 		connection: ClientConnection,
@@ -241,12 +242,11 @@ export class RequestIntake {
 		const tooMany: SubmittedRequest[] = [];
 		for (const request of requests) {
 			if (held + this.#waiting.size >= limit && !this.#waiting.hasRoom(limit, path)) tooMany.push(request);
-			else this.#waiting.add(path, requestFunctions.keyOf(request), {request, connection, payer});
+			else this.#waiting.add(path, requestFunctions.keyOf(request), {request, connection, person, payer});
 		}
 
-		const {nick} = requests[0]!;
 		this.reject(tooMany, 'too many requests are queued at this replica');
-		if (tooMany.length > 0) onLimited(connection.address, nick, 'openRequests');
+		if (tooMany.length > 0) onLimited(connection.address, person, 'openRequests');
 		const mayWrite = this.#mayWrite(payer);
 		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
 			connection.pausedUntil = this.#options.now() + refusedPauseMs;
@@ -304,7 +304,7 @@ export class RequestIntake {
 				: loggedBytes(request) + lookupBytesOf(request);
 			this.#writeRate.add(payer, cost);
 			if (this.#mayWrite(payer)) continue;
-			this.#options.onLimited(connection.address, request.nick, isNetwork(payer) ? 'network' : 'person');
+			this.#options.onLimited(connection.address, next.person, isNetwork(payer) ? 'network' : 'person');
 		}
 
 		if (strangerRequests.length > 0) this.#submit(strangerRequests, strangerRefusal);

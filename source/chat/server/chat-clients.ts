@@ -5,6 +5,7 @@ import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
 import {ClientEndpoint, type EndpointOptions} from '../endpoint/client-endpoint.ts';
 import {defaultEndpointLimits} from '../endpoint/limits.ts';
+import {loggedNameOf} from '../endpoint/nicks.ts';
 import {RequestIntake} from '../endpoint/request-intake.ts';
 import {readCurrentMessages} from '../log/current-messages.ts';
 import {clientLimitReasons} from '../protocol/event-text.ts';
@@ -147,7 +148,8 @@ export class ChatClients {
 				replica.machine.storage.append('', state.end, () => this.#endpoint.sendResults(results));
 			},
 			onRejected: rejections => this.#endpoint.sendResults(rejections),
-			onLimited: (address, nick, reason) => {
+			onLimited: (address, person, reason) => {
+				const nick = loggedNameOf(person, state.members);
 				if (accessLog.add(address, `${nick} ${clientLimitReasons[reason]}`))
 					this.status.report([{type: 'clientLimited', view: replica.core.view, nick, reason}]);
 			},

@@ -269,7 +269,7 @@ export class Members {
 	 */
 	open(opener: Opener, nick: string, time: number): Denial | undefined {
 		const asker = this.#askerOf(opener);
-		const name = this.#statusOf(opener.nameKey, this.personOf(opener.device), time);
+		const name = this.statusOf(opener.nameKey, this.personOf(opener.device), time);
 		const grant = authorize(opener, {
 			asker,
 			name,
@@ -312,7 +312,8 @@ export class Members {
 		return {kind, person, hasNick: known !== undefined, renames: known?.renames ?? 0};
 	}
 
-	#statusOf(nameKey: string, person: string, time: number): 'own' | 'free' | 'taken' {
+	/** Returns what a name is to a person at `time`. One that an invitation reserves is `taken`. */
+	statusOf(nameKey: string, person: string, time: number): 'own' | 'free' | 'taken' {
 		if (this.isTaken(nameKey, person)) return 'taken';
 		if (this.ownerOf(nameKey) === person) return 'own';
 		return this.#invitations.reserves(({key}) => key === nameKey, time) ? 'taken' : 'free';

@@ -115,9 +115,10 @@ export class ReplicatedState {
 		return this.#hashes.at(slot);
 	}
 
-	/** Returns who opened a client's current session, if it has one. */
-	writerOf(client: string): Writer | undefined {
-		return this.#sessions.get(client)?.writer;
+	/** Returns who opened the session of a message; undefined if that session has expired or is not known yet. */
+	writerOf({client, nick, session}: Pick<MessageRequest, 'client' | 'nick' | 'session'>): Writer | undefined {
+		const known = this.#sessions.get(client);
+		return known?.session === session && known.nick === nick ? known.writer : undefined;
 	}
 
 	/** Applies the next slot. Throws if `slot` is any other, which would leave a gap in the log. */

@@ -223,8 +223,12 @@ describe('ClientEndpoint: administrators', () => {
 
 		expect(commands).toEqual([]);
 		expect(logged).toEqual([
-			expect.stringMatching(/^127\.0\.0\.1: ta sent the command kill; refused: only administrators/),
-			expect.stringMatching(/^127\.0\.0\.1: ta sent the command listMembers; refused: only administrators/),
+			expect.stringMatching(
+				/^127\.0\.0\.1: a-nameless-client sent the command kill; refused: only administrators/,
+			),
+			expect.stringMatching(
+				/^127\.0\.0\.1: a-nameless-client sent the command listMembers; refused: only administrators/,
+			),
 			expect.stringMatching(/^127\.0\.0\.1: refused: too many protocol errors/),
 		]);
 	});

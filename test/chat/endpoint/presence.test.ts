@@ -16,6 +16,7 @@ const nicksOf = (people: readonly Presence[]) => people.map(({nick}) => nick).jo
 describe('PresenceTable', () => {
 	let members: Members;
 	let table: PresenceTable;
+	let time: number;
 	/** The people who may not write. */
 	let readers: string[];
 	const connectionOf = (person: string, network = person, rights: Partial<Visitor> = {}) => {
@@ -51,7 +52,8 @@ describe('PresenceTable', () => {
 	beforeEach(() => {
 		members = new Members();
 		readers = [];
-		table = new PresenceTable(0, () => members, {
+		time = 0;
+		table = new PresenceTable({now: () => 0, time: () => time}, () => members, {
 			writeDenial: ({person}) => (readers.includes(person) ? 'readOnly' : undefined),
 		});
 	});
@@ -223,6 +225,37 @@ describe('PresenceTable', () => {
 			here('eve', [], 'moved'),
 		]);
 		expect(table.lists(0).all.people).toEqual([here('eve', [], '')]);
+	});
+
+	test.each([connectionOf, gatewayOf])(
+		'hides a nick as soon as clients would take it for another (%#)',
+		connect => {
+			for (const [person, nick] of [
+				['eve', 'ſam'],
+				['fred', 'ſue'],
+			] as const)
+				table.setClient(connect(person), [here(nick)]);
+			claim('fred', 'fue');
+			expect(everybody(0)).toBe('ſam ſue');
+			for (const nick of ['sam', 'sue']) claim(nick, nick);
+			expect(everybody(1)).toBe('');
+		},
+	);
+
+	test.each([
+		['write', 0, 'sam'],
+		['write', 2000, 'Sam sam'],
+		['read', 0, 'Sam sam ſam'],
+	] as const)('with a %s invitation for sam, shows at time %d: %s', (access, at, shown) => {
+		const name = {nick: 'sam', nameKey: nameKeyOf('sam')};
+		members.invite(
+			{...name, type: 'invite', device: 'operator', invitation: 'word', access, validForMs: 1000},
+			0,
+		);
+		table.setClient(gatewayOf('eve'), [here('Sam'), here('ſam')]);
+		table.setClient(connectionOf('invitee', 'net', {invitation: 'word'}), [here('sam')]);
+		time = at;
+		expect(everybody(0)).toBe(shown);
 	});
 
 	test('treats a gateway like any newcomer once it is revoked', () => {

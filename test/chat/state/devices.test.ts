@@ -495,6 +495,20 @@ describe('names that look different but that clients take for one', () => {
 		expect(chat.apply(respelling).results).toMatchObject([{denial: 'nameTaken'}]);
 	});
 
+	test.each(names)('%s blocks the messages of an older session under %s', (nick, twin, lookalikeOfTwin) => {
+		const chat = createChat('closed');
+		const own = chat.open('laptop', lookalikeOfTwin, {intent: 'rename'});
+		const older = chat.open('laptop', twin);
+		expect(older.say()?.nick).toBe(twin);
+		for (const step of [() => chat.invite(nick, 'word'), () => chat.open('tablet', nick, {word: 'word'})]) {
+			step();
+			expect([chat.complete('laptop', older.message()), own.say()?.nick]).toEqual([
+				'nameTaken',
+				lookalikeOfTwin,
+			]);
+		}
+	});
+
 	test('an expired invitation loses its spelling, even if the clock is then set back', () => {
 		const chat = createChat('closed');
 		const rename = receiveRename(chat, 'laptop', 'ſam');

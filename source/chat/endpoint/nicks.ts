@@ -1,0 +1,31 @@
+import type {Members} from '../state/members.ts';
+import type {Name} from '../state/name-table.ts';
+
+/** A person who uses a nick outside the log, the hash of their invitation, and the time in Unix milliseconds. */
+type Bearer = {readonly person: string; readonly invitation: string | null; readonly time: number};
+
+/**
+ * Decides whether somebody may appear under a name: clients must not take its spelling for another name, and its key
+ * must be theirs or free. Claims and messages need no `bearer`, because the log checks the key in their slot.
+ */
+export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): boolean {
+	if (resolveNameKey(name, members) !== name.key) return false;
+	if (!bearer) return true;
+	const invitation = members.invitationOf(bearer.invitation);
+	const isInvited = invitation?.access === 'write' && !invitation.usedBy && invitation.name.key === name.key;
+	if (isInvited) return !members.isTaken(name.key, bearer.person);
+	return members.statusOf(name.key, bearer.person, bearer.time) !== 'taken';
+}
+
+/**
+ * Returns the key of the name that a client means by a nick. Clients compare names with `toRoomName`, which
+ * equates some that do not look alike and so have different keys, such as `sam` and `ſam`, or `Ν` and `ν`.
+ */
+export function resolveNameKey({key, nick}: Name, members: Members): string {
+	const keys = members.spelledLike(nick).map(name => name.key);
+	return keys.includes(key) ? key : (keys[0] ?? key);
+}
+
+/** Returns a person's nick for logs and monitors. The label of a nameless one is too long to be anybody's nick. */
+export const loggedNameOf = (person: string, members: Pick<Members, 'namesOf'>): string =>
+	members.namesOf(person).nick ?? 'a-nameless-client';
