@@ -5,6 +5,7 @@ import {roomPattern} from '../../source/chat/protocol/limits.ts';
 import {validItems} from '../../source/chat/protocol/schema-parts.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount, isRandomId} from '../../source/common/checks.ts';
+import {safeLine} from '../../source/common/safe-text.ts';
 import {maxHistoryEntries} from '../../source/screen/input-history.ts';
 import {emptyLine, sanitizeInput} from '../../source/screen/line-editor.ts';
 import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
@@ -20,6 +21,7 @@ const conversationSchema = v.pipe(
 			v.string(),
 			v.check(name => roomPattern.test(name.replace(/^@/, '#'))),
 		),
+		label: v.exactOptional(v.pipe(v.string(), v.transform(safeLine))),
 		isJoined: v.boolean(),
 		unreadCount: count,
 		mentions: validItems(v.object({position: count, since: count, author: v.string()})),
@@ -74,11 +76,11 @@ function withOtherWindows(
 	saved: readonly Conversation[],
 ): readonly Conversation[] {
 	const merged = new Map(own.map(each => [each.name, each]));
-	for (const {name, line, inputHistory} of saved) {
+	for (const {name, label, line, inputHistory} of saved) {
 		const earlier = before.find(each => each.name === name);
 		const hasOtherDraft = line.text !== '' && line.text !== sanitizeInput(earlier?.line.text ?? '');
 		if (!merged.has(name) && !hasOtherDraft) continue;
-		const conversation = merged.get(name) ?? newConversation(name);
+		const conversation = merged.get(name) ?? {...newConversation(name), label};
 		const known = new Set([...conversation.inputHistory, ...(earlier?.inputHistory ?? [])]);
 		merged.set(name, {
 			...conversation,
@@ -158,8 +160,9 @@ export class ConversationFile {
 			devices,
 			notifyLevels: [...levels],
 			conversations: merged.map(
-				({name, unreadCount, mentions, isJoined, firstUnread, inputHistory, line}) => ({
+				({name, label, unreadCount, mentions, isJoined, firstUnread, inputHistory, line}) => ({
 					name,
+					label,
 					isJoined,
 					unreadCount,
 					mentions,

@@ -47,6 +47,8 @@ export type DeliveryHost = {
 	readonly position: number;
 	/** Whether a message is arriving late because the gateway was disconnected from the cluster. */
 	isLate(message: ChatMessage): boolean;
+	/** Returns the current nick of a private message's recipient, as they spell it. */
+	recipientOf(message: ChatMessage): string;
 	/** Persists the changed state of these devices. */
 	save(devices: Iterable<Device>): void;
 };
@@ -540,7 +542,7 @@ export class Delivery {
 	 */
 	#addressed(message: ChatMessage): ChatMessage {
 		if (!isPrivate(message)) return message;
-		const nick = this.#isFromSelf(message) ? this.#host.renames.recipientOf(message) : this.#connection.nick;
+		const nick = this.#isFromSelf(message) ? this.#host.recipientOf(message) : this.#connection.nick;
 		return {...message, target: {...message.target, room: `@${nick}`}};
 	}
 
@@ -559,7 +561,7 @@ export class Delivery {
 	bufferOf(message: ChatMessage): string {
 		if (!isPrivate(message)) return roomOf(message);
 		const {renames} = this.#host;
-		return safeNick(this.#isFromSelf(message) ? renames.recipientOf(message) : renames.authorOf(message));
+		return safeNick(this.#isFromSelf(message) ? this.#host.recipientOf(message) : renames.authorOf(message));
 	}
 
 	/**

@@ -1,3 +1,4 @@
+import {includesName} from '../chat/client/names.ts';
 import {loadEmoji} from '../chat/text/packages.cjs';
 import {searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -39,9 +40,8 @@ export function completionsFor(state: UiState, input: ScreenInput, isRequested: 
 		const argument = expected[values.length - 1] ?? (last?.rest ? last : undefined);
 		if (argument?.choices || argument?.rest !== 'text') {
 			const choices = argument?.choices?.(state, input, values) ?? [];
-			const isOpen = ({text}: Completion) =>
-				startsWith(text, word) && text !== `#${word}` && !values.includes(text);
-			return found(choices.filter(isOpen), 'command');
+			const open = matching(choices, word).filter(({text}) => !values.slice(0, -1).includes(text));
+			return open.every(({text}) => text === word || text === `#${word}`) ? null : found(open, 'command');
 		}
 	}
 
@@ -53,6 +53,13 @@ export function completionsFor(state: UiState, input: ScreenInput, isRequested: 
 const startsWith = (text: string, prefix: string): boolean =>
 	[text, text.replace(/^#/, '')].some(each => searchable(each).startsWith(searchable(prefix)));
 
+/** Returns the choices that start with `word`. A name that is already complete comes first, so that Tab keeps it. */
+function matching(choices: readonly Completion[], word: string): readonly Completion[] {
+	const rankOf = ({text}: Completion) =>
+		Number(text === word) + Number(includesName([word, `#${word}`], text));
+	return choices.filter(({text}) => startsWith(text, word)).sort((one, other) => rankOf(other) - rankOf(one));
+}
+
 /** Completes a word in a message: a room after `#`, an emoji after `:`, and otherwise a nick to mention. */
 function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Completion[] {
 	if (word === '') return [];
@@ -60,9 +67,9 @@ function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Co
 	const isRoom = word.startsWith('#');
 	const choices = isRoom
 		? roomChoices(state, input)
-		: nickChoices(state, input).map(({text}) => choice(`@${text}`));
+		: nickChoices(state, input, [word.replace(/^@/, '')]).map(({text}) => choice(`@${text}`));
 	const prefix = isRoom || word.startsWith('@') ? word : `@${word}`;
-	return choices.filter(({text}) => startsWith(text, prefix)).map(each => ({...each, text: `${each.text} `}));
+	return matching(choices, prefix).map(each => ({...each, text: `${each.text} `}));
 }
 
 /** Returns the emoji whose shortcode starts with `prefix`, shortest name first. */

@@ -6,7 +6,7 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {type Addressed, includesName, toConversationName} from '../chat/client/names.ts';
+import {type Addressed, includesName, labelOf, toConversationName} from '../chat/client/names.ts';
 import {isLoad, loadRoom, mainRoom, privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
@@ -27,6 +27,10 @@ export function conversationOf(message: Addressed, {ownNicks, renames}: Reader):
 	if (!('author' in message) || includesName(ownNicks, author)) return toConversationName(`@${recipient}`);
 	return includesName(ownNicks, recipient) ? toConversationName(`@${author}`) : null;
 }
+
+/** Returns the label of the conversation that a message is in. Its author's spelling serves if no other is known. */
+export const labelFrom = ({nick}: Addressed, name: string, client: ClientSnapshot): string =>
+	labelOf(includesName([name], `@${nick}`) ? `@${nick}` : name, client);
 
 /** Whether the user wrote a message, on any device and under any nick. */
 export function isByUser(

@@ -61,6 +61,14 @@ export function truncate(text: string, width: number, more = '…'): string {
 	return cut + more;
 }
 
+/** Shortens a name to `width` columns by cutting out its middle, since similar names tend to differ at the end. */
+export function truncateName(name: string, width: number): string {
+	if (widthOf(name) <= width) return name;
+	const end = [...graphemesOf(name)];
+	while (end.length > 0 && 2 * widthOf(end.join('')) >= width) end.shift();
+	return truncate(name, width, `…${end.join('')}`);
+}
+
 /** Truncates or pads a row to exactly `width` columns. */
 export function fitWidth(row: Row, width: number): Row {
 	const {row: cut, used} = sliceRow(row, 0, width);
@@ -117,12 +125,12 @@ export const selectedRow = (row: Row, width: number): Row =>
 		span(text, tone === 'bad' || tone === 'alarm' ? 'alarm' : 'selected'),
 	);
 
-/** Wraps a line between words; words longer than `width` are split. Returns at least one line. */
-export function wrapText(text: string, width: number): readonly string[] {
-	if (widthOf(text) <= width) return [text];
+/** Wraps a line that starts at the column `offset`. Words longer than `width` are split. Returns at least one line. */
+export function wrapText(text: string, width: number, offset = 0): readonly string[] {
+	if (offset + widthOf(text) <= width) return [text];
 	const lines: string[] = [];
 	let line = '';
-	let used = 0;
+	let used = offset;
 	const push = () => {
 		lines.push(line);
 		line = '';

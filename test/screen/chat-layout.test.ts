@@ -32,6 +32,36 @@ const withRooms = (...names: readonly string[]): UiState => ({
 	conversations: [...chat.conversations, ...names.map(name => ({...newConversation(name), unreadCount: 3}))],
 });
 
+describe('a long nick', () => {
+	test('moves only the first row of its message to the right', () => {
+		const rows = rowsOf(inputOf(['ann', 'maria_gonzalez_2'].map(nick => ({nick, text: 'word '.repeat(15)}))));
+		expect(rows.map(row => row.indexOf('word'))).toEqual([18, 18, 26, 18]);
+	});
+
+	test.each(['maria_gonzalez_2', '語'.repeat(16)])('such as %s cuts neither itself nor the text', nick => {
+		const text = 'z'.repeat(50);
+		for (const columns of [40, 44, 48, 60, 80, 110])
+			for (const view of ['chat', 'split'] as const)
+				for (const written of [text, `\`\`\`\n${text}\n\`\`\``, `https://example.com/${text}`]) {
+					const [, after] = paneText(
+						'chat',
+						{...chat, view},
+						inputOf([{nick, text: written}], columns, false),
+					).split(nick);
+					expect([columns, view, after?.replace(/[^z]/g, '')]).toEqual([columns, view, text]);
+				}
+	});
+
+	test('keeps its end where a list cuts it, and shows the cut', () => {
+		const nicks = ['maria_gonzalez', 'maria_gonzalez2', 'maria_gonzalez3'];
+		const people = nicks.map(nick => ({nick, rooms: ['#main'], away: null}));
+		const input = screenInputOf({info: {isMember: true}, client: {people}, columns: 94, rows: 24});
+		const state = withRooms(...nicks.map(nick => `@${nick}`));
+		expect(paneText('people', state, input)).toMatch(/maria_gonzalez\n.*….*lez2\n.*….*lez3\n/);
+		expect(paneText('rooms', state, input)).toMatch(/….*lez 3\n.*….*lez2 3\n.*….*lez3 3\n/);
+	});
+});
+
 describe('the sidebar', () => {
 	const long = `#${'long'.repeat(7)}`;
 
@@ -50,7 +80,7 @@ describe('the sidebar', () => {
 		const input = inputOf([], 120);
 		const widthWith = (name: string) => drawScreen(withRooms(name), input).panes.rooms?.width;
 		expect(['#ops', '#release-notes', long].map(widthWith)).toEqual([18, 22, 26]);
-		expect(paneText('rooms', withRooms(long), input)).toMatch(/#long\w+… 3\n/);
+		expect(paneText('rooms', withRooms(long), input)).toMatch(/#long\w+…\w*long 3\n/);
 	});
 
 	test('grows its room list, and counts the unread rooms that still do not fit', () => {

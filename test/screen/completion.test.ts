@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {runLine} from '../../cli/line-mode/line-commands.ts';
+import {Renames} from '../../source/chat/client/names.ts';
 import {current, normalMode} from '../../source/screen/state.ts';
 import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, shownIn, uiStateOf} from './fixtures.ts';
 
@@ -31,6 +32,29 @@ describe('Tab', () => {
 		["'hi ' tab", 'hi '],
 	])('%s leaves %j', (script, expected) => {
 		expect(current(typed(script).state).line.text).toBe(expected);
+	});
+
+	test.each([
+		["'/msg sam' tab", '/msg sam'],
+		["'/msg SAM' tab", '/msg sam'],
+		["'/msg sam' down tab", '/msg samuel'],
+		["'hi @sam' tab", 'hi @sam '],
+		["'sam' tab tab", '@sam '],
+		["'/msg alice' tab", '/msg alice'],
+		["'/msg tim' tab", '/msg tim'],
+		["'@tim' tab", '@tim '],
+		["'/join #dev' tab", '/join #dev'],
+		["'/join dev' tab", '/join #dev'],
+		["'/join dev' down tab", '/join #devops'],
+	])('keeps a complete name: %s leaves %j', (script, expected) => {
+		const crowd = Array.from({length: 60}, (_, index) => `guest${index}`);
+		const authors = [...crowd, 'alice2', 'ṭim', 'ṣam', 'samuel'];
+		const messages = authors.map((nick, index) => chatMessageOf(index + 1, {nick}));
+		const renames = new Renames({people: [{person: 't', nick: 'tom', formerNicks: ['tim']}], slot: 1});
+		const client = {messages, people, renames, members: ['sam', 'tom']};
+		expect(current(press(uiStateOf({renames}), script, screenInputOf({client})).state).line.text).toBe(
+			expected,
+		);
 	});
 
 	test('lists several choices, and the hint says what Enter does', () => {

@@ -25,7 +25,15 @@ import {
 } from './fixtures.ts';
 
 const render = (text: string, options: Partial<Parameters<typeof renderText>[1]> = {}) =>
-	renderText(text, {width: 80, head: [], tone: 'plain', format: 'folded', searchText: '', ...options});
+	renderText(text, {
+		width: 80,
+		head: [],
+		tone: 'plain',
+		format: 'folded',
+		searchText: '',
+		margin: rowWidth(options.head ?? []),
+		...options,
+	});
 /** Writes styled spans as `<tone:text>`. */
 const tagged = (rows: readonly Row[]) =>
 	rows

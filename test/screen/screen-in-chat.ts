@@ -6,6 +6,7 @@ import {completeRequest} from '../../source/chat/endpoint/request-completion.ts'
 import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import type {MessageRange} from '../../source/chat/protocol/events.ts';
 import {newNonce} from '../../source/chat/protocol/nonce.ts';
+import type {Members} from '../../source/chat/state/members.ts';
 import {toOriginal} from '../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import {resultIdOf} from '../../source/chat/state/requests.ts';
@@ -76,6 +77,16 @@ export class ScreenInChat {
 		});
 		void session.open();
 		this.applyRequests('alice');
+	}
+
+	get members(): Members {
+		return this.#state.members;
+	}
+
+	/** Lets a person write under a nick without a rename, if the chat allows it. */
+	open(person: string, nick: string): void {
+		void this.#sessionOf(person).open(nick);
+		this.applyRequests(person);
 	}
 
 	post(person: string, room: string, text: string): void {

@@ -18,15 +18,17 @@ export type TextFormat = 'plain' | 'pending' | 'folded' | 'expanded';
 type TextOptions = {
 	/** Available columns, including those of `head`. */
 	readonly width: number;
-	/** The prefix of the first row, such as time and nick. Only wide code and links use the columns below it. */
+	/** The prefix of the first row, such as time and nick. */
 	readonly head: Row;
+	/** The column at which the other rows start, except for wide code and links. The head may extend beyond it. */
+	readonly margin: number;
 	readonly tone: Tone;
 	readonly format: TextFormat;
 	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
 };
 
-/** A row of text. It starts to the right of the head, or else at the left edge (`isWide`). */
+/** A row of text. It starts at the margin, or else at the left edge (`isWide`). */
 type TextRow = {readonly row: Row; readonly isWide: boolean};
 
 export const foldKey = 'alt+m';
@@ -41,16 +43,16 @@ const gutterWidth = 2;
  * head, starts with a gutter, so that the text cannot imitate another message.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
-	const {head, format} = options;
+	const {head, format, margin, width} = options;
 	const lines = styledLines(text, options);
-	const wideCode = wideCodeOf(lines, options.width - rowWidth(head) - gutterWidth);
+	const wideCode = wideCodeOf(lines, width - margin - gutterWidth);
 	const rows = lines.flatMap((line, index) =>
 		line.isCode ? codeRows(line, wideCode.has(line), options) : proseRows(line, index === 0, options),
 	);
-	const margin = head.length === 0 ? [] : [fill(rowWidth(head))];
 	return folded(rows, format).flatMap(({row, isWide}, index) => {
-		if (index === 0) return isWide ? [head, row] : [[...head, ...row]];
-		return [isWide ? row : [...margin, ...row]];
+		const ownRow = isWide ? row : [fill(margin), ...row];
+		if (index > 0) return [ownRow];
+		return isWide || rowWidth(head) + rowWidth(row) > width ? [head, ownRow] : [[...head, ...row]];
 	});
 }
 
@@ -103,8 +105,8 @@ function wideCodeOf(lines: readonly StyledLine[], width: number): ReadonlySet<St
 }
 
 /** Wraps a line of code. It always has a gutter, even at the start of a message, and stays indented. */
-function codeRows(line: StyledLine, isWide: boolean, {width, head, tone}: TextOptions): readonly TextRow[] {
-	const room = Math.max(minWidth, width - (isWide ? 0 : rowWidth(head)) - gutterWidth);
+function codeRows(line: StyledLine, isWide: boolean, {width, margin, tone}: TextOptions): readonly TextRow[] {
+	const room = Math.max(minWidth, width - (isWide ? 0 : margin) - gutterWidth);
 	const indent = Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2));
 	return wrapPart(line, indent, line.text.length, room - indent, tone).map((row, index) => ({
 		row: [
@@ -112,19 +114,28 @@ function codeRows(line: StyledLine, isWide: boolean, {width, head, tone}: TextOp
 			...(indent > 0 ? [fill(indent)] : []),
 			...row,
 		],
-		isWide: isWide && head.length > 0,
+		isWide: isWide && margin > 0,
 	}));
 }
 
 /** Wraps a line of prose. A word that contains a link and is too long for the text column gets wide rows. */
-function proseRows(line: StyledLine, isFirst: boolean, {width, head, tone}: TextOptions): readonly TextRow[] {
-	const room = Math.max(minWidth, width - rowWidth(head) - (isFirst ? 0 : gutterWidth));
+function proseRows(line: StyledLine, isFirst: boolean, options: TextOptions): readonly TextRow[] {
+	const {width, head, margin, tone} = options;
+	const room = Math.max(minWidth, width - margin - (isFirst ? 0 : gutterWidth));
+	const offset = isFirst ? rowWidth(head) - margin : 0;
 	const rowsOf = (from: number, to: number, isWide: boolean) =>
-		wrapPart(line, from, to, isWide ? width - gutterWidth : room, tone).map(row => ({
+		wrapPart(
+			line,
+			from,
+			to,
+			isWide ? width - gutterWidth : room,
+			tone,
+			from === 0 && !isWide ? offset : 0,
+		).map(row => ({
 			row: isFirst && !isWide ? row : [gutter(glyphs.gutter), ...row],
 			isWide,
 		}));
-	const links = head.length === 0 ? [] : line.ranges.filter(({link}) => link);
+	const links = margin === 0 ? [] : line.ranges.filter(({link}) => link);
 	const rows: TextRow[] = [];
 	let from = 0;
 	const words = links.length === 0 ? [] : line.text.matchAll(/(\S+)\s*/g);
@@ -142,9 +153,9 @@ function proseRows(line: StyledLine, isFirst: boolean, {width, head, tone}: Text
 const gutter = (glyph: string) => span(`${glyph} `, 'dim');
 
 /** Wraps the part of a line from `from` up to `to` into rows of at most `width` columns. */
-function wrapPart(line: StyledLine, from: number, to: number, width: number, tone: Tone): readonly Row[] {
+function wrapPart(line: StyledLine, from: number, to: number, width: number, tone: Tone, offset = 0): Row[] {
 	let end = from;
-	return wrapText(line.text.slice(from, to), width).map(piece => {
+	return wrapText(line.text.slice(from, to), width, offset).map(piece => {
 		const start = line.text.indexOf(piece, end);
 		end = start + piece.length;
 		return sliceLine(line, start, end, tone);

@@ -4,8 +4,8 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';
-import type {Conversation, UiState} from '../state.ts';
-import {type Row, rowWidth, selectedRow, span, truncate, widthOf} from '../text-rows.ts';
+import {type Conversation, current, type UiState} from '../state.ts';
+import {type Row, rowWidth, selectedRow, span, truncate, truncateName, widthOf} from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {windowOf} from './lists.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
@@ -26,7 +26,7 @@ export function sidebarWidths(
 	const {min, max} = sidebarLimits;
 	const nicks = [...client.members, ...(client.people ?? []).map(({nick}) => nick)];
 	const labels = [
-		...conversations.map(({name}) => `  ${name} 99!`),
+		...conversations.map(({label}) => `  ${label} 99!`),
 		...nicks.map(nick => `  ${nick} (away)`),
 	];
 	const widest = labels.reduce((width, label) => Math.max(width, widthOf(label)), 0);
@@ -36,19 +36,21 @@ export function sidebarWidths(
 /** Builds the chat title: the conversation's name (all open ones if `listsAll`), followed by its caption. */
 export function conversationBar(state: UiState, input: ScreenInput, width: number, listsAll: boolean): Row {
 	const isList = listsAll && state.conversations.length > 1;
-	const caption = captionOf(state, input);
+	const caption = captionOf(current(state), input);
 	const captionWidth = Math.min(widthOf(caption), Math.floor(width / 3));
 	const preferredWidth = caption === '' ? width : width - captionWidth - 2;
-	const list = isList ? listSpans(state, input, width, preferredWidth) : [span(state.conversation, 'bold')];
+	const list = isList
+		? listSpans(state, input, width, preferredWidth)
+		: [span(truncateName(current(state).label, width), 'bold')];
 	const left = width - rowWidth(list) - 2;
 	if (caption === '' || left < Math.min(minCaptionWidth, widthOf(caption))) return list;
 	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
 }
 
 /** Returns a room's topic or, in a private conversation, the other person's presence; empty if unknown. */
-function captionOf({conversation}: UiState, {client}: ScreenInput): string {
+function captionOf({name: conversation, label}: Conversation, {client}: ScreenInput): string {
 	if (conversation.startsWith('@'))
-		return peopleIn(conversation, client) === null ? '' : participantsText(client, conversation);
+		return peopleIn(conversation, client) === null ? '' : participantsText(client, label);
 	const topic = client.rooms.find(({name}) => name === conversation)?.topic;
 	return topic ? `topic: ${topic}` : '';
 }
@@ -58,7 +60,7 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	const shownIndex = state.conversations.findIndex(({name}) => name === state.conversation);
 	const rows = state.conversations.map((each, index) =>
 		index === shownIndex
-			? selectedRow([span(`${glyphs.selected} ${truncate(each.name, width - 2)}`)], width)
+			? selectedRow([span(`${glyphs.selected} ${truncateName(each.label, width - 2)}`)], width)
 			: [span('  '), ...conversationSpans(each, state, input, width - 2)],
 	);
 	const visible = windowOf(rows, shownIndex, height);
@@ -69,14 +71,16 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 /** Builds the pane that lists the people in the current conversation, and below them those who are offline. */
 export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): PaneContent {
 	const people = peopleIn(state.conversation, client);
+	const entryOf = (nick: string, suffix = '') =>
+		`  ${truncateName(safeNick(nick), innerSize(size).width - 2 - suffix.length)}`;
 	const rows = people?.map(
 		({nick, away}): Row => [
-			span(`  ${safeNick(nick)}`, nickTone(nick, state.nickTones)),
-			span(away === null ? '' : ' (away)', 'dim'),
+			span(entryOf(nick, awaySuffix(away)), nickTone(nick, state.nickTones)),
+			span(awaySuffix(away), 'dim'),
 		],
 	) ?? [[span('  not known', 'dim')]];
 	const offline = offlineMembersIn(state.conversation, client).map(
-		(nick): Row => [span(`  ${safeNick(nick)}`, 'dim')],
+		(nick): Row => [span(entryOf(nick), 'dim')],
 	);
 	if (offline.length > 0) rows.push([span(' offline', 'dim')], ...offline);
 	return createPane(size, windowOf(rows, 0, innerSize(size).height), {
@@ -85,6 +89,7 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 	});
 }
 
+const awaySuffix = (away: string | null): string => (away === null ? '' : ' (away)');
 const hasUnread = ({unreadCount}: Conversation): boolean => unreadCount > 0;
 const isMentioned = ({mentions}: Conversation): boolean => mentions.length > 0;
 
@@ -133,12 +138,12 @@ function unreadSpans(hidden: readonly Conversation[]): Row {
 
 /** Shows a conversation's name and what is new in it, truncating the name to fit `width`. */
 function conversationSpans(
-	{name, unreadCount, mentions}: Conversation,
+	{name, label, unreadCount, mentions}: Conversation,
 	state: UiState,
 	{client}: ScreenInput,
 	width: number,
 ): Row {
-	if (name === state.conversation) return [span(`[${name}]`, 'bold')];
+	if (name === state.conversation) return [span(`[${truncateName(label, width - 2)}]`, 'bold')];
 	const hasMention = mentions.length > 0;
 	const hasFailed = client.pending.some(
 		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
@@ -148,11 +153,11 @@ function conversationSpans(
 		...(unreadCount === 0 ? [] : [span(` ${unreadCount}${hasMention ? '!' : ''}`, tone)]),
 		...(hasFailed ? [span(' failed', 'bad')] : []),
 	];
-	return [span(truncate(name, width - rowWidth(badges)), tone), ...badges];
+	return [span(truncateName(label, width - rowWidth(badges)), tone), ...badges];
 }
 
 /** Returns the placeholder text for an empty conversation. */
-export const introductionOf = ({conversation}: Pick<UiState, 'conversation'>): string =>
-	conversation.startsWith('@')
-		? `Only you and ${conversation.slice(1)} receive these messages. They are stored on the servers, so whoever runs one can read them.`
-		: `No messages in ${conversation} yet.${conversation === mainRoom ? '' : ' Your first message creates the room.'}`;
+export const introductionOf = ({label}: Conversation): string =>
+	label.startsWith('@')
+		? `Only you and ${label.slice(1)} receive these messages. They are stored on the servers, so whoever runs one can read them.`
+		: `No messages in ${label} yet.${label === mainRoom ? '' : ' Your first message creates the room.'}`;

@@ -13,6 +13,7 @@ import {
 	selectedRow,
 	span,
 	truncate,
+	truncateName,
 	widthOf,
 } from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
@@ -28,9 +29,9 @@ export type InputBox = {
 /** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
 export function inputBox(state: UiState, {info}: ScreenInput, width: number, maxInputRows: number): InputBox {
 	const {nick, nickTones, conversation} = state;
-	const {line} = current(state);
-	const name = info.isReadOnly ? 'read-only' : truncate(nick, 10);
-	const place = conversation === mainRoom ? '' : `${truncate(conversation, 12)} `;
+	const {label, line} = current(state);
+	const name = info.isReadOnly ? 'read-only' : truncateName(nick, 10);
+	const place = conversation === mainRoom ? '' : `${truncateName(label, 12)} `;
 	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
 	const indent = rowWidth(prompt);
 	const textWidth = Math.max(8, width - indent - 1);
@@ -92,7 +93,7 @@ export function completionsPane(
 		const isSelected = from + index === selectedIndex;
 		const row = [
 			span(`${isSelected ? glyphs.selected : ' '} `),
-			...fitWidth([span(label)], labelWidth),
+			...fitWidth([span(truncateName(label, labelWidth))], labelWidth),
 			span(` ${truncate(description, width - labelWidth - 5)}`, 'dim'),
 		];
 		return isSelected ? selectedRow(row, width - 2) : row;

@@ -17,7 +17,7 @@ import {
 	replicaNames,
 	type ScreenInput,
 } from '../cluster-view.ts';
-import {conversationOf} from '../conversations.ts';
+import {conversationOf, labelFrom} from '../conversations.ts';
 import {allReplicaEvents, sourceLabel} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {UiState} from '../state.ts';
@@ -309,7 +309,11 @@ function slotDetailRows(
 			factRows('why', `${formatTimeMs(at)} ${sourceLabel(replicas, input.info.replicaCount)} ${text}`, width),
 		),
 	];
-	return [...above, ...messageRows(state, slot, width, height - above.length - below.length), ...below];
+	return [
+		...above,
+		...messageRows(state, input, slot, width, height - above.length - below.length),
+		...below,
+	];
 }
 
 const kindTexts: Readonly<Record<SlotReport['kinds'][number], string>> = {
@@ -355,7 +359,13 @@ const factLabelWidth = 8;
 const minMessageRows = 2;
 
 /** Lists the messages of a slot, one per row. If they do not all fit, the last row counts the rest. */
-function messageRows(state: UiState, slot: Slot, width: number, height: number): readonly Row[] {
+function messageRows(
+	state: UiState,
+	{client}: ScreenInput,
+	slot: Slot,
+	width: number,
+	height: number,
+): readonly Row[] {
 	const {lookup} = state;
 	if (lookup?.found?.slot?.slot !== slot) return [];
 	const {after, end, messages} = lookup.found;
@@ -365,7 +375,9 @@ function messageRows(state: UiState, slot: Slot, width: number, height: number):
 		const position = after + 1 + index;
 		const message = messages.find(each => each.position === position);
 		const room = message && conversationOf(message, state);
-		return room ? describeMessage(message, room, width - factLabelWidth - 1) : `#${position} is private`;
+		return room
+			? describeMessage(message, labelFrom(message, room, client), width - factLabelWidth - 1)
+			: `#${position} is private`;
 	});
 	if (after + shown < end) lines.push(`and ${end - after - shown} more, up to #${end}`);
 	return lines.map(line => [fill(factLabelWidth), span(line)]);

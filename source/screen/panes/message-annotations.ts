@@ -5,7 +5,7 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {parseLines} from '../../chat/text/markdown.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
-import {type Row, rowWidth, span, truncate} from '../text-rows.ts';
+import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';
 
 /** If more people than this add the same reaction, a count is shown instead of their nicks. */
 const maxNamed = 3;
@@ -41,8 +41,9 @@ export function reactionRows(
 ): readonly Row[] {
 	const rows: Row[] = [];
 	for (const {emoji, nicks} of groupReactions(reactions)) {
-		const people = nicks.length > maxNamed ? `${nicks.length}` : nicks.map(safeNick).join(', ');
-		const label = truncate(`[${isAscii ? emoji : emojiByName[emoji]} ${people}]`, width);
+		const symbol = isAscii ? emoji : emojiByName[emoji];
+		const named = `[${symbol} ${nicks.slice(0, maxNamed).map(safeNick).join(', ')}]`;
+		const label = nicks.length > maxNamed || widthOf(named) > width ? `[${symbol} ${nicks.length}]` : named;
 		const piece = span(label, nicks.some(nick => ownNicks.includes(nick)) ? 'warn' : 'dim');
 		const extended = [...(rows.at(-1) ?? []), span(' '), piece];
 		if (rows.length > 0 && rowWidth(extended) <= width) rows[rows.length - 1] = extended;

@@ -1,4 +1,5 @@
 import type {ClientSnapshot} from '../../chat/client/client-store.ts';
+import {labelOf, toConversationName} from '../../chat/client/names.ts';
 import type {Presence} from '../../chat/protocol/events.ts';
 import {annotatedText} from '../../chat/state/amendments.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
@@ -14,7 +15,7 @@ const maxNamed = 3;
 
 /** Describes who is present in a conversation, whether or not they have posted. */
 export function participantsText(client: ClientSnapshot, conversation = mainRoom): string {
-	const people = peopleIn(conversation, client);
+	const people = peopleIn(toConversationName(conversation), client);
 	if (people === null) {
 		const {state, description} = client.connection;
 		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
@@ -22,7 +23,7 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 
 	if (conversation.startsWith('@')) {
 		const person = people[0];
-		if (!person) return `${conversation.slice(1)} is not here`;
+		if (!person) return `${labelOf(conversation, client).slice(1)} is not here`;
 		if (person.away === null) return `${safeNick(person.nick)} is here`;
 		return `${safeNick(person.nick)} is away${person.away && `: ${safeLine(person.away)}`}`;
 	}

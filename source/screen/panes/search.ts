@@ -2,7 +2,7 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
-import {conversationOf} from '../conversations.ts';
+import {conversationOf, labelFrom} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {historyMatches} from '../input-history.ts';
 import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
@@ -16,7 +16,7 @@ import {
 	selectedRow,
 	sliceRow,
 	span,
-	truncate,
+	truncateName,
 	widthOf,
 } from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
@@ -71,9 +71,16 @@ export function searchPane(search: SearchState, state: UiState, input: ScreenInp
 }
 
 /** Returns a function that lays out the conversation, author and time of a result in aligned columns. */
-function createLabels(results: readonly ChatMessage[], state: UiState, {now, setBackMs}: ScreenInput) {
+function createLabels(
+	results: readonly ChatMessage[],
+	state: UiState,
+	{client, now, setBackMs}: ScreenInput,
+) {
 	const spansOf = (message: ChatMessage) => [
-		span(truncate(safeLine(conversationOf(message, state)!), maxNameWidth), 'accent'),
+		span(
+			truncateName(safeLine(labelFrom(message, conversationOf(message, state)!, client)), maxNameWidth),
+			'accent',
+		),
 		span(safeNick(message.nick), nickTone(message.nick, state.nickTones)),
 		span(timeOf(message.at, now - setBackMs), 'dim'),
 	];

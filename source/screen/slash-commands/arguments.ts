@@ -1,4 +1,5 @@
 import {type ArgumentType, integer, replicaId} from '../../chat/argument-types.ts';
+import {includesName} from '../../chat/client/names.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeRoom, roomNames} from '../conversations.ts';
 import type {Completion, UiState} from '../state.ts';
@@ -20,22 +21,27 @@ export const choice = (text: string, description = ''): Completion => ({text, la
 export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>
 	monitor.replicas.map(({id}) => choice(`r${id}`, `replica ${id}`));
 
-export const roomChoices = (_: UiState, {client}: ScreenInput): readonly Completion[] =>
-	roomNames(client).map(name => choice(name, describeRoom(name, client)));
+export const roomChoices = ({conversations}: UiState, {client}: ScreenInput): readonly Completion[] =>
+	[...new Set([...roomNames(client), ...conversations.map(({name}) => name)])]
+		.filter(name => name.startsWith('#'))
+		.map(name => choice(name, describeRoom(name, client)));
 
-const maxNicks = 50;
-
-/** Returns nick completions: recent authors first, then those who are present, then the other members. */
+/**
+ * Returns nick completions: recent authors first, then those who are present, then everybody else who is known. The
+ * user's own nicks and former nicks are offered only once they are `typed` in full.
+ */
 export function nickChoices(
-	{ownNicks, renames}: UiState,
+	{conversations, ownNicks, renames}: UiState,
 	{client, info}: ScreenInput,
+	[typed = '']: readonly string[],
 ): readonly Completion[] {
-	const authors = client.messages
-		.slice(-300)
-		.toReversed()
-		.flatMap(each => (each.client === info.client ? [] : [renames.authorOf(each)]));
-	const others = [...(client.people ?? []).map(({nick}) => nick), ...client.members].filter(
+	const authors = client.messages.flatMap(each =>
+		each.client === info.client ? [] : renames.authorOf(each),
+	);
+	const partners = conversations.flatMap(({label}) => (label.startsWith('@') ? label.slice(1) : []));
+	const others = [...(client.people ?? []).map(({nick}) => nick), ...client.members, ...partners].filter(
 		nick => !ownNicks.includes(nick),
 	);
-	return [...new Set([...authors, ...others])].slice(0, maxNicks).map(nick => choice(nick));
+	const unlisted = renames.isKnown(typed) || includesName(ownNicks, typed) ? [typed] : [];
+	return [...new Set([...authors.reverse(), ...others, ...unlisted])].map(nick => choice(nick));
 }

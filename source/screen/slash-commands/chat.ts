@@ -40,7 +40,7 @@ export const chatCommands = {
 	who: {
 		description: 'list the people in this conversation',
 		aliases: ['names'],
-		run: ({state, input}) => showNotice(state, participantsText(input.client, state.conversation), input),
+		run: ({state, input}) => showNotice(state, participantsText(input.client, current(state).label), input),
 		runInLineMode: ({state: {room}, client}) => ({lines: [participantsText(client, room)]}),
 	},
 	away: {

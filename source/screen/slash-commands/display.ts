@@ -3,7 +3,7 @@ import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {layoutOf, needsSidebar} from '../layout.ts';
 import {isSetting, type SettingName, settingNames, settingOf, shownValuesOf} from '../settings.ts';
-import {type UiState, type UpdateResult, withCurrent} from '../state.ts';
+import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {confirmQuit} from '../update/confirmations.ts';
 import {setMouse} from '../update/display.ts';
 import {showError, showNotice, withEffects, withToast} from '../update/results.ts';
@@ -67,7 +67,7 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 		return showError(state, `${name} is ${oneOf(...values).expected}`, input);
 	if (name === 'mouse') return setMouse(state, value === 'on', input);
 	const next = {...state, ...set(state, value)};
-	const place = name === 'notify' ? ` in ${state.conversation}` : '';
+	const place = name === 'notify' ? ` in ${current(state).label}` : '';
 	const caveat = name === 'sidebar' ? sidebarCaveat(next, input) : '';
 	return withEffects(withToast(next, `${name}: ${value}${place}${caveat}`, input));
 }

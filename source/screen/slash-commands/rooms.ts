@@ -17,7 +17,7 @@ export const roomCommands = {
 		example: '/join #ops',
 		run: context => {
 			const {room = ''} = context.texts;
-			return open(context, toConversationName(room.startsWith('#') ? room : `#${room}`));
+			return open(context, room.startsWith('#') ? room : `#${room}`);
 		},
 		runInLineMode: ({state, texts: {room = ''}}) => enter(state, room.startsWith('#') ? room : `#${room}`),
 	},
@@ -45,7 +45,7 @@ export const roomCommands = {
 		isWrite: true,
 		run: context => {
 			const {nick = '', text} = context.texts;
-			const opened = open(context, toConversationName(/^[@#]/.test(nick) ? nick : `@${nick}`));
+			const opened = open(context, /^[@#]/.test(nick) ? nick : `@${nick}`);
 			if (text === undefined || opened.state.toast?.isError) return opened;
 			return withEffects(opened.state, ...opened.effects, say(opened.state, text));
 		},
@@ -85,7 +85,7 @@ export const roomCommands = {
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
 function open({state, input}: CommandContext, name: string): UpdateResult {
-	const problem = problemOf(name);
+	const problem = problemOf(toConversationName(name));
 	return problem === undefined ? showConversation(state, name, input) : showError(state, problem, input);
 }
 
@@ -93,13 +93,13 @@ function enter({rooms}: LineState, name: string): LineResult {
 	const room = toConversationName(name);
 	const problem = room === mainRoom ? undefined : problemOf(room);
 	if (problem !== undefined) return {lines: [problem]};
-	return showPlace(room, room.startsWith('@') || rooms.includes(room) ? rooms : [...rooms, room]);
+	return showPlace(room, room.startsWith('@') || rooms.includes(room) ? rooms : [...rooms, room], name);
 }
 
-const showPlace = (room: string, rooms: readonly string[]): LineResult => ({
+const showPlace = (room: string, rooms: readonly string[], label = room): LineResult => ({
 	state: {room, rooms},
 	lines: [
-		`writing ${room.startsWith('@') ? `to ${room.slice(1)}, privately` : `in ${room}`}; showing ${rooms.join(' ')}`,
+		`writing ${room.startsWith('@') ? `to ${label.slice(1)}, privately` : `in ${room}`}; showing ${rooms.join(' ')}`,
 	],
 });
 

@@ -1,3 +1,4 @@
+import {labelOf} from '../../chat/client/names.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf} from '../../chat/text/addressing.ts';
@@ -82,7 +83,7 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 	if (name === state.conversation) return withEffects(visible);
 	const conversations = conversationsAfterLeaving(state, input);
 	const known = conversations.find(each => each.name === name);
-	const next = known ?? newConversation(name);
+	const next = known ?? {...newConversation(name), label: labelOf(wanted, input.client)};
 	const {state: stopped, effects} = stopSearch(visible);
 	const shown: UiState = {
 		...stopped,

@@ -1,5 +1,5 @@
 import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
-import {nicksOf} from '../../chat/client/names.ts';
+import {labelOf, nicksOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
 import {nicksAfterAt} from '../../chat/text/addressing.ts';
@@ -85,12 +85,13 @@ export function withProfile(state: UiState, profile: Profile, input: ScreenInput
 }
 
 /** Renames the private conversations with people who have changed their nick, and merges any duplicates. */
-export function withRenames(state: UiState, {client: {renames}}: ScreenInput): UiState {
+export function withRenames(state: UiState, {client}: ScreenInput): UiState {
+	const {renames} = client;
 	if (renames === state.renames) return state;
 	const conversation = renames.conversationOf(state.conversation);
 	const conversations = Array.from(
 		Map.groupBy(state.conversations, ({name}) => renames.conversationOf(name)),
-		([name, same]) => ({...same.reduce(mergeConversations), name}),
+		([name, same]) => ({...same.reduce(mergeConversations), name, label: labelOf(same[0]!.label, client)}),
 	);
 	const notices = state.notices.map(each => ({
 		...each,

@@ -4,7 +4,7 @@ import {isPrivate} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {isMentionOf, mentions} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, isByUser, notifyLevelOf} from '../conversations.ts';
+import {conversationOf, isByUser, labelFrom, notifyLevelOf} from '../conversations.ts';
 import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
@@ -56,7 +56,10 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 		const name = conversationOf(message, state);
 		if (name === null || message.target?.isTopic || message.isDeleted) return;
 		if (!open.has(name) && !isPrivate(message) && !isMentionOf(message, state.ownNicks)) return;
-		const before = open.get(name) ?? {...newConversation(name), isJoined: false};
+		const known = open.get(name) ?? {...newConversation(name), isJoined: false};
+		const before = isPrivate(message)
+			? {...known, label: labelFrom(message, known.label, input.client)}
+			: known;
 		if (isByUser(message, state, input)) {
 			const isJoined = before.isJoined || isPrivate(message);
 			if (name === state.conversation) open.set(name, {...before, mentions: []});
