@@ -45,6 +45,16 @@ const terminationSignals = [
 	'SIGSTKFLT',
 ] as const satisfies readonly NodeJS.Signals[];
 
+let isTerminalLent = false;
+
+/** Leaves Ctrl+C and Ctrl+\ to a program that runs in this terminal, as system(3) does. */
+export function ignoreInterruptsDuring<Result>(runProgram: () => Promise<Result>): Promise<Result> {
+	isTerminalLent = true;
+	return runProgram().finally(() => {
+		isTerminalLent = false;
+	});
+}
+
 /** Time from the signal to a forced exit. The process must exit within two seconds. */
 const shutdownTimeoutMs = 1900;
 /** The share of `shutdownTimeoutMs` that the replicas get to bring their logs in sync. */
@@ -63,6 +73,7 @@ export function listenForSignals(exit: (code: number) => void): void {
 	for (const signal of terminationSignals) {
 		if (constants.signals[signal] === undefined) continue;
 		process.on(signal, () => {
+			if (isTerminalLent && (signal === 'SIGINT' || signal === 'SIGQUIT')) return;
 			if (signal === 'SIGHUP' && !hasTerminal) {
 				logSignal?.('received SIGHUP: ignored, because the output is not a terminal');
 				return;

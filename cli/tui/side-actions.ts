@@ -7,7 +7,7 @@ import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {ownCommand} from '../../source/common/installation.ts';
-import {defaultEditor, shellQuote} from '../../source/common/platform.ts';
+import {defaultEditor, hasJobControl, shellQuote} from '../../source/common/platform.ts';
 import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Replaces a leading `~/` with the user's home directory, as a shell would. */
@@ -35,10 +35,14 @@ export async function openInEditor({conversation, text}: Effect & {type: 'edit'}
 		const path = join(directory, 'draft.txt');
 		await writeFile(path, text, {mode: 0o600});
 		// Run through a shell, because the variable may contain arguments: EDITOR='code --wait'.
-		const child = spawn(`${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
+		// The shell must outlast a Ctrl+C that the editor handles.
+		const trap = hasJobControl ? 'trap : INT QUIT; ' : '';
+		const child = spawn(`${trap}${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
 		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		return {type: 'edited', conversation, text: await readFile(path, 'utf8')};
+		const edited = await readFile(path, 'utf8');
+		if (edited !== text) return {type: 'edited', conversation, text: edited};
+		return outcome(true, 'the draft is unchanged; an editor that is still open needs a flag like --wait');
 	} catch (error) {
 		return outcome(false, `${editor}: ${messageOf(error)}; the draft is unchanged`);
 	} finally {

@@ -5,6 +5,7 @@ import {
 	mkdirSync,
 	readFileSync,
 	renameSync,
+	rmSync,
 	symlinkSync,
 	writeFileSync,
 } from 'node:fs';
@@ -139,4 +140,24 @@ test('the IRC gateway follows a linked certificate, reloads it, and keeps it if 
 	await gateway.waitForLog(new RegExp(`certificate fingerprint: ${fingerprintOf(second)}`));
 	expect(await served()).toBe(fingerprintOf(second));
 	expect(gateway.stderr.match(/keeping the previous certificate/g)).toHaveLength(2);
+});
+
+test('the TUI leaves Ctrl+C to an editor, and says when the editor has changed nothing', async () => {
+	const terminal = new TestTerminal(['--read-only'], {
+		cwd: directory.path,
+		environment: {VISUAL: 'sh editor'},
+	});
+	await terminal.waitUntil(/read-only>/);
+	for (const [script, outcome] of [
+		['', /exit code 130; the draft is unchanged/],
+		[`trap 'echo saved > "$1"; exit 0' INT`, /read-only> saved/],
+		["trap 'exit 0' INT", /--wait/],
+	] as const) {
+		writeFileSync(pathOf('editor'), `${script}\n: > started; while :; do sleep 1; done`);
+		terminal.write('\u0018');
+		await waitUntil(() => existsSync(pathOf('started')), 'the editor');
+		rmSync(pathOf('started'));
+		terminal.write('\u0003');
+		await terminal.waitUntil(outcome);
+	}
 });
