@@ -127,6 +127,7 @@ const describeTopic = ({nick, text}: Pick<ChatMessage, 'nick' | 'text'>): string
 	text.trim() === '' ? `${nick} removed the topic` : `${nick} set the topic: ${text.trim()}`;
 
 const maxNamed = 10;
+const maxListed = 20;
 
 /** Describes a room's known occupants and its topic: `ann, bob - release on Friday`. */
 export function describeRoom(name: string, client: ClientSnapshot): string {
@@ -149,7 +150,7 @@ export const roomNames = ({rooms, people}: Pick<ClientSnapshot, 'people' | 'room
 ];
 
 /** Returns a line for each of the first `maxListed` rooms, then a count of the rest followed by `advice`. */
-export function roomLines(client: ClientSnapshot, maxListed = 20, advice = ''): readonly string[] {
+export function roomLines(client: ClientSnapshot, advice = ''): readonly string[] {
 	const names = roomNames(client);
 	const shown = names.slice(0, maxListed).map(name => `${name}: ${describeRoom(name, client)}`);
 	const hidden = names.length - shown.length;

@@ -203,3 +203,14 @@ test('the title hides read rooms to show the topic, but keeps unread ones', () =
 		'[#main]  #design-reviews 3  #customer-support 3  #infrastructure 3',
 	);
 });
+
+test('/list shows eleven rooms at 80×24, and its advice leads to those beyond its limit', () => {
+	const pictureWith = (length: number, script: string) => {
+		const people = [{nick: 'bob', rooms: Array.from({length}, (_, index) => `#room${index}`), away: null}];
+		const input = screenInputOf({client: {people}, columns: 80, rows: 24});
+		return pictureOf(press(chat, script, input).state, input);
+	};
+	expect(pictureWith(10, "'/list' enter").match(/#\w+: /g)).toHaveLength(11);
+	expect(pictureWith(30, "'/list' enter")).toContain('and 11 more: type /join and a space');
+	expect(pictureWith(30, "'/join '")).toContain('1 of 31');
+});

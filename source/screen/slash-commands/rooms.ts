@@ -2,7 +2,6 @@ import {toConversationName} from '../../chat/client/names.ts';
 import {validateTarget} from '../../chat/protocol/target-validation.ts';
 import {type MessageKind, mainRoom, targetOf} from '../../chat/state/rooms.ts';
 import {roomLines, topicText} from '../conversations.ts';
-import {noticeLimit} from '../panes/messages.ts';
 import type {UpdateResult} from '../state.ts';
 import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
 import {say, showError, showNotice, withEffects} from '../update/results.ts';
@@ -77,7 +76,7 @@ export const roomCommands = {
 	list: {
 		description: 'all rooms, with people and topics',
 		run: ({state, input}) => {
-			const lines = roomLines(input.client, noticeLimit(input) - 1, ': /join and Tab shows them');
+			const lines = roomLines(input.client, ': type /join and a space to see them all');
 			return lines.reduce((before, line) => showNotice(before.state, line, input), withEffects(state));
 		},
 		runInLineMode: ({client}) => ({lines: roomLines(client)}),
