@@ -9,8 +9,8 @@ import {programName} from '../common/program-name.ts';
 import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
 import type {HandshakeError} from '../replication/index.ts';
 
-const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
-	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage with ${programName} replace ID`,
+const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, string>> => ({
+	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage with ${programName} replace ${id}`,
 	notWritable: 'run this in a directory that you own, or specify one with --data',
 	notPrivate: 'chmod 700 it, or choose another --data',
 	noPermissions: 'choose a directory on another disk, such as --data ~/paxos-chat',
@@ -20,11 +20,13 @@ const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 		'use that version, or move the data aside to start a new chat; to convert log version 18, build commit 1c264ca5 and run its `restore`',
 	otherCluster: 'restore the matching secret next to it, or choose another --data',
 	otherReplica: 'choose another --data',
-};
+});
 
-/** Returns the message of an error, followed by advice if it is a `StorageError`. */
-export const explainError = (error: unknown): string =>
-	error instanceof StorageError ? `${error.message}: ${storageAdvice[error.kind]}` : messageOf(error);
+/** Returns the message of an error, followed by advice if it is a `StorageError` of the replica `id`. */
+export const explainError = (error: unknown, id?: number): string =>
+	error instanceof StorageError
+		? `${error.message}: ${storageAdvice(id ?? 'ID')[error.kind]}`
+		: messageOf(error);
 
 /** Adds advice to a result of `describeDialError`. */
 export function explainDialProblem(problem: string): string {

@@ -107,7 +107,7 @@ test('behind NAT, an id or existing storage determines which replica a machine r
 	await untilHealthy();
 	await succeed('bee', 'stop');
 	expect(await run('bee', 'replica 2')).toMatchObject(
-		failure('holds the storage of replica 1, not of replica 2'),
+		failure('if 2 is the wrong id, start replica 1 here; if replica 1 ran here by mistake, move '),
 	);
 	start('bee', 'cluster');
 	await untilHealthy();
@@ -168,7 +168,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
 	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
 	expect(await run('eve', 'monitor --once')).toMatchObject(
-		failure("pass the replicas' directory with --data"),
+		failure('stop the old ones on every machine; otherwise pass their directory with --data'),
 	);
 	const path = pathOn('bob', 'paxos-chat/chats/ant/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
@@ -216,7 +216,7 @@ test('a cluster with no reconfigurations can be restored from its log alone, and
 	start('bee', 'cluster 1');
 	await succeed('ant', '', 'two\n');
 	expect(await run('ant', 'roll --timeout 1')).toMatchObject(failure('both are needed'));
-	expect(await run('ant', 'replace 2 --id 2')).toMatchObject(failure('holds the storage of replica 0'));
+	expect(await run('ant', 'replace 2 --id 2')).toMatchObject(failure('was used by replica 0'));
 	expect(await run('ant', 'replace 2=dog:7010 --timeout 1')).toMatchObject({code: 4});
 	expect(await run('ant', 'cancel')).toMatchObject(failure('cancelling would shrink the cluster'));
 	await move(3, 'dog', 4);

@@ -32,8 +32,8 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	),
 	...share(
 		'source/chat/endpoint',
-		['admission', 'request-completion', 'client-connection', 'client-endpoint', 'session-router'],
-		...within('chat/endpoint', 'admission', 'client-endpoint', 'read-marks', 'log-reader'),
+		['admission', 'nicks', 'request-completion', 'client-connection', 'client-endpoint', 'session-router'],
+		...within('chat/endpoint', 'admission', 'client-endpoint', 'read-marks', 'log-reader', 'presence'),
 		...within('chat/state', 'devices', 'members'),
 		'chat/server/people',
 	),

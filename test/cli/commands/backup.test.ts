@@ -154,3 +154,13 @@ describe('a backup of a chat with TLS', () => {
 		expect(await hasKeyFor(certificateOf(rotated), rotated)).toBe(true);
 	});
 });
+
+test('a replica that has lost its storage advises `replace` with its own id', async () => {
+	const directory = await TestDirectory.create(1);
+	await createSampleReplica(join(directory.path, 'data'), 2, 4);
+	rmSync(join(directory.path, 'data/replica-2/journal'), {recursive: true});
+	expect(await directory.run(['replica', '2'])).toMatchObject({
+		code: 6,
+		stderr: expect.stringMatching(/ replace 2\n$/),
+	});
+});

@@ -70,6 +70,11 @@ describe('`revoke` and `invite`', () => {
 		expect(cluster.chatLog(0).toString()).toBe(before);
 	});
 
+	test('advise --recover for the name of a guest', async () => {
+		await cluster.connect().session('trial').open();
+		await expect(run(invite, 'trial')).rejects.toThrow('add --recover');
+	});
+
 	test('need no --force to cancel an invitation by its own name', async () => {
 		await addInvitation('tim');
 		await run(revoke, 'Tim');
