@@ -11,7 +11,7 @@ import {unlessAborted} from './abort.ts';
 import {assertTableFits, type ProgramOptions, type VersionTypes} from './command-types.ts';
 import {refusal} from './node-errors.ts';
 import type {Join, Member} from './requests.ts';
-import {decodeJoin, decodeMember, decodeVersionRequest} from './requests.ts';
+import {decodeJoin, decodeMember, decodeVersionRequest, isDialable} from './requests.ts';
 import {assertImplemented, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
@@ -80,7 +80,8 @@ export async function handleJoinRequest(
 	const refuse = (status: number) => ({status, body: '{}'});
 	const {nonce, cluster, join, proof} = parseObject(body);
 	const member = decodeJoin(join);
-	if (typeof nonce !== 'string' || (join !== undefined && !member)) return refuse(statuses.malformed);
+	if (typeof nonce !== 'string' || (join !== undefined && !isDialable(member?.address)))
+		return refuse(statuses.malformed);
 	if (!isSigned(proof, key, 'request', nonce, cluster, member)) return refuse(statuses.otherSecret);
 	if (!node) return refuse(statuses.notReady);
 	const respond = (answer: ClusterDescription | JoinWelcome) => ({

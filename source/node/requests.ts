@@ -116,10 +116,14 @@ export function decodeJoin(data: unknown): Join | undefined {
 		: undefined;
 }
 
+/** Whether an address is printable and no longer than a domain name with a port. socket.io throws on a huge one. */
+export const isDialable = (address: unknown): address is string =>
+	isAddress(address) && /^\P{Cc}{1,259}$/u.test(address);
+
 /** Decodes an untrusted member; undefined if it is malformed. */
 export function decodeMember(data: unknown): Member | undefined {
 	const {id, address, storageId, isLeaving} = (data ?? {}) as Record<string, unknown>;
-	if (!isCount(id) || !isAddress(address) || !isRandomId(storageId)) return undefined;
+	if (!isCount(id) || !isDialable(address) || !isRandomId(storageId)) return undefined;
 	return {id, address, storageId, ...(isLeaving === true && {isLeaving})};
 }
 

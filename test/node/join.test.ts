@@ -1,3 +1,4 @@
+import {createHmac} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
 import {handleJoinRequest, JoinClient, type JoinResponse} from '../../source/node/join.ts';
 import type {Join} from '../../source/node/requests.ts';
@@ -67,6 +68,16 @@ test.each(['nonce', 'cluster', 'join', 'proof'])(
 	},
 );
 
+test('a signed request is refused if its address would make every node throw', async () => {
+	const {admitted, answer} = createMember();
+	const join = {address: `${'a'.repeat(9000)}:1`, storageId: ours, nextId: 1, version: 1};
+	const proof = createHmac('sha256', key)
+		.update(JSON.stringify(['request', '', ours, join]))
+		.digest('hex');
+	const {status} = await answer(JSON.stringify({nonce: '', cluster: ours, join, proof}));
+	expect([status, admitted]).toEqual([400, []]);
+});
+
 describe('a joining node', () => {
 	const refusal = refusedWith('MISCONFIGURED', 'cannot prove that it knows the secret');
 
@@ -96,6 +107,7 @@ describe('a joining node', () => {
 		{members: null},
 		{members: [null]},
 		{members: [{id: 0, address: 'nowhere', storageId: ours}]},
+		{members: [{id: 0, address: '\u001b:1', storageId: ours}]},
 		{nextId: -1},
 		{version: '1'},
 		{commandTypes: [1]},
