@@ -1392,6 +1392,12 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/endpoint/request-completion.ts', [
+		"an older session keeps another person's spelling",
+		'test chat/state/devices blocks the messages of an older session',
+		"writer?.kind === 'person' &&",
+		'false &&',
+	]),
 	...mutantsOf('source/chat/endpoint/admission.ts', [
 		'a guest keeps writing after the chat is closed',
 		'test simulation/people/directed guests stop writing',
