@@ -17,6 +17,8 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 	await requireSecret(context, 'revoke');
 	const holders = await findHolders(context, name);
 	if (holders) refuseOthers(context, name, holders);
+	else
+		log('warning: invitations for former nicks stay open; `members` lists them, and `revoke` cancels them');
 	const removal = holders ? describeRemoval(name, holders) : `nobody is named ${name} now`;
 	// The log cancels the open invitations for one name only, so each of the person's other names takes a step.
 	const steps = [

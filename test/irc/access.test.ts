@@ -113,3 +113,23 @@ describe('the gateway of a closed chat', () => {
 		expect(cluster.chatLog(0).toString()).not.toContain('escaped');
 	});
 });
+
+test('a gateway disconnects a reader once the chat is closed, since it would relay their PART and away texts', async () => {
+	const cluster = await startCluster(0);
+	const credentials = await cluster.operator();
+	const word = newWord();
+	const invite = {
+		type: 'invite',
+		invitation: invitationHashOf(word),
+		access: 'read',
+		validForMs: 600_000,
+	} as const;
+	await cluster.connect({credentials}).administer(invite, 'eve');
+	const gateway = closeAfterTest(new IrcGateway({cluster: cluster.config, credentials, log() {}}));
+	const eve = new TestIrcClient(await gateway.listen('127.0.0.1', 0));
+	eve.send(`PASS ${shortPasswordOf(word)}`);
+	await eve.join('eve');
+	await cluster.stop(0);
+	await cluster.start(0, {cluster: {...cluster.config, open: false}});
+	await eve.waitFor(/ERROR :you no longer have access/);
+});

@@ -160,11 +160,16 @@ export class Admission {
 		return visitor.isUnconfirmed === true && this.#cannotJudge(visitor);
 	}
 
-	/** Removes the devices that were removed or have lost read access from `others`, and returns their ids. */
+	/**
+	 * Removes the devices that were removed or have lost access from `others`, and returns their ids. That includes
+	 * readers, because a gateway passes some texts between its users without asking a replica.
+	 */
 	removeDenied(others: Map<string, Visitor>): string[] {
-		const denied = Array.from(others).flatMap(([device, visitor]) =>
-			this.hasAccess(visitor) || this.awaitsConfirmation(visitor) ? [] : device,
-		);
+		const isDenied = (visitor: Visitor) =>
+			this.hasAccess(visitor)
+				? this.writeDenial(visitor) === 'readOnly' && this.#options.isUpToDate()
+				: !this.awaitsConfirmation(visitor);
+		const denied = Array.from(others).flatMap(([device, visitor]) => (isDenied(visitor) ? device : []));
 		for (const device of denied) others.delete(device);
 		return denied;
 	}

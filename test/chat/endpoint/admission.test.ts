@@ -382,6 +382,15 @@ test('a revoked member does not get the message that follows the revocation', as
 	expect(await Promise.race([refusal, client.next('messages')])).toBe('notMember');
 });
 
+test('a holder of the secret learns of their revocation in an idle chat too', async () => {
+	const {connect, endpoint, laptop, members} = await startWithMembers(false);
+	const {client, read} = await connect({...laptop, secret});
+	await read();
+	members.revoke('bob');
+	endpoint.sendResults([]);
+	expect(await client.next('profile')).toMatchObject({nick: null});
+});
+
 test('a private message and a reply get a salt, so that the log hash confirms no guess at their text', async () => {
 	const {connect, laptop, requests} = await startWithMembers(true);
 	const {client, read} = await connect(laptop);

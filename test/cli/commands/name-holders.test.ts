@@ -131,6 +131,6 @@ describe('`revoke` and `invite`', () => {
 			/cannot tell whom tom stands for \(no majority\)|nothing was changed: no answer arrived/,
 		);
 		await run(revoke, 'tom', {force: on});
-		expect(printed).toMatch(/^nobody is named tom now/);
+		expect(printed).toMatch(/^warning: invitations for former nicks.*\nnobody is named tom now/);
 	});
 });
