@@ -27,8 +27,6 @@ export class SimulatedNodes extends World {
 	readonly lines = this.ids.map((): string[] => []);
 	/** The errors that were passed to `onStop`, by machine. */
 	readonly stops = new Map<number, Error>();
-	/** The simulated time within which an awaited condition must hold. */
-	patienceMs = 30_000;
 	readonly #settings: Settings;
 
 	constructor(machines: number, settings = toLibrarySettings(defaultSettings)) {
@@ -92,22 +90,5 @@ export class SimulatedNodes extends World {
 	/** Runs the simulation for this many simulated milliseconds. */
 	runFor(ms: number): Promise<void> {
 		return this.advance(ms / msPerUnit);
-	}
-
-	/** Runs the simulation until the condition holds. Rejects if that takes too long. */
-	async until(condition: () => boolean): Promise<void> {
-		const end = this.eventQueue.now + this.patienceMs / msPerUnit;
-		while (!condition()) {
-			if (this.eventQueue.now > end) throw new Error(`still waiting for ${condition}`);
-			await this.advance(2);
-		}
-	}
-
-	/** Runs the simulation until the promise settles, and settles like it. */
-	async result<Value>(promise: Promise<Value>): Promise<Value> {
-		let isSettled = false;
-		void Promise.allSettled([promise]).then(() => (isSettled = true));
-		await this.until(() => isSettled);
-		return promise;
 	}
 }

@@ -26,6 +26,8 @@ export class World {
 	eventCount = 0;
 	/** The number of times that each coverage point was reached and each fault occurred. */
 	readonly coverage = new Map<string, number>();
+	/** The simulated time within which an awaited condition must hold. */
+	patienceMs = 30_000;
 	#error: Error | undefined;
 
 	constructor(seed: number, machines: number, faults: FaultProfile) {
@@ -65,6 +67,23 @@ export class World {
 		}
 
 		this.eventQueue.now = end;
+	}
+
+	/** Runs the simulation until the condition holds. Rejects if that takes too long. */
+	async until(condition: () => boolean): Promise<void> {
+		const end = this.eventQueue.now + this.patienceMs / msPerUnit;
+		while (!condition()) {
+			if (this.eventQueue.now > end) throw new Error(`still waiting for ${condition}`);
+			await this.advance(2);
+		}
+	}
+
+	/** Runs the simulation until the promise settles, and settles like it. */
+	async result<Value>(promise: Promise<Value>): Promise<Value> {
+		let isSettled = false;
+		void Promise.allSettled([promise]).then(() => (isSettled = true));
+		await this.until(() => isSettled);
+		return promise;
 	}
 
 	/** Waits for all promises that take no simulated time, such as those of a replica's startup. */
