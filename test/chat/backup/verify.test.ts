@@ -216,7 +216,7 @@ describe('verifyStorage with damaged files', () => {
 		const {chatLog, journal} = await createReplica(0, 20, 12);
 		const {start} = await recoverJournal(systemDisk, chatValues, journal);
 		const text = readFileSync(chatLog, 'utf8');
-		const second = text.indexOf('\n') + 1;
+		const second = Buffer.from(text).indexOf('\n') + 1;
 		const cases: [from: string, to: string, expected: string][] = [
 			['"slot":2', '"slat":2', `at byte ${second}: malformed line`],
 			['{"position":1', '{ "position":1', `at byte ${second}: malformed line`],

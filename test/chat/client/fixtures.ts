@@ -25,10 +25,10 @@ export function messageAt(position: number, change: Partial<ChatMessage> = {}): 
 	const sender = {
 		client: 'a'.repeat(32),
 		sequence: position,
-		author: personOf(change.nick ?? 'alice'),
-		nick: 'alice',
+		author: personOf(change.nick ?? 'alïce'),
+		nick: 'alïce',
 	};
-	return {position, slot: position, ...sender, text: `m${position}`, at: 1_790_000_000_000, ...change};
+	return {position, slot: position, ...sender, text: `文${position}`, at: 1_790_000_000_000, ...change};
 }
 
 export const messagesFrom = (first: number, count: number): ChatMessage[] =>

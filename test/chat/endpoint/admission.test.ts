@@ -488,7 +488,7 @@ test('a client can neither raise the log version nor claim its own privileges', 
 		standing: 'secret',
 		invitation: null,
 	};
-	const forged = {...createOpenRequest('a'), client: 0, opener};
+	const forged = {...createOpenRequest('a', 'alice'), client: 0, opener};
 	client.socket.emit('submit', [forged]);
 	const raise = {type: 'raiseLogVersion', client: 0, version: 17};
 	client.socket.emit('submit', [raise]);

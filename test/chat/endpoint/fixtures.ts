@@ -80,7 +80,7 @@ class SlowLog {
 	};
 
 	/** Appends messages and returns them. */
-	write(count: number, text = 'hi'): readonly ChatMessage[] {
+	write(count: number, text = '你好'): readonly ChatMessage[] {
 		const first = this.messages.length + 1;
 		const messages = Array.from({length: count}, (_, index) =>
 			messageAt(first + index, {text, at: first + index}),
@@ -344,15 +344,15 @@ export const waitForClose = (socket: WebSocket): Promise<void> =>
 export const tcpOf = (socket: WebSocket): Socket => (socket as unknown as {_socket: Socket})._socket;
 
 export const secretOf = (name: string): string => name.padEnd(32, '.');
-export const createRequest = (name: string, sequence: number, text = 'hi'): MessageRequest => ({
+export const createRequest = (name: string, sequence: number, text = '你好'): MessageRequest => ({
 	type: 'message',
 	client: sessionIdOf(secretOf(name)),
 	session: 1,
 	sequence,
-	nick: 'alice',
+	nick: 'alïce',
 	text,
 });
-export const createOpenRequest = (name: string, nick = 'alice') =>
+export const createOpenRequest = (name: string, nick = 'alïce') =>
 	({
 		type: 'openSession',
 		client: sessionIdOf(secretOf(name)),

@@ -125,7 +125,7 @@ describe('LogReader', () => {
 		for (const by of [-1, 1] as const) {
 			expect(await read({text: 'needle', by})).toMatchObject({positions: [5, 150]});
 			expect(await read({text: 'far', by, before: 200})).toMatchObject({positions: [150]});
-			expect(await read({text: 'hi', by, after: 3, before: 7})).toMatchObject({positions: [4, 6]});
+			expect(await read({text: '你好', by, after: 3, before: 7})).toMatchObject({positions: [4, 6]});
 		}
 	});
 

@@ -26,7 +26,7 @@ const voters = replicas.map(({id}) => ({id, storageId: storageIdOf(id)}));
  */
 export function sampleValue(slot: number): ChatValue {
 	if (slot === 1) {
-		const opening = {type: 'openSession', client: 'ada', nonce: '', nick: 'ada'} as const;
+		const opening = {type: 'openSession', client: 'ada', nonce: '', nick: 'zoë'} as const;
 		return {at: 1000, requests: [opening]};
 	}
 	if (slot === 4) return {at: 0, requests: [], next: {epoch: 0, voters}};
@@ -41,8 +41,8 @@ export function sampleValue(slot: number): ChatValue {
 			client: 'ada',
 			session: 1,
 			sequence,
-			nick: 'ada',
-			text: `message ${sequence} “ä”\u200b`,
+			nick: 'zoë',
+			text: `message ${sequence} “ä🦜”\u200b`,
 		};
 	});
 	return {at: 1000 + slot, requests};

@@ -100,8 +100,8 @@ describe('a cluster with nearly full disks', () => {
 		const texts = cluster
 			.chatLog(0)
 			.toString()
-			.match(/before|"hi"|when there is room/g);
-		expect(texts).toEqual(['before', '"hi"', 'when there is room']);
+			.match(/before|"你好"|when there is room/g);
+		expect(texts).toEqual(['before', '"你好"', 'when there is room']);
 
 		// The second disk space reserve is only for members and holders of the cluster secret.
 		freeBytes.fill(1999);

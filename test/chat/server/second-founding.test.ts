@@ -81,6 +81,6 @@ test.each([
 	await cluster.runLoad(1, {cluster: {...moved, replicas: moved.replicas.slice(1)}});
 	const counts = () => [0, 1, 2, 3, 4].map(id => cluster.messages(id).length).join();
 	await until(() => counts() === '2,2,2,201,201', counts);
-	expect([nicksIn(3), nicksIn(0)]).toEqual([['[bench]'], ['[second]']]);
+	expect([nicksIn(3), nicksIn(0)]).toEqual([['[bänch]'], ['[second]']]);
 	expect([...cluster.fatalErrors]).toEqual([]);
 });

@@ -201,7 +201,7 @@ export class InProcessCluster {
 			clients: 20,
 			// A few large messages fill a journal as well as many small ones.
 			messageBytes: 800,
-			nick: 'bench',
+			nick: 'bänch',
 			timeoutMs: 20_000,
 			sessionsPerConnection: 50,
 			onOperation: operation => this.operations.push(operation),

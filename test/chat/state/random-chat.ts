@@ -22,7 +22,7 @@ export function outcomeOf(state: ReplicatedState, value: ChatValue) {
 }
 
 const hashOf = (id: number): string => id.toString(16).padStart(32, '0');
-const nameOf = (id: number): string => `user${id}`;
+const nameOf = (id: number): string => `üser${id}`;
 
 /**
  * A chat that never stops, with builders for every kind of request. Devices, clients, names, invitations and
@@ -183,8 +183,8 @@ export class RandomChat {
 			...Object.values(amendments),
 			() => this.post(client),
 			() => this.post(client, {room: '#load'}),
-			() => this.post(client, {isTopic: true, ...(other > 0 && {room: `#room${other}`})}),
-			() => this.post(client, {room: `#room${other}`, ...(random.chance(0.2) && {isNotice: true})}),
+			() => this.post(client, {isTopic: true, ...(other > 0 && {room: `#房间${other}`})}),
+			() => this.post(client, {room: `#房间${other}`, ...(random.chance(0.2) && {isNotice: true})}),
 			() => this.post(client, {room: `@${nameOf(other)}`, nameKey: nameOf(other), readers, salt: hashOf(0)}),
 			// A reference without its original, which is what a lagging replica proposes.
 			() => this.post(client, {reference: {kind: 'reply', position}}),
