@@ -352,7 +352,7 @@ export async function runDirected(
 	seed: number,
 ): Promise<string | undefined> {
 	const simulation = new Simulation(seed, n, {...noFaults, ...faults}, options).start(skip);
-	const clients = at.map((id, index) => new SimulatedClient(simulation, `client${index}`, [id]));
+	const clients = at.map((id, index) => new SimulatedClient(simulation, `cliënt${index}`, [id]));
 	try {
 		await simulation.advance(100);
 		if (!faults.writeDelay && simulation.leader !== 0)

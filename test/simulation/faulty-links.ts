@@ -206,13 +206,14 @@ export class FaultyLinks implements Links {
 		const [least, most] = faults.messageDelay;
 		const isLate = random.chance(faults.late);
 		const bandwidth = this.bandwidths.get(link.name);
-		let delay = this.#delayOf(link, packet.length, random.between(least, isLate ? 200 : most));
+		const bytes = Buffer.byteLength(packet);
+		let delay = this.#delayOf(link, bytes, random.between(least, isLate ? 200 : most));
 		// The queue of a narrow link keeps the packets in order.
 		if (bandwidth !== undefined) delay = Math.max(delay, link.lastArrival - eventQueue.now);
 		if (isLate) this.#world.cover('fault: late');
 		else link.lastArrival = Math.max(link.lastArrival, eventQueue.now + delay);
 		if (bandwidth !== undefined)
-			for (let left = packet.length - segmentBytes; left > 0; left -= segmentBytes)
+			for (let left = bytes - segmentBytes; left > 0; left -= segmentBytes)
 				eventQueue.schedule(
 					Math.max(0, delay - Math.ceil(left / bandwidth)),
 					() => link.isCut || onBytes(segmentBytes),

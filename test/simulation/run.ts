@@ -347,7 +347,9 @@ class SimulationRun {
 		const {random, ids} = this.#simulation;
 		// Either the clients use every replica, or all depend on one.
 		const replicas = random.chance(0.3) ? [random.pick(ids)] : ids;
-		this.#clients = ['ada', 'bob', 'cyd'].map(name => new SimulatedClient(this.#simulation, name, replicas));
+		this.#clients = ['zoë', 'bob', '王小明'].map(
+			name => new SimulatedClient(this.#simulation, name, replicas),
+		);
 		for (const client of this.#clients) {
 			client.competesForName = true;
 			client.roams = random.chance(0.7);

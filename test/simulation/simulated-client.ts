@@ -12,7 +12,7 @@ import {tapRequests} from './request-tap.ts';
 import type {Simulation} from './simulation.ts';
 
 /** The name for which clients compete; see `SimulatedClient.competesForName`. */
-const contestedName = 'everybody';
+const contestedName = 'everybödy';
 
 /** A key of the user, and the running client that holds it. */
 type Device = {readonly id: string; readonly credentials: Credentials; readonly client: Client};
@@ -113,7 +113,7 @@ export class SimulatedClient {
 	 * Submits a message, by default to a varying target. Returns false if the previous message has no result
 	 * yet.
 	 */
-	submit(text = `${this.name} says ${this.submittedCount + 1}`, destination?: Destination): boolean {
+	submit(text = `${this.name} 说 🦜 ${this.submittedCount + 1}`, destination?: Destination): boolean {
 		if (this.isWaiting) return false;
 		this.submittedCount++;
 		this.#text = text;
@@ -288,8 +288,8 @@ export class SimulatedClient {
 	/** Varies the target, so that some messages are topics, notices, direct messages or go to other rooms. */
 	#target(): Destination | undefined {
 		const targets: readonly Destination[] = [
-			{room: `#room${this.submittedCount}`},
-			{room: '#ops', isTopic: true},
+			{room: `#café${this.submittedCount}`},
+			{room: '#运维组', isTopic: true},
 			{room: `@${this.competesForName ? contestedName : this.name}`},
 			{isNotice: true},
 		];

@@ -57,7 +57,7 @@ export class SimulatedConnection implements Channel {
 		if (!this.#listener) return;
 		const json = JSON.stringify(data);
 		this.host.onSent(event, JSON.parse(json), this);
-		this.toReplica.send(json.length, () => {
+		this.toReplica.send(Buffer.byteLength(json), () => {
 			if (event === 'submit') this.#world.eventCount++;
 			this.#socket?.onEvent(event, JSON.parse(json));
 		});
@@ -72,7 +72,7 @@ export class SimulatedConnection implements Channel {
 
 	sendFromReplica(event: string, json: string): void {
 		const {host, replica} = this;
-		this.toClient.send(json.length, () => {
+		this.toClient.send(Buffer.byteLength(json), () => {
 			if (!this.#listener) return;
 			this.#world.trace.add(
 				'client',

@@ -3,14 +3,15 @@ import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
 import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
 import {intrude, monitor, skipHello} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
 import {demand, type Entry, isFor, isShown, isTopic} from './transcript.ts';
 
-const rooms = ['#main', '#ops', '#ops2'];
-const words = ['red', 'fox', 'naïve', '"quoted"', '[x]'];
+const rooms = ['#main', '#运维组', '#运维组2'];
+const words = ['red', '狐🦊', 'naïve', '"quoted"', '[x]'];
 
 type Activity = (community: Community, seat: Seat, random: Random) => unknown;
 
@@ -68,7 +69,7 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 };
 
 function randomText(random: Random): string {
-	return `${random.pick(words)} ${random.pick(words)}${random.chance(0.05) ? '.'.repeat(3000) : ''}`;
+	return `${random.pick(words)} ${random.pick(words)}${random.chance(0.05) ? textOfBytes(3000) : ''}`;
 }
 
 function post(_community: Community, seat: Seat, random: Random): Promise<unknown> {
@@ -85,7 +86,7 @@ function setTopic(_community: Community, seat: Seat, random: Random): Promise<un
 
 /** Lengthens the log, so that a search has to read several sections of it. */
 function pasteDocument(_community: Community, seat: Seat): Promise<unknown> {
-	const say = () => seat.terminal.say(seat, {kind: 'public', room: '#main'}, '.'.repeat(3900));
+	const say = () => seat.terminal.say(seat, {kind: 'public', room: '#main'}, textOfBytes(3900));
 	return Promise.all(Array.from({length: 3}, say));
 }
 
@@ -133,7 +134,7 @@ export function randomRead({people, simulation: {random}, transcript: {entries}}
 		limit: random.pick([1, 3, 10, 500]),
 		...(random.chance(0.4) && {before: random.between(1, entries.length + 5)}),
 		...(random.chance(0.3) && {room: random.pick([...rooms, '@'])}),
-		...(random.chance(0.4) && {text: random.pick(['red', 'fox red', 'naïve', 'quoted'])}),
+		...(random.chance(0.4) && {text: random.pick(['red', '狐🦊 red', 'naïve', 'quoted'])}),
 		...(random.chance(0.2) && {from: random.pick(random.pick(people).nicks)}),
 	};
 }

@@ -17,16 +17,16 @@ export const excesses = [editTooOften, renameTooOften, linkTooManyDevices, bring
 const crowdSize = 10;
 
 async function editTooOften({transcript}: Community, seat: Seat): Promise<void> {
-	const result = await seat.terminal.say(seat, {kind: 'public', room: '#ops'}, 'draft');
+	const result = await seat.terminal.say(seat, {kind: 'public', room: '#运维组'}, '草稿 📝');
 	if (result.status !== 'ok') return;
 	const original = transcript.entries[result.position - 1]!;
-	const edit = () => seat.terminal.say(seat, {kind: 'edit', original}, 'draft');
+	const edit = () => seat.terminal.say(seat, {kind: 'edit', original}, '草稿 📝');
 	await Promise.all(Array.from({length: maxEditsPerMessage + 1}, edit));
 }
 
 async function renameTooOften({simulation}: Community, {device, session, terminal}: Seat): Promise<void> {
 	for (let count = 0; count <= maxRenames; count++)
-		await terminal.call('rename', session.rename(`boss-${count}`));
+		await terminal.call('rename', session.rename(`böss-${count}`));
 	const renames = new Set(device.person.nicks).size - 1;
 	demand(renames === maxRenames, 'delivery', () => `${terminal.name} was granted ${renames} new nicks`);
 	simulation.cover('a person reached the limit on renames');
@@ -66,7 +66,7 @@ async function redeem(community: Community, word: string): Promise<boolean> {
 	}
 }
 
-async function bringTooManyPeople({simulation}: Community): Promise<void> {
+export async function bringTooManyPeople({simulation}: Community): Promise<void> {
 	const {client, host} = connectStranger(simulation);
 	const open = () => client.session('gateway', {credentials: {identity: host.newIdentity()}}).open();
 	const failures = await Promise.all(Array.from({length: crowdSize}, open));

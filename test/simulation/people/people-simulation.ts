@@ -10,7 +10,7 @@ import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {Simulation, type SimulationOptions} from '../simulation.ts';
 import {activities, randomRead} from './activities.ts';
 import {Community} from './community.ts';
-import {excesses} from './excesses.ts';
+import {bringTooManyPeople, excesses} from './excesses.ts';
 import {checkRestore} from './restore-check.ts';
 import {evictsSessions, type Terminal} from './terminal.ts';
 import {demand, isTopic} from './transcript.ts';
@@ -102,6 +102,8 @@ export class PeopleSimulation extends Simulation {
 		await this.#requireUpToDate();
 		for (const terminal of community.terminals) terminal.checkOutbox();
 		if (this.cluster.open && this.random.chance(0.5)) await this.closeChat();
+		// Only an open chat lets a crowd reach the limit on people, and few runs draw both.
+		if (this.cluster.open) await this.perform(bringTooManyPeople(community));
 		await checkRestore(this, community.transcript.entries.length);
 	}
 

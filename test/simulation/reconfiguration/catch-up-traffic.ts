@@ -33,15 +33,15 @@ export class CatchUpTraffic {
 	onPacket(from: number, to: number, packet: string): void {
 		for (const row of JSON.parse(packet) as readonly Row[]) {
 			const [type, first, second, third, fourth] = row;
-			if (type === 'accept') this.#valueBytes.set(second as number, JSON.stringify(third).length);
+			if (type === 'accept') this.#valueBytes.set(second as number, Buffer.byteLength(JSON.stringify(third)));
 			if (type === 'logEntries')
 				for (const [index, value] of (second as string[]).entries())
-					this.#valueBytes.set((first as number) + index, JSON.stringify(value).length);
+					this.#valueBytes.set((first as number) + index, Buffer.byteLength(JSON.stringify(value)));
 			if (type === 'logRequest' && !this.#receivers?.has(from))
 				this.#receivers?.set(from, {fromSlot: first as number, snapshotBytes: 0, receivedBytes: 0});
 			const receiver = this.#receivers?.get(to);
 			if (!receiver || !['logEntries', 'snapshotPart', 'logBytes'].includes(type)) continue;
-			receiver.receivedBytes += JSON.stringify(row).length;
+			receiver.receivedBytes += Buffer.byteLength(JSON.stringify(row));
 			if (type === 'logEntries') continue;
 			const bytes = type === 'snapshotPart' ? (third as number) : (fourth as number) - (first as number);
 			receiver.snapshotBytes = Math.max(receiver.snapshotBytes, bytes);

@@ -13,6 +13,7 @@ import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError} from '../../../source/replication/index.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import type {ClientHost} from '../client-network/client-host.ts';
 import {hostOf} from '../faulty-links.ts';
 import {clusterSecret, dataDirectory, initialFiles} from '../founding.ts';
@@ -27,7 +28,6 @@ export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange
 
 /** A machine that runs a chat replica, and a client through which its users and the CLI write. */
 export class ChatHost extends ReplicaHost {
-	readonly largeCommandLength = 3000;
 	readonly hasRetries = false;
 	readonly learnsOfRelease: boolean;
 	readonly #known: KnownReplicasFile;
@@ -57,10 +57,14 @@ export class ChatHost extends ReplicaHost {
 		return {length: state.position, replicas, voters: state.configuration.voters.length};
 	}
 
+	commandOf(number: number, isLarge: boolean): string {
+		return `cömmand ${number}${isLarge ? `:${textOfBytes(3000)}` : ''}`;
+	}
+
 	/** Opens a session and sends one message in it. Never resolves if the machine crashes first. */
 	async submit(text: string): Promise<unknown> {
 		const client = this.#connect();
-		const session = client.session('ada', {claimsName: false});
+		const session = client.session('zoë', {claimsName: false});
 		const result = await session.submit(text, {room: loadRoom});
 		if (client !== this.#client) return new Promise(() => {});
 		client.remove(session);
@@ -122,7 +126,7 @@ export class ChatHost extends ReplicaHost {
 	}
 
 	async #changeReplicas(places: readonly ReplicaPlace[], after: number): Promise<void> {
-		await this.#connect().administer({type: 'changeReplicas', places, after}, 'ada');
+		await this.#connect().administer({type: 'changeReplicas', places, after}, 'zoë');
 	}
 
 	override crash(crash?: Crash): void {

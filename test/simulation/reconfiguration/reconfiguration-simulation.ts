@@ -308,8 +308,8 @@ export class ReconfigurationSimulation extends World {
 		return controller.signal;
 	}
 
-	#newCommand({largeCommandLength}: ReplicaHost, isLarge = false): string {
-		const command = `command ${++this.#commandCount}`.padEnd(isLarge ? largeCommandLength : 0, '.');
+	#newCommand(host: ReplicaHost, isLarge = false): string {
+		const command = host.commandOf(++this.#commandCount, isLarge);
 		this.history.onSubmitted(command);
 		return command;
 	}
