@@ -4,20 +4,38 @@ import {defaultClientLimits} from '../../../source/chat/client/limits.ts';
 import {OwnMessages} from '../../../source/chat/client/own-messages.ts';
 import {Session} from '../../../source/chat/client/session.ts';
 
+/** Opens a session that has two messages to send. `first` resolves with the result of the first. */
+function openSession() {
+	const nonce = 'ab'.repeat(16);
+	const session = new Session(
+		{store: new ClientStore(), newNonce: () => nonce, sendRequest() {}, onSessionIdChanged() {}},
+		'ada',
+	);
+	const first = session.submit('first', {room: '@bob'});
+	void session.submit('second');
+	session.onSent(0);
+	session.onResult({status: 'opened', sessionIndex: 0, nonce, session: 5, sequence: 0});
+	return {first, session};
+}
+
 describe('Session', () => {
-	test('reopens after the refusal of a retried message, so that the next one leaves no gap', async () => {
-		const nonce = 'ab'.repeat(16);
-		const session = new Session(
-			{store: new ClientStore(), newNonce: () => nonce, sendRequest() {}, onSessionIdChanged() {}},
-			'ada',
-		);
-		const refused = session.submit('first', {room: '@bob'});
-		void session.submit('second');
+	test('does not report a refused message as failed if a busy replica may still hold it', async () => {
+		const {first, session} = openSession();
+		const id = {sessionIndex: 0, session: 5, sequence: 1};
 		session.onSent(0);
-		session.onResult({status: 'opened', sessionIndex: 0, nonce, session: 5, sequence: 0});
+		session.onResult({...id, status: 'busy', reason: 'you are sending too fast: wait a moment'});
+		session.onSent(1);
+		session.onResult({...id, status: 'refused', reason: 'nameUnknown'});
+		expect(await first).toMatchObject({status: 'unknown'});
+		// With the same sequence number, the second message could be given the result of the first.
+		expect(session.request).toMatchObject({type: 'openSession'});
+	});
+
+	test('reopens after the refusal of a retried message, so that the next one leaves no gap', async () => {
+		const {first, session} = openSession();
 		for (const replica of [0, 1]) session.onSent(replica);
 		session.onResult({status: 'refused', sessionIndex: 0, session: 5, sequence: 1, reason: 'nameUnknown'});
-		expect(await refused).toMatchObject({status: 'unknown'});
+		expect(await first).toMatchObject({status: 'unknown'});
 		expect(session.request).toMatchObject({type: 'openSession'});
 	});
 });

@@ -79,7 +79,11 @@ export class PeopleSimulation extends Simulation {
 				sessions: options.sessions ? 8 : 1000,
 				open: options.open ?? random.chance(0.5),
 				checksClients: false,
-				endpointLimits: {...randomLimits(random), ...(hasSmallBudgets && {writeBurstSeconds: 0.25})},
+				endpointLimits: {
+					...randomLimits(random),
+					...(hasSmallBudgets && {writeBurstSeconds: 0.25}),
+					...options.endpointLimits,
+				},
 			},
 		);
 		this.#hasSmallBudgets = hasSmallBudgets;
