@@ -220,6 +220,22 @@ describe('members', () => {
 		expect(applyTo(state, request(1), request(3))).toEqual([]);
 	});
 
+	test.each([
+		['removed', {remove: 'b:1'}],
+		['replaced', join('b:1', 2, 2)],
+	])("a leaving member's requests are applied once, after it has been %s", (_how, change) => {
+		const state = found();
+		const [first, second] = [request(1, add, {node: 1}), request(2, add, {node: 1})];
+		applyTo(state, request(1, join('b:1', 1, 1)));
+		expect(applyTo(state, first)).toEqual([1]);
+		applyTo(state, request(2, change));
+		expect(state.members[1]).toMatchObject({id: 1, isLeaving: true});
+		for (const each of [copyOf(state), state]) {
+			expect(applyTo(each, first)).toEqual([]);
+			expect(applyTo(each, second)).toEqual([2]);
+		}
+	});
+
 	test('a member that is removed while the leader gives it a vote stays', () => {
 		const state = found();
 		applyTo(state, request(1, join('b:1', 1, 1)), request(2, {remove: 'b:1'}));

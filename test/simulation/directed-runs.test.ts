@@ -1,6 +1,10 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {directedRuns, failuresOf, seeds} from './directed-runs.ts';
-import {runInterruptedHandOver, runMissedHandOver} from './reconfiguration/directed-hand-overs.ts';
+import {
+	runInterruptedHandOver,
+	runLateRequestOfLeaver,
+	runMissedHandOver,
+} from './reconfiguration/directed-hand-overs.ts';
 
 // The runs with twenty clients need over half a minute of CPU time, which a busy machine multiplies.
 jest.setTimeout(600_000);
@@ -15,6 +19,10 @@ describe('directed runs', () => {
 			for (const seed of seeds) expect(await runInterruptedHandOver(replicas, seed)).toBeUndefined();
 		});
 	}
+
+	test("a request that is repeated between its node's removal and release is applied once", async () => {
+		for (const seed of seeds) expect(await runLateRequestOfLeaver(3, seed)).toBeUndefined();
+	});
 
 	test('a node that was cut off while all members were replaced learns that it is removed', async () => {
 		for (const seed of seeds) expect(await runMissedHandOver(3, seed)).toBeUndefined();

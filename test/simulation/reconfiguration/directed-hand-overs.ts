@@ -24,3 +24,12 @@ export function runMissedHandOver(replicas: number, seed: number): Promise<strin
 	const options = {application: 'node', settings: defaultSettings, replicas, moves: [replicas]} as const;
 	return failureOf(new ReconfigurationSimulation(seed, options).runMissedHandOver());
 }
+
+/**
+ * Runs `ReconfigurationSimulation.runLateRequestOfLeaver` on this many nodes. Resolves with the failure, or with
+ * undefined if the request is applied once.
+ */
+export function runLateRequestOfLeaver(replicas: number, seed: number): Promise<string | undefined> {
+	const options = {application: 'node', settings: defaultSettings, replicas, moves: [1]} as const;
+	return failureOf(new ReconfigurationSimulation(seed, options).runLateRequestOfLeaver());
+}

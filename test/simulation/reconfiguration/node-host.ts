@@ -60,6 +60,18 @@ export class NodeHost extends ReplicaHost {
 		return this.#node!.submit(command, {id: titleOf(command), signal}).catch(unlessTooOld);
 	}
 
+	/** Submits a command without an id, so that only the node's session keeps it from being applied twice. */
+	submitWithoutId(command: string): Promise<unknown> {
+		return this.#node!.submit(command);
+	}
+
+	/** Whether this node has applied the removal of a member, but not yet its release. */
+	seesLeaving({id}: ReplicaHost): boolean {
+		return this.#node!.status().members.some(
+			({address, isLeaving}) => isLeaving && address === addressOfMachine(id),
+		);
+	}
+
 	read(signal?: AbortSignal): Promise<number> {
 		return this.#node!.read(() => this.#list.length, {signal});
 	}

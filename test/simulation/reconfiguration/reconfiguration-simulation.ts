@@ -198,6 +198,37 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
+	 * Directed run in which a node's first request is delayed, so that its retransmission is applied. The original
+	 * reaches the leader between the node's removal and its release.
+	 */
+	async runLateRequestOfLeaver(): Promise<void> {
+		const {founders, links} = this;
+		const nodes = this.hosts.filter(host => host instanceof NodeHost);
+		const [leader, leaver] = [nodes[0]!, nodes[founders - 1]!];
+		await this.#startWithoutFaults(nodes.slice(0, founders), {hasClient: false});
+
+		const command = this.#newCommand(leaver);
+		links.messageFaults.push({type: 'request', from: leaver.id, to: leader.id, effect: 'held'});
+		await this.result(leaver.submitWithoutId(command));
+		leaver.role = 'leaver';
+		this.#pendingMoves.push({
+			firstId: founders,
+			count: 1,
+			move: {newcomers: [nodes[founders]!], leavers: [leaver]},
+		});
+		await this.until(() => leader.seesLeaving(leaver));
+
+		let isRepeated = false;
+		links.onArrival = (from, _to, packet) => {
+			isRepeated ||= from === leaver.id && packet.includes(command) && leader.seesLeaving(leaver);
+		};
+		links.release();
+		await this.until(() => isRepeated);
+		this.#heal();
+		await this.#requireProgress();
+	}
+
+	/**
 	 * Runs a check where the simulated process would swallow its exception, and fails the simulation if it
 	 * throws.
 	 */
@@ -209,12 +240,12 @@ export class ReconfigurationSimulation extends World {
 		}
 	}
 
-	/** Starts the founders, one client and the operator, and waits until every founder votes. */
-	async #startWithoutFaults(founders: readonly ReplicaHost[]): Promise<void> {
+	/** Starts the founders, the operator and by default one client, and waits until every founder votes. */
+	async #startWithoutFaults(founders: readonly ReplicaHost[], {hasClient = true} = {}): Promise<void> {
 		this.faults = noFaults;
 		this.links.onArrival = () => {};
 		for (const host of founders) host.install();
-		this.#callForever();
+		if (hasClient) this.#callForever();
 		this.#operateForever();
 		await this.#waitUntilNone('gets no vote', () =>
 			founders.find(({status}) => status?.voters !== founders.length),
