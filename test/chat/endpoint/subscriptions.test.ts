@@ -11,6 +11,7 @@ import type {EncodedMessagePage, MessagePage, MessageRange} from '../../../sourc
 import {isLoad, isPrivate, loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {rangeOf} from '../../support/message-range.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {
@@ -416,6 +417,16 @@ describe('Subscriptions with real connections', () => {
 		const {messages, isLive} = await client.next('messages');
 		expect(isLive).toBe(false);
 		expect(messages).toHaveLength((256 * 1024) / 4096);
+	});
+
+	test('splits a burst of live messages into pages', async () => {
+		const {client, endpoint, log} = await startWithClient();
+		client.socket.emit('subscribe', {after: 0});
+		await client.next('messages');
+		endpoint.publishMessages(log.write(100, textOfBytes(4096)));
+		const {messages} = await client.next('messages');
+		expect(messages.length).toBeLessThan(100);
+		expect([...messages, ...(await client.next('messages')).messages]).toEqual(log.messages);
 	});
 
 	test('makes a subscriber that is ahead of this replica live immediately', async () => {

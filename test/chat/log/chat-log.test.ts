@@ -14,6 +14,7 @@ import type {LogPoint} from '../../../source/replication/journal/log-point.ts';
 import {logStart} from '../../../source/replication/journal/log-point.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 
 let directory = '';
 let path = '';
@@ -160,7 +161,7 @@ describe('ChatLog.read', () => {
 	});
 
 	test('reports an empty range before the first message of a trimmed log', async () => {
-		const all = slotsOf(Array.from({length: 200}, () => 'x'.repeat(1000)));
+		const all = slotsOf(Array.from({length: 200}, () => textOfBytes(1000)));
 		const {end: _, ...state} = new ReplicatedState({sessions: 1}).state();
 		const walk = new LogWalk(logStart);
 		const texts = [
@@ -234,7 +235,7 @@ describe('ChatLog.read', () => {
 
 	test('never returns a partial message while others are appended', async () => {
 		const log = await open();
-		const all = slotsOf(Array.from({length: 400}, (_, index) => 'y'.repeat(index * 7)));
+		const all = slotsOf(Array.from({length: 400}, (_, index) => textOfBytes(index * 7)));
 		const appended = all.map(slot => append(log, slot));
 		const read: ChatMessage[] = [];
 		while (read.length < 400) {
@@ -252,7 +253,7 @@ test.each([
 	['truncated', (intact: Buffer) => intact.subarray(0, 50_000)],
 	['overwritten', (intact: Buffer) => Buffer.from(intact).fill('y', 50_000, 50_001)],
 ])('a log that was %s fails the reads for a peer', async (_name, damage) => {
-	const log = await logOf(slotsOf(Array.from({length: 100}, () => 'z'.repeat(1000))));
+	const log = await logOf(slotsOf(Array.from({length: 100}, () => textOfBytes(1000))));
 	const intact = readFileSync(path);
 	writeFileSync(path, damage(intact));
 	const readAll = async () => {

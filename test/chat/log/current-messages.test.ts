@@ -2,6 +2,7 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {readCurrentMessages} from '../../../source/chat/log/current-messages.ts';
 import {References} from '../../../source/chat/state/references.ts';
 import {rangeOf} from '../../support/message-range.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {messageAt} from '../client/fixtures.ts';
 import {connectClient, startEndpoint} from '../endpoint/fixtures.ts';
 
@@ -16,6 +17,16 @@ function createScatteredEdits() {
 	const readMessages = readCurrentMessages.bind(undefined, {read, written: async () => {}}, chat);
 	return {read, readMessages};
 }
+
+test('a page ends early if edits have made its messages longer', async () => {
+	const text = textOfBytes(4000);
+	const messages = [messageAt(1), messageAt(2), messageAt(3, {text})];
+	const references = new References({edits: [[1, [3]]], reactions: [], erased: []});
+	const read = async (after: number, limit: number) => rangeOf(messages.slice(after, after + limit), after);
+	const log = {read, written: async () => {}};
+	const page = await readCurrentMessages(log, {redacted: new Map(), references}, 0, 2, 2000, () => true);
+	expect(page).toMatchObject({end: 1, messages: [{text}]});
+});
 
 describe('reading messages whose edits are far apart', () => {
 	test('a page ends after a few reads of the log', async () => {

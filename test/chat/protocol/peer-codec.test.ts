@@ -268,7 +268,7 @@ describe('splitIntoPackets', () => {
 		type: 'accept',
 		view: 1,
 		slot,
-		value: {at: 1, requests: [{...request, text: 'x'.repeat(400_000)}]},
+		value: {at: 1, requests: [{...request, text: '王'.repeat(400_000)}]},
 	});
 
 	test('keeps small messages together, in order', () => {
@@ -276,7 +276,7 @@ describe('splitIntoPackets', () => {
 		expect(splitIntoPackets([])).toEqual([[]]);
 	});
 
-	test('starts a new packet after a megabyte of values', () => {
+	test('starts a new packet after a million characters of values', () => {
 		const sent = Array.from({length: 8}, (_, index) => big(index + 1));
 		const packets = splitIntoPackets(sent);
 		expect(packets.map(packet => packet.length)).toEqual([3, 3, 2]);

@@ -16,6 +16,7 @@ import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster
 import {paths} from '../../../source/chat/protocol/events.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
 import {systemHost} from '../../../source/replication/index.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
 let cluster: InProcessCluster;
@@ -125,7 +126,7 @@ test.each([
 		for (const via of [0, 1]) {
 			const replicas = configWith(old.cert).replicas.filter(({id}) => id === via);
 			const client = dated.connect({cluster: {...dated.config, replicas}});
-			expect(await client.session(`member${via}`).submit('hello')).toMatchObject({status: 'ok'});
+			expect(await client.session(`member${via}`).submit(textOfBytes(4000))).toMatchObject({status: 'ok'});
 		}
 	},
 );
