@@ -1586,6 +1586,28 @@ const regressionMutants: readonly Mutant[] = [
 		'test node/first-start',
 		'await disk.syncDirectory(application.directory);',
 	]),
+	...mutantsOf('source/chat/backup/journal-values.ts', [
+		'a restore reserves room for the characters of a line instead of its bytes',
+		'test chat/backup/restore text that only the journals hold',
+		'const length = Buffer.byteLength(line);',
+		'let length = line.length;',
+		'block.writeUInt32LE(length, this.#end);\n\t\tblock.write(line, this.#end + lengthBytes);',
+		'length = block.write(line, this.#end + lengthBytes);\n\t\tblock.writeUInt32LE(length, this.#end);',
+		'this.#end += neededBytes;',
+		'this.#end += lengthBytes + length;',
+	]),
+	...mutantsOf('source/chat/client/session.ts', [
+		'an attempt that was answered with busy is taken for one that cannot be applied',
+		['test chat/client/uncertain-results a busy replica', 'test simulation/people/directed a busy replica'],
+		'if (this.#messageAttempts <= 1)',
+		'if (this.#messageAttempts - this.#busyCount <= 1)',
+	]),
+	...mutantsOf('source/node/node-state.ts', [
+		'a member loses its session when it is removed instead of when it is released',
+		["test node/node-state a leaving member's requests", 'test simulation/directed-runs removal and release'],
+		'#markLeaving(address: string): void {',
+		'#markLeaving(address: string): void {\nfor (const each of this.members) if (each.address === address) this.#sessions.delete(each.id);',
+	]),
 ];
 
 export const mutants: readonly Mutant[] = [
