@@ -240,7 +240,7 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 	expect(advice).toMatch(
 		/revoked, unlinked or redacted after monday was written is back.*\nmembers: bob, eve\n/,
 	);
-	expect(advice).toContain('r0 at ant:7100, r1 at bee:7100, r3 at dog:7100');
+	expect(advice).toContain('r1 at bee:7100 (as in cluster.json), r3 at dog:7100 (as in the backup)');
 	const steps = [
 		...advice.matchAll(/^on (\w+): .* copy (.+) to the same paths there, and run: .*paxos-chat (.+)$/gm),
 	];
