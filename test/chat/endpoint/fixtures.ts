@@ -100,6 +100,7 @@ type EndpointFixtureOptions = Partial<Omit<EndpointOptions, 'handlers'>> & {
 export async function startEndpoint({connections = 1000, handlers, ...options}: EndpointFixtureOptions = {}) {
 	const {httpServer, quota} = createReplicaHttpServer({untrusted: connections, total: 2000});
 	const log = new SlowLog();
+	const chat = new ReplicatedState({sessions: 1});
 	const received: SubmittedRequest[] = [];
 	/** Errors reported by the endpoint. The test fails unless it clears them. */
 	const errors: unknown[] = [];
@@ -126,7 +127,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			isUpToDate: () => true,
 			sendToPeers: () => {},
 			saveReadMarks: async () => {},
-			chat: () => new ReplicatedState({sessions: 1}),
+			chat: () => chat,
 			executeCommand: () => Promise.resolve({ok: true}),
 			status: () => statusOf(0),
 			serviceState: () => healthyState,
