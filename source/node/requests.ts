@@ -37,8 +37,10 @@ export type Change = string | IdentifiedCommand | null | {readonly join: Join} |
 /** Returns the approximate encoded size of a request with this payload, in bytes. */
 export function sizeOfChange(change: Change): number {
 	const otherFields = 50;
-	if (typeof change === 'string') return change.length + otherFields;
-	return change && 'command' in change ? change.command.length + change.id.length + otherFields : otherFields;
+	if (typeof change === 'string') return Buffer.byteLength(change) + otherFields;
+	return change && 'command' in change
+		? Buffer.byteLength(change.command) + Buffer.byteLength(change.id) + otherFields
+		: otherFields;
 }
 
 /** A request in the log. */

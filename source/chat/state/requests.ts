@@ -44,7 +44,7 @@ function keyOf(request: Request): string {
 export const requestFunctions: CommandFunctions<Request> = {
 	keyOf,
 	// The constants approximate the size of the bounded fields.
-	sizeOf: request => (request.type === 'message' ? request.text.length + 100 : 132),
+	sizeOf: request => (request.type === 'message' ? Buffer.byteLength(request.text) + 100 : 132),
 };
 
 /** Estimates the encoded size of a value, in bytes. */

@@ -41,7 +41,11 @@ export class CatchUpTraffic {
 				this.#receivers?.set(from, {fromSlot: first as number, snapshotBytes: 0, receivedBytes: 0});
 			const receiver = this.#receivers?.get(to);
 			if (!receiver || !['logEntries', 'snapshotPart', 'logBytes'].includes(type)) continue;
-			receiver.receivedBytes += Buffer.byteLength(JSON.stringify(row));
+			// A snapshot part has one character for each byte of the snapshot, whatever that takes on the wire.
+			receiver.receivedBytes += Buffer.byteLength(
+				JSON.stringify(row),
+				type === 'snapshotPart' ? 'latin1' : 'utf8',
+			);
 			if (type === 'logEntries') continue;
 			const bytes = type === 'snapshotPart' ? (third as number) : (fourth as number) - (first as number);
 			receiver.snapshotBytes = Math.max(receiver.snapshotBytes, bytes);

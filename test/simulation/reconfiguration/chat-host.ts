@@ -13,7 +13,6 @@ import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError} from '../../../source/replication/index.ts';
-import {textOfBytes} from '../../support/text-of-bytes.ts';
 import type {ClientHost} from '../client-network/client-host.ts';
 import {hostOf} from '../faulty-links.ts';
 import {clusterSecret, dataDirectory, initialFiles} from '../founding.ts';
@@ -28,6 +27,7 @@ export const createKnownReplicasFile = (): KnownReplicasFile => ({list: noChange
 
 /** A machine that runs a chat replica, and a client through which its users and the CLI write. */
 export class ChatHost extends ReplicaHost {
+	readonly largeCommandBytes = 3000;
 	readonly hasRetries = false;
 	readonly learnsOfRelease: boolean;
 	readonly #known: KnownReplicasFile;
@@ -55,10 +55,6 @@ export class ChatHost extends ReplicaHost {
 		const {state, replica} = this.#chat;
 		const replicas = replica.machine.replicaSet.peers.length;
 		return {length: state.position, replicas, voters: state.configuration.voters.length};
-	}
-
-	commandOf(number: number, isLarge: boolean): string {
-		return `cömmand ${number}${isLarge ? `:${textOfBytes(3000)}` : ''}`;
 	}
 
 	/** Opens a session and sends one message in it. Never resolves if the machine crashes first. */

@@ -1,7 +1,7 @@
 import {InvariantViolation} from '../invariant-checker.ts';
 
 /** Returns a command without its padding. */
-export const titleOf = (command: string): string => command.split(/[.:]/, 1)[0]!;
+export const titleOf = (command: string): string => command.split(':', 1)[0]!;
 
 /** Checks the history of an application whose state is the list of all applied commands. */
 export class History {

@@ -27,6 +27,8 @@ const unlessTooOld = (error: Error): Promise<never> =>
  * back.
  */
 export class NodeHost extends ReplicaHost {
+	/** Large enough to trigger the limit on retransmissions. */
+	readonly largeCommandBytes = 10_000;
 	readonly hasRetries = true;
 	/** Always true, because the `join` option lists every machine. */
 	readonly learnsOfRelease = true;
@@ -46,14 +48,6 @@ export class NodeHost extends ReplicaHost {
 		const members = this.#node?.status().members;
 		const voters = members?.filter(({isVoting}) => isVoting).length ?? 0;
 		return members && {length: this.#list.length, replicas: members.length, voters};
-	}
-
-	/**
-	 * A large command triggers the limit on retransmissions. It is ASCII, because replicas estimate sizes in
-	 * characters, and with multi-byte text they exceed the bounds on catching up over a narrow link.
-	 */
-	commandOf(number: number, isLarge: boolean): string {
-		return `command ${number}`.padEnd(isLarge ? 10_000 : 0, '.');
 	}
 
 	submit(command: string, signal?: AbortSignal): Promise<unknown> {

@@ -2,6 +2,7 @@ import {majorityOf} from '../../../source/consensus/index.ts';
 import {NodeError} from '../../../source/node/index.ts';
 import type {Settings as LibrarySettings} from '../../../source/replication/settings.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
+import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Settings, toLibrarySettings} from '../simulation.ts';
@@ -340,7 +341,7 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	#newCommand(host: ReplicaHost, isLarge = false): string {
-		const command = host.commandOf(++this.#commandCount, isLarge);
+		const command = `cömmand ${++this.#commandCount}${isLarge ? `:${textOfBytes(host.largeCommandBytes)}` : ''}`;
 		this.history.onSubmitted(command);
 		return command;
 	}

@@ -37,6 +37,8 @@ export abstract class ReplicaHost extends SimulatedMachine {
 
 	/** The status of the application; undefined until it has started. */
 	abstract get status(): HostStatus | undefined;
+	/** The size of a large command's padding. */
+	abstract readonly largeCommandBytes: number;
 	/**
 	 * True if the application deduplicates retries across machines, and preserves the order of each machine's
 	 * calls.
@@ -45,8 +47,6 @@ export abstract class ReplicaHost extends SimulatedMachine {
 	/** True if this machine is guaranteed to find out when the cluster no longer needs it. */
 	abstract readonly learnsOfRelease: boolean;
 
-	/** Makes up a command. The padding of a large one starts with a period or a colon. */
-	abstract commandOf(number: number, isLarge: boolean): string;
 	/** Resolves with the index of the command in the list. Only a host with retries observes the signal. */
 	abstract submit(command: string, signal?: AbortSignal): Promise<unknown>;
 	/** Resolves with the length of the list, as a linearizable read. */
