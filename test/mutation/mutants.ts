@@ -669,7 +669,7 @@ const peopleMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/chat/state/redaction.ts', [
 		'the blanks in a fetched log are sent as texts',
-		'simulation people',
+		'test chat/state/redaction',
 		'redacted.has(message.slot) &&',
 		'false &&',
 	]),
@@ -772,7 +772,7 @@ const replicaMutants: readonly Mutant[] = [
 		'source/replication/replica/hand-over.ts',
 		[
 			'a departing replica is released by the slot that ends its epoch',
-			['simulation nodeMoves', 'hand-over 3'],
+			'hand-over 3',
 			'!hasVote(ending, leaver) && ',
 		],
 		[
