@@ -267,7 +267,7 @@ export class ClientEndpoint {
 	/** Routes results to their clients, batched into one event per connection. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
 		this.#sessionRouter.sendResults(results);
-		// One of them may be that of a removal, which should not wait for the next message or sweep.
+		// Enforce a removal along with its result, instead of waiting for the next message or sweep.
 		if (!this.#isClosed) this.#enforceRemovals();
 	}
 

@@ -312,7 +312,7 @@ export class Members {
 		return {kind, person, hasNick: known !== undefined, renames: known?.renames ?? 0};
 	}
 
-	/** Returns what a name is to a person at `time`. One that an invitation reserves is `taken`. */
+	/** Returns whether a name is the person's own, free or taken at `time`. A reserved name counts as taken. */
 	statusOf(nameKey: string, person: string, time: number): 'own' | 'free' | 'taken' {
 		if (this.isTaken(nameKey, person)) return 'taken';
 		if (this.ownerOf(nameKey) === person) return 'own';
