@@ -40,6 +40,10 @@ export function parseLines(message: string): readonly MarkdownLine[] {
 	});
 }
 
+/** Returns the lines of a message, except the fences of its code blocks. */
+export const linesWithoutFences = (message: string): readonly string[] =>
+	parseLines(message).flatMap(({kind, text}) => (kind === 'prose' || kind === 'code' ? text : []));
+
 /**
  * Lines with more Markdown delimiters than this are left unformatted, because parsing nested delimiters takes
  * superlinear time.

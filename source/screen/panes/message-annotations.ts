@@ -2,7 +2,7 @@ import type {ClientSnapshot} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {emojiByName, groupReactions} from '../../chat/state/amendments.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
-import {parseLines} from '../../chat/text/markdown.ts';
+import {linesWithoutFences} from '../../chat/text/markdown.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';
@@ -23,12 +23,7 @@ export function replyLine({target, text}: ChatMessage, client: ClientSnapshot): 
 
 /** Returns the text of a message as one safe line, without the fences of its code blocks. */
 export function quotationOf({text}: ChatMessage): string {
-	const lines = parseLines(text).filter(({kind}) => kind === 'prose' || kind === 'code');
-	const quoted =
-		lines
-			.map(line => line.text)
-			.join(' ')
-			.trim() || text;
+	const quoted = linesWithoutFences(text).join(' ').trim() || text;
 	return safeLine(quoted.replace(/\s+/g, ' ')) || '(deleted)';
 }
 

@@ -1,12 +1,19 @@
 import {indexOfPosition} from '../../chat/client/message-history.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {linesWithoutFences} from '../../chat/text/markdown.ts';
+import {countOf} from '../../common/count-of.ts';
+import {type SafeText, safeLine, safeText} from '../../common/safe-text.ts';
 import {replicaOf, type ScreenInput} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
+import {messageArea} from '../layout.ts';
+import {MessageList} from '../panes/messages.ts';
 import {transcript} from '../panes/participants.ts';
 import {showsChat} from '../screen-size.ts';
 import {current, type UiState, type UpdateResult} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 
 const maxPlainMessages = 500;
+const nothingToCopy = 'nothing to copy';
 
 /** Returns the messages up to the bottom of the viewport as plain text, for the terminal to wrap. */
 export function plainChat(state: UiState, input: ScreenInput): string {
@@ -18,11 +25,31 @@ export function plainChat(state: UiState, input: ScreenInput): string {
 
 /** Copies the search match or the last message; in a cluster view, the selected replica's state hash. */
 export function copySelection(state: UiState, input: ScreenInput): UpdateResult {
-	const isMessage = showsChat(state.view);
-	const messages = messagesIn(state, input);
-	const message = messages.find(({position}) => position === current(state).foundPosition) ?? messages.at(-1);
-	const text = isMessage ? message?.text : replicaOf(input.monitor, state.selectedReplica)?.status?.hash;
-	if (text === undefined) return showError(state, 'nothing to copy', input);
-	const description = isMessage ? 'the message' : `the hash of r${state.selectedReplica}`;
-	return withEffects(state, {type: 'copy', text, description});
+	if (showsChat(state.view)) {
+		const messages = messagesIn(state, input);
+		const found = messages.find(({position}) => position === current(state).foundPosition) ?? messages.at(-1);
+		return found ? copyMessage(state, found, input) : showError(state, nothingToCopy, input);
+	}
+
+	const hash = replicaOf(input.monitor, state.selectedReplica)?.status?.hash;
+	if (hash === undefined) return showError(state, nothingToCopy, input);
+	const description = `the hash of r${state.selectedReplica}`;
+	return withEffects(state, {type: 'copy', text: safeLine(hash), description});
+}
+
+/**
+ * Copies a message in a form that is safe to paste. In a shell, a control character could end a bracketed paste, a
+ * final newline could run the text, and code fences would run its output.
+ */
+export function copyMessage(state: UiState, message: ChatMessage, input: ScreenInput): UpdateResult {
+	const shown = safeText(message.text, {keepsTabs: true, keepsJoiners: true});
+	const text = linesWithoutFences(shown).join('\n').trimEnd() as SafeText;
+	if (text === '') return showError(state, nothingToCopy, input);
+	const lines = countOf(text.split('\n').length, 'line');
+	const isFolded = new MessageList(state, input, messageArea(state, input)!.width).isFolded(message);
+	return withEffects(state, {
+		type: 'copy',
+		text,
+		description: isFolded ? `${lines} (partly folded away)` : lines,
+	});
 }

@@ -14,6 +14,7 @@ import {MessageList} from '../panes/messages.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {isOffered, type SlashName} from '../slash-commands.ts';
 import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
+import {copyMessage} from './clipboard.ts';
 import {toggleFold} from './folding.ts';
 import type {Hint, KeyHandler, KeyTable} from './key-table.ts';
 import {showError, withEffects} from './results.ts';
@@ -80,8 +81,7 @@ const run =
 	(name: SlashName, texts: ParsedValues['texts'] = {}): Action =>
 	({message, state, input}) =>
 		runCommand(state, name, {numbers: {number: message.position}, texts}, input);
-const copy: Action = ({message: {text}, state}) =>
-	withEffects(state, {type: 'copy', text, description: 'the message'});
+const copy: Action = ({message, state, input}) => copyMessage(state, message, input);
 
 const isReply = ({message}: Selection): boolean => repliedPosition(message) !== undefined;
 const canRefer = ({message, input}: Selection): boolean =>

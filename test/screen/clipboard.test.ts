@@ -1,0 +1,61 @@
+import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
+import {chatMessageOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+describe.each([
+	['/copy', "'/copy' enter"],
+	['Ctrl+Y', 'shift+up ctrl+y'],
+])('%s', (_, keys) => {
+	function copyOf(text: string, before = '') {
+		const input = screenInputOf({client: {messages: [chatMessageOf(1, {text})]}, columns: 80, rows: 24});
+		return press(uiStateOf({view: 'chat'}), `${before} ${keys}`, input).effects.find(
+			each => each.type === 'copy',
+		);
+	}
+
+	test('copies no control character other than tab and newline, and no final whitespace', () => {
+		const unit = fc.oneof(
+			fc.integer({min: 0, max: 0xa0}).map(code => String.fromCharCode(code)),
+			fc.constantFrom(
+				'\u001b[201~',
+				'\u001b',
+				'\u001b]',
+				'\n```',
+				'\n',
+				'\r',
+				'\u2028',
+				'\u202e',
+				'\u200d',
+				'\ud800',
+			),
+			fc.string({unit: 'binary', maxLength: 3}),
+		);
+		fc.assert(
+			fc.property(fc.string({unit, maxLength: 40, size: 'max'}), text => {
+				expect(copyOf(`a${text}`)!.text).not.toMatch(/(?![\t\n])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]|\s$/u);
+			}),
+			{numRuns: 300},
+		);
+	});
+
+	test.each([
+		['uname -a\u001b[201~\u001bX\u0015 touch ran\u000f\u0007', 'uname -a', '1 line'],
+		['```sh\nall:\n\tmake \n```\n', 'all:\n\tmake', '2 lines'],
+		['`\u200b``\r\ncat notes\r\n``\u001b[m`', 'cat notes', '1 line'],
+		['ශ්\u200dරී', 'ශ්\u200dරී', '1 line'],
+	])('copies %j as it is shown', (original, text, description) => {
+		expect(copyOf(original)).toEqual({type: 'copy', text, description});
+	});
+
+	test.each([
+		['21 lines', `ls${'\n'.repeat(20)}rm`],
+		['1 line', `${'true; '.repeat(200)}rm`],
+	])('says if part of %s is folded away', (lines, text) => {
+		expect(copyOf(text)).toMatchObject({text, description: `${lines} (partly folded away)`});
+		expect(copyOf(text, 'alt+m')).toMatchObject({text, description: lines});
+	});
+
+	test('leaves the clipboard alone if no text remains', () => {
+		expect(copyOf('```\n```')).toBeUndefined();
+	});
+});
