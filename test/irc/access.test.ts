@@ -1,7 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {type Credentials, newCredentials} from '../../source/chat/client/credentials.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import {maxRenames} from '../../source/chat/state/authorize.ts';
 import type {Invite} from '../../source/chat/state/types.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
 import {shortPasswordOf} from '../../source/irc/login.ts';
@@ -14,8 +13,8 @@ const roles = ['owner', 'member', 'reader', 'stranger'] as const;
 const events = ['nothing', 'unlink', 'revoke', 'recovery'] as const;
 type Role = (typeof roles)[number];
 
-/** Starts a closed chat, and a gateway that has its secret. Each role is also a nick, and ann is logged in. */
-async function startTeam() {
+/** Starts a closed chat, and a gateway with the key of `host`. Each role is also a nick, and ann is logged in. */
+async function startTeam({isOwnerMember = true, host = 'owner' as Role} = {}) {
 	const cluster = await startCluster(0, {open: false});
 	const operator = cluster.connect({credentials: await cluster.operator(), subscribeFrom: 'now'});
 	async function invite(nick: string, access: Invite['access']): Promise<string> {
@@ -35,8 +34,12 @@ async function startTeam() {
 	};
 	for (const role of ['owner', 'member'] as const)
 		await cluster.connect({credentials: keys[role]}).session(role).open();
+	if (isOwnerMember)
+		await cluster
+			.connect({credentials: keys.owner})
+			.administer({type: 'link', invitation: invitationHashOf(newWord())}, 'owner');
 	const gateway = closeAfterTest(
-		new IrcGateway({cluster: cluster.config, credentials: keys.owner, log() {}}),
+		new IrcGateway({cluster: cluster.config, credentials: keys[host], log() {}}),
 	);
 	const port = await gateway.listen('127.0.0.1', 0);
 	async function login(password: string, nick: string): Promise<TestIrcClient> {
@@ -66,7 +69,7 @@ async function startTeam() {
 	const loginAs = (role: Role, nick: string) =>
 		login(role === 'reader' ? shortPasswordOf(keys.reader.invitation!) : keys[role].identity.word, nick);
 	const ann = await login(shortPasswordOf(await invite('ann', 'write')), 'ann');
-	return {ann, cause, cluster, keys, loginAs, operator};
+	return {ann, cause, cluster, invite, keys, login, loginAs, operator, port};
 }
 
 const isWelcomed = ({text}: TestIrcClient) => text.includes(' 001 ');
@@ -100,17 +103,42 @@ describe('the gateway of a closed chat', () => {
 		},
 	);
 
-	test('lets its owner change their nick, but forwards no request that only a revocation would let succeed', async () => {
-		const {cluster, keys, loginAs} = await startTeam();
-		const owner = await loginAs('owner', 'owner');
-		for (let count = 1; count < maxRenames; count++) owner.send(`NICK owner${count}`);
-		await owner.waitFor(new RegExp(`NICK :owner${maxRenames - 1}`));
-		await cluster.connect({credentials: keys.owner}).session('owner').rename('last');
-		await owner.waitFor(/NICK :last/);
-		owner.send('NICK escaped');
-		await owner.waitFor(/which is the limit/);
-		await loginAs('owner', 'escaped');
-		expect(cluster.chatLog(0).toString()).not.toContain('escaped');
+	test("refuses its revoked owner's password even after the secret has given that key a new nick", async () => {
+		const {cause, cluster, keys, loginAs} = await startTeam();
+		await cause.revoke('owner');
+		expect(await cluster.connect({credentials: keys.owner}).session('owner2').open()).toBeUndefined();
+		expect((await loginAs('owner', 'owner2')).text).toMatch(/^ERROR :this chat is members-only/);
+	});
+
+	test('refuses the password of an owner who only has the secret, and still serves them without one', async () => {
+		const {ann, loginAs, port} = await startTeam({isOwnerMember: false});
+		const local = await new TestIrcClient(port).join('owner');
+		expect(isWelcomed(await loginAs('owner', 'owner'))).toBe(false);
+		ann.send('PRIVMSG owner :afterwards');
+		await local.waitFor(/afterwards|ERROR/);
+		expect(local.text).not.toContain('ERROR');
+	});
+
+	test('refuses an owner who is revoked during the login', async () => {
+		const {cause, loginAs} = await startTeam();
+		const first = await loginAs('owner', 'owner');
+		// The second login waits until the first client, which looks the same, has answered a ping or is closed.
+		first.answersPings = false;
+		first.text = '';
+		const second = loginAs('owner', 'owner');
+		await first.waitFor(/^PING /m);
+		await cause.revoke('owner');
+		expect(isWelcomed(await second)).toBe(false);
+	});
+
+	test('serves its owner and eight others without the secret, despite many wrong passwords', async () => {
+		const {ann, cluster, invite, login, loginAs} = await startTeam({host: 'member'});
+		expect(isWelcomed(await loginAs('member', 'member'))).toBe(true);
+		await Promise.all(Array.from({length: 40}, () => login(newWord(), 'eve')));
+		for (const nick of 'bcdefgh')
+			expect(isWelcomed(await login(shortPasswordOf(await invite(nick, 'write')), nick))).toBe(true);
+		expect(cluster.logText(0)).not.toContain('refused');
+		expect(ann.text).not.toContain('ERROR');
 	});
 });
 

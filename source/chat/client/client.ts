@@ -145,15 +145,12 @@ export class Client {
 		return this.#userSession;
 	}
 
-	/** Returns the id of a session's person, if it is known. */
-	personOf({credentials}: Session): string | undefined {
-		return this.#profiles.personOf(credentials);
+	/** Returns the id of a session's person if it is known, or '' if they have lost access. */
+	personOf(session: Session): string | undefined {
+		return this.#profiles.personOf(session);
 	}
 
-	/**
-	 * Returns the latest profile of a device that has a session in this client. Its `person` is '' once the
-	 * device has lost access.
-	 */
+	/** Returns the latest profile of a device that has a session in this client. */
 	profileOf(device: string): Profile | undefined {
 		return this.#profiles.get(device);
 	}
@@ -337,7 +334,7 @@ export class Client {
 				this.#profiles.onProfile(event.data);
 				break;
 			case 'peopleDenied':
-				this.#profiles.onDenied(event.data);
+				this.#profiles.onDenied(event.data, this.#requests.sessions);
 				this.#options.onPeopleDenied?.(event.data);
 				break;
 			default:

@@ -2,10 +2,13 @@ import type {Profile} from '../protocol/events.ts';
 import {deviceIdOf} from '../protocol/identity.ts';
 import type {ClientError} from './client-error.ts';
 import type {Credentials} from './credentials.ts';
+import type {Session} from './session.ts';
 
 /** The latest profile of each device that uses a client. Only a gateway has more than its own. */
 export class Profiles {
 	readonly #byDevice = new Map<string, Profile>();
+	/** Denials are kept by session, because the client's own key may still have access through the secret. */
+	readonly #denied = new WeakSet<Session>();
 	readonly #ownDevice: string;
 	readonly #onOwnProfile: (profile: Profile) => void;
 	readonly #waiters: Array<PromiseWithResolvers<Profile>> = [];
@@ -19,9 +22,10 @@ export class Profiles {
 		return this.#byDevice.get(device);
 	}
 
-	/** Returns the id of the person with these credentials, by default the client's user, if it is known. */
-	personOf(credentials: Credentials | undefined): string | undefined {
-		return this.get(credentials ? deviceOf(credentials) : this.#ownDevice)?.person;
+	/** Returns the id of a session's person if it is known, or '' if they have lost access. */
+	personOf(session: Session): string | undefined {
+		if (this.#denied.has(session)) return '';
+		return this.get(session.credentials ? deviceOf(session.credentials) : this.#ownDevice)?.person;
 	}
 
 	/** Resolves with the next profile of the client's own device. */
@@ -46,16 +50,16 @@ export class Profiles {
 		this.#onOwnProfile(profile);
 	}
 
-	onDenied(devices: readonly string[]): void {
-		for (const device of devices) {
-			const profile = this.get(device);
-			if (profile) this.#byDevice.set(device, {...profile, person: ''});
-		}
+	/** Records that those of `sessions` that bring the key of one of these devices have lost access. */
+	onDenied(devices: readonly string[], sessions: readonly Session[]): void {
+		for (const session of sessions)
+			if (session.credentials && devices.includes(deviceOf(session.credentials))) this.#denied.add(session);
 	}
 
-	/** Drops the profile of a device that has no session left. */
+	/** Drops the profile of a device that has no session left, unless it is the client's own. */
 	forget(credentials: Credentials): void {
-		this.#byDevice.delete(deviceOf(credentials));
+		const device = deviceOf(credentials);
+		if (device !== this.#ownDevice) this.#byDevice.delete(device);
 	}
 }
 

@@ -53,10 +53,7 @@ type AuthenticatedConnection = SentChallenge & {
 	readonly signatures: Set<string>;
 };
 
-/**
- * Maximum number of signatures verified for a connection that is not a gateway, since verification is
- * expensive. It exceeds `maxOthers` so that people whose session was refused can retry.
- */
+/** Size of a connection's cache of verified signatures, which is emptied when it is full. */
 const maxSignatures = 2 * maxOthers;
 
 export type AdmissionOptions = {
@@ -133,12 +130,10 @@ export class Admission {
 		const {others, signatures, visitor} = connection;
 		const isGateway = mayMultiplex(visitor!, this.#options.chat().members);
 		const isChecked = signatures.has(signed.publicKey + signed.signature);
-		if (!isGateway && !isChecked && signatures.size >= maxSignatures)
-			return 'too many people on this connection';
 		const known = isChecked ? visitorOf(signed) : this.#verify(signed, connection);
 		if (!known) return 'invalid signature';
-		// A gateway's signatures are not cached: their number is unbounded, and a gateway may run for years.
-		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
+		if (!isChecked && signatures.size >= maxSignatures) signatures.clear();
+		signatures.add(signed.publicKey + signed.signature);
 		if (!isGateway && !others.has(known.device) && others.size >= maxOthers)
 			return this.#withPerson({...known, denial: 'tooManyPeople'});
 		const other = this.#withPerson({

@@ -461,7 +461,7 @@ test("detaching a person's sessions makes room for another person", async () => 
 	expect(endpoint.clients).toBe(1);
 });
 
-test('limits the signatures verified for a connection that is not a gateway', async () => {
+test('verifies any number of signatures for a connection that is not a gateway', async () => {
 	const {port} = await startEndpoint();
 	const client = new TestClient(port);
 	const challenge = await client.next('challenge');
@@ -469,11 +469,13 @@ test('limits the signatures verified for a connection that is not a gateway', as
 	await client.next('welcome');
 	const bring = (credentials: Credentials) =>
 		client.socket.emit('attachSessions', {secrets: [], person: signedPersonOf(credentials, challenge)});
-	const first = newCredentials();
-	for (let count = 0; count < 30; count++) bring(first);
-	await client.waitForServer();
-	for (let count = 0; count < 16; count++) bring(newCredentials());
-	expect(await client.next('refused')).toBe('too many people on this connection');
+	for (let count = 0; count < 40; count++) bring(newCredentials());
+	const forged = {
+		...signedPersonOf(newCredentials(), challenge),
+		publicKey: newCredentials().identity.publicKey,
+	};
+	client.socket.emit('attachSessions', {secrets: [], person: forged});
+	expect(await client.next('refused')).toBe('invalid signature');
 });
 
 test('a client can neither raise the log version nor claim its own privileges', async () => {
