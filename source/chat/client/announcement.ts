@@ -1,11 +1,13 @@
 import {isDeepStrictEqual} from 'node:util';
 import {clientDecoders} from '../protocol/client-codec.ts';
 import type {Presence, ReadMarks} from '../protocol/events.ts';
-import {maxPeoplePerClient, maxReadMarks} from '../protocol/limits.ts';
+import {maxPeoplePerClient, maxReadMarks, strangerPacketBytes} from '../protocol/limits.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /** The minimum time between updates, since a gateway's presence list can change many times per second. */
 const minIntervalMs = 1000;
+/** The maximum size of a presence list as JSON. The rest of the packet is for the event's name. */
+const maxPresenceBytes = strangerPacketBytes - 32;
 
 /**
  * A list that the client publishes to its replica. It is resent, rate-limited, on every change and reconnect.
@@ -13,20 +15,20 @@ const minIntervalMs = 1000;
 class Announcement<Item> {
 	readonly #name: 'presence' | 'readMarks';
 	readonly #decode: (value: unknown) => readonly Item[] | undefined;
-	readonly #maxItems: number;
+	readonly #fit: (items: readonly Item[]) => readonly Item[];
 	#items: readonly Item[] = [];
 	#isSent = true;
 	#sentAt = Number.NEGATIVE_INFINITY;
 
-	/** `decode` is the replica's decoder for this list, used to filter out invalid items before sending. */
+	/** `decode` is the replica's decoder, which finds invalid items, and `fit` cuts a list to the replica's limits. */
 	constructor(
 		name: 'presence' | 'readMarks',
 		decode: (value: unknown) => readonly Item[] | undefined,
-		maxItems: number,
+		fit: (items: readonly Item[]) => readonly Item[],
 	) {
 		this.#name = name;
 		this.#decode = decode;
-		this.#maxItems = maxItems;
+		this.#fit = fit;
 	}
 
 	set(items: readonly Item[]): void {
@@ -48,13 +50,36 @@ class Announcement<Item> {
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
 		// Drop invalid items, because a single one would make the replica reject the whole list.
-		const items = this.#items.flatMap(each => this.#decode([each]) ?? []).slice(0, this.#maxItems);
+		const items = this.#fit(this.#items.flatMap(each => this.#decode([each]) ?? []));
 		this.#isSent = connection.emit(this.#name, items as never);
 		this.#sentAt = now;
 	}
 }
 
+const bytesOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
+const largestFirst = (people: readonly Presence[]) =>
+	people
+		.map((entry, index) => ({entry, index, bytes: bytesOf(entry)}))
+		.sort((one, other) => other.bytes - one.bytes);
+
+/** Cuts a presence list to one packet: first the rooms of the largest entries, and then the largest entries. */
+function fitPresence(all: readonly Presence[]): readonly Presence[] {
+	const people = all.slice(0, maxPeoplePerClient);
+	let excess = bytesOf(people) - maxPresenceBytes;
+	for (const {entry, index, bytes} of largestFirst(people)) {
+		if (excess <= 0) return people;
+		people[index] = {...entry, rooms: []};
+		excess -= bytes - bytesOf(people[index]);
+	}
+
+	const kept = largestFirst(people);
+	while (excess > 0) excess -= kept.shift()!.bytes + ','.length;
+	return kept.map(({entry}) => entry);
+}
+
 export const announcePresence = () =>
-	new Announcement<Presence>('presence', clientDecoders.presence, maxPeoplePerClient);
+	new Announcement<Presence>('presence', clientDecoders.presence, fitPresence);
 export const announceReadMarks = () =>
-	new Announcement<ReadMarks[number]>('readMarks', clientDecoders.readMarks, maxReadMarks);
+	new Announcement<ReadMarks[number]>('readMarks', clientDecoders.readMarks, marks =>
+		marks.slice(0, maxReadMarks),
+	);

@@ -119,7 +119,10 @@ export class LogReader {
 		const [pattern, passes, editPasses] = [createPattern(filter), createTest(filter), createEditTest(filter)];
 		const messages: ChatMessage[] = [];
 		let [messageBytes, searchedBytes] = [0, 0];
-		const isFull = () => messages.length >= limit || messageBytes >= Math.min(maxBytes, limits.pageBytes);
+		/** The bytes that JSON adds to the texts, up to five per character. They count against the send queue. */
+		let escapeBytes = 0;
+		const isFull = () =>
+			messages.length >= limit || messageBytes >= Math.min(maxBytes, limits.pageBytes - escapeBytes);
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
 		const scanned = new SectionBuffer(readSection, connection);
 		const edits = new SectionBuffer(readSection, connection);
@@ -183,6 +186,7 @@ export class LogReader {
 				const found = await this.#inTurn(connection, () => current.filter(passes));
 				for (const message of by < 0 ? found.reverse() : found) {
 					messageBytes += estimateBytes(message);
+					escapeBytes += JSON.stringify(message.text).length - message.text.length;
 					messages.push(message);
 					if (!isFull()) continue;
 					const {position} = message;

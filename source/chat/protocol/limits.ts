@@ -38,6 +38,8 @@ export const slotsAround = 250;
 export const maxCount = 2 ** 50;
 /** The maximum number of sessions that are attached to one connection. */
 export const maxSessionsPerConnection = 4096;
+/** The maximum packet size for connections that are neither trusted nor gateways. All clients stay within it. */
+export const strangerPacketBytes = 262_144;
 
 /** Ids are never reused, so they can exceed the size of the cluster. */
 export const maxReplicaId = 1000;

@@ -1,4 +1,4 @@
-import {expect, test} from '@jest/globals';
+import {describe, expect, test} from '@jest/globals';
 import {announcePresence, announceReadMarks} from '../../../source/chat/client/announcement.ts';
 import type {ReplicaConnection} from '../../../source/chat/client/connection.ts';
 import type {Presence} from '../../../source/chat/protocol/events.ts';
@@ -40,6 +40,33 @@ test('an invalid nick or room does not suppress the valid entries', () => {
 	presence.set([{...alice, nick: 'system'}, {...alice, rooms: ['main']}, bob]);
 	presence.onConnected(connection, 0);
 	expect(sent).toEqual([['presence', [{...alice, rooms: []}, bob]]]);
+});
+
+describe('a presence list that exceeds one packet', () => {
+	const rooms = Array.from(
+		{length: 50},
+		(_, index) => `#${String.fromCodePoint(0x20000 + index).repeat(31)}`,
+	);
+	function announce(guests: number, away: string): readonly Presence[] {
+		const presence = announcePresence();
+		const {connection, sent} = createConnection();
+		presence.set([...Array.from({length: guests}, (_, index) => ({nick: `g${index}`, rooms, away})), alice]);
+		presence.onConnected(connection, 0);
+		const bytes = Buffer.byteLength(`42${JSON.stringify(sent[0])}`);
+		expect(bytes).toBeLessThanOrEqual(256 * 1024);
+		expect(bytes).toBeGreaterThan(248 * 1024);
+		return (sent[0] as [string, Presence[]])[1];
+	}
+
+	test('loses the rooms of its largest entries first', () => {
+		const people = announce(60, '日本');
+		expect(people).toHaveLength(61);
+		expect(people).toContainEqual(alice);
+	});
+
+	test('loses its largest entries once no rooms are left', () => {
+		expect(announce(250, '\u0005'.repeat(200))).toContainEqual({...alice, rooms: []});
+	});
 });
 
 test('read marks can be flushed on exit, regardless of the rate limit', () => {

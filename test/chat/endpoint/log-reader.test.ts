@@ -1,4 +1,5 @@
 import {describe, expect, jest, test} from '@jest/globals';
+import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {maxConcurrentReads, type ReadRequest} from '../../../source/chat/protocol/events.ts';
 import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -60,6 +61,14 @@ describe('LogReader', () => {
 		fixture.log.write(10);
 		expect(await read({before: 12})).toEqual({after: 11, end: 11, positions: []});
 		expect(await read({by: 1, after: 10, before: 12})).toEqual({after: 10, end: 10, positions: []});
+	});
+
+	test('keeps concurrent responses within the send queue, although JSON inflates control characters', async () => {
+		await start();
+		fixture.log.write(200, '\u0005'.repeat(4096));
+		client.socket.emit('read', {id: 0, after: 0, by: -1, limit: 1000});
+		const {length} = JSON.stringify(await client.next('read'));
+		expect(maxConcurrentReads * length).toBeLessThan(defaultEndpointLimits.hardBytes);
 	});
 
 	test('limits the response size', async () => {

@@ -3,9 +3,10 @@ import type {ConnectionQuota} from '../../../common/connection-quota.ts';
 import {admitStream, closeEngineConnection} from '../../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../protocol/events.ts';
+import {strangerPacketBytes} from '../../protocol/limits.ts';
 import {keepAliveMs, minBytesPerMs} from '../../protocol/slow-links.ts';
 import type {ClientSocket, NetworkLimits, PayloadOf, SocketListener} from '../client-network.ts';
-import {setMaxPacketBytes, strangerPacketBytes} from './packet-limits.ts';
+import {setMaxPacketBytes} from './packet-limits.ts';
 
 /** Bytes of memory per unit of weight in the connection quota, which weighs connections by memory use. */
 const bytesPerWeight = 32_768;

@@ -8,10 +8,6 @@ import type {WorkScheduler} from '../work-scheduler.ts';
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;
 /**
- * Maximum packet size for connections that are neither trusted nor gateways. Clients split larger payloads.
- */
-export const strangerPacketBytes = 262_144;
-/**
  * Bytes parsed per scheduler turn for one connection. If they are all tiny packets, this takes milliseconds.
  */
 const turnBytes = 4096;
