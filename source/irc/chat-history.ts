@@ -1,4 +1,4 @@
-import {findFirst, type ReadPart, readMatching} from '../chat/client/log-reads.ts';
+import {findFirst, type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
 import {roomPattern} from '../chat/protocol/limits.ts';
 import {privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
@@ -9,7 +9,7 @@ import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';
 
 /** Maximum number of IRC messages (lines) that a client may request. */
 export const maxHistory = 100;
-/** Maximum number of messages by which a page is extended so that it ends between two timestamps. */
+/** Maximum number of lines by which a page is extended so that it ends between two timestamps. */
 const maxSimultaneous = 1000;
 /** Number of recent private messages that CHATHISTORY TARGETS scans for conversations. */
 const maxPrivate = 5000;
@@ -18,8 +18,6 @@ const maxPrivate = 5000;
 type Span = {readonly from: LineId; readonly to: LineId};
 /** The first `limit` lines of a span if `by` is 1, or the last if it is -1. */
 type Page = Span & {readonly by: -1 | 1; readonly limit: number};
-/** An IRC line, and the time of its message in Unix milliseconds. */
-type HistoryLine = {readonly text: string; readonly at: number};
 /** Read access to the chat log. `last` is the position of its last message. */
 type Log = {readonly read: ReadPart; readonly last: number};
 
@@ -86,9 +84,9 @@ export async function answerChatHistory(
 		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);
 		const pages = subcommand.pages(limit, spans[0]!, spans[1]!);
 		const isByTime = connection.tags.hasTime && !parameters.some(each => each.startsWith('msgid='));
-		const read = (page: Page) => readLines(log, page, room, isWanted, linesOf);
-		const lines = await Promise.all(pages.map(page => (isByTime ? readWholeTimes(read, page) : read(page))));
-		send(lines.flat().map(({text}) => text));
+		const read = (page: Page) =>
+			selectLines(readMessages(log, page, room, isWanted), page, isByTime, linesOf);
+		send((await Promise.all(pages.map(read))).flat());
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		fail('MESSAGE_ERROR', `${target} :${error.message}`);
@@ -117,48 +115,48 @@ async function findReference({read, last}: Log, text: string): Promise<Span | un
 	return {from: {position: first, line: 0}, to: {position: next, line: 0}};
 }
 
-/**
- * Reads a page, and the further lines that share the timestamp at which it ends. A client that asks for the
- * next page by that timestamp would otherwise never get them.
- */
-async function readWholeTimes(
-	read: (page: Page) => Promise<readonly HistoryLine[]>,
-	page: Page,
-): Promise<readonly HistoryLine[]> {
-	const {by, limit} = page;
-	if (limit === 0) return [];
-	/** Reads `extra` lines more than the limit. Returns them in the direction of the page. */
-	const readWith = async (extra: number) => {
-		const lines = await read({...page, limit: limit + extra});
-		return by < 0 ? lines.toReversed() : lines;
-	};
-	let lines = await readWith(1);
-	const at = lines[limit - 1]?.at;
-	if (lines.length > limit && lines[limit]!.at === at) lines = await readWith(maxSimultaneous);
-	const count = lines.findIndex((line, index) => index >= limit && line.at !== at);
-	const whole = count === -1 ? lines : lines.slice(0, count);
-	return by < 0 ? whole.toReversed() : whole;
-}
-
-/** Reads the lines of a page, oldest first. A page may begin and end in the middle of a message. */
-async function readLines(
+/** Reads the messages of a page's span lazily, in the direction of the page. */
+async function* readMessages(
 	{read, last}: Log,
 	{from, to, by, limit}: Page,
 	room: string,
 	isWanted: (message: ChatMessage) => boolean,
-	linesOf: (message: ChatMessage) => readonly string[],
-): Promise<readonly HistoryLine[]> {
+): AsyncGenerator<ChatMessage> {
 	// A read past the end of the log would wait until it times out.
 	const range = {after: Math.max(0, from.position - 1), before: Math.min(to.position, last) + 1};
-	// Read one extra message, since all lines of the first one may fall outside the page.
-	const messages = await readMatching(read, {...range, by, limit: limit + 1, room, text: ''}, isWanted);
+	// The first part usually suffices: it has the page, and one more message on either side.
+	let parts = 0;
+	const readPart: ReadPart = request => read(parts++ === 0 ? {...request, limit: limit + 2} : request);
+	for await (const {messages} of readParts(readPart, {...range, by, limit: maxHistory, room, text: ''}))
+		yield* inDirection(messages.filter(isWanted), by);
+}
+
+/**
+ * Formats messages until a page is full, and returns its lines, oldest first. A page may begin and end in the middle
+ * of a message. With `isByTime`, it includes the further lines that share the timestamp at which it ends, because a
+ * client that asks for the next page by that timestamp would never get them.
+ */
+async function selectLines(
+	messages: AsyncIterable<ChatMessage>,
+	{from, to, by, limit}: Page,
+	isByTime: boolean,
+	linesOf: (message: ChatMessage) => readonly string[],
+): Promise<readonly string[]> {
+	const maxLines = isByTime ? limit + maxSimultaneous : limit;
 	const isInPage = (id: LineId) => compareLineIds(from, id) <= 0 && compareLineIds(id, to) < 0;
-	const lines = messages.flatMap(message =>
-		linesOf(message)
-			.filter((_, index, all) => isInPage(lineIdOf(message.position, index, all.length)))
-			.map(text => ({text, at: message.at})),
-	);
-	return take(lines, by, limit);
+	const lines: string[] = [];
+	let lastAt: number | undefined;
+	for await (const message of messages) {
+		if (lines.length >= limit && message.at !== lastAt) break;
+		lastAt = message.at;
+		const own = linesOf(message).filter((_, index, all) =>
+			isInPage(lineIdOf(message.position, index, all.length)),
+		);
+		lines.push(...inDirection(own, by));
+		if (lines.length >= maxLines) break;
+	}
+
+	return inDirection(lines.slice(0, maxLines), by);
 }
 
 /** Returns the time of the latest message in each of the client's rooms and private conversations. */
@@ -187,9 +185,8 @@ async function findLatestTimes(
 function selectTargets(times: ReadonlyMap<string, number>, from: number, to: number, limit: number) {
 	const between = [...times].filter(([, at]) => Math.min(from, to) < at && at < Math.max(from, to));
 	between.sort(([, one], [, other]) => one - other);
-	return take(between, from <= to ? 1 : -1, limit);
+	return from <= to ? between.slice(0, limit) : between.slice(-limit);
 }
 
-/** Returns the first `count` items if `by` is 1, or the last if it is -1. */
-const take = <Item>(items: readonly Item[], by: -1 | 1, count: number): readonly Item[] =>
-	by > 0 ? items.slice(0, count) : items.slice(Math.max(0, items.length - count));
+const inDirection = <Item>(items: readonly Item[], by: -1 | 1): readonly Item[] =>
+	by > 0 ? items : items.toReversed();
