@@ -1,6 +1,6 @@
 import {once} from 'node:events';
 import {type AddressInfo, createServer} from 'node:net';
-import {expect, test} from '@jest/globals';
+import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {HttpJoinChannel} from '../../source/node/http-join-channel.ts';
 import {createSystemEnvironment} from '../../source/replication/index.ts';
@@ -25,6 +25,17 @@ test('a request whose handler fails is still answered', async () => {
 	await channel.listen(() => Promise.reject(new RangeError('too deep')));
 	closeAfterTest(channel.httpServer);
 	expect(await channel.post(address, '{}', 60_000)).toMatchObject({status: 400});
+});
+
+test('a request from a web page is refused before it is handled', async () => {
+	const address = `127.0.0.1:${await freePorts(1)}`;
+	const channel = new HttpJoinChannel({address});
+	const answer = jest.fn(async () => ({status: 200, body: '{}'}));
+	await channel.listen(answer);
+	closeAfterTest(channel.httpServer);
+	const headers = {origin: 'http://evil.example'};
+	expect((await fetch(`http://${address}/join`, {method: 'POST', headers, body: '{}'})).status).toBe(403);
+	expect(answer).not.toHaveBeenCalled();
 });
 
 test.each([
