@@ -320,6 +320,7 @@ describe('the screen', () => {
 		'source/common/count-of.ts',
 		'source/common/errors.ts',
 		'source/common/program-name.ts',
+		'source/common/remember-last.ts',
 		'source/common/safe-text.ts',
 		'source/common/searchable.ts',
 		'source/common/suggestion.ts',
@@ -331,6 +332,7 @@ describe('the screen', () => {
 		'source/chat/protocol/event-text.ts',
 		'source/chat/protocol/events.ts',
 		'source/chat/protocol/limits.ts',
+		'source/chat/protocol/presence-lists.ts',
 		'source/chat/protocol/target-validation.ts',
 	];
 

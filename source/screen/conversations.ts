@@ -7,8 +7,9 @@ import {
 	isUnloaded,
 } from '../chat/client/message-history.ts';
 import {type Addressed, includesName, labelOf, toConversationName} from '../chat/client/names.ts';
-import {isLoad, loadRoom, mainRoom, privately} from '../chat/state/rooms.ts';
+import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
+import {rememberLast} from '../common/remember-last.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
@@ -128,6 +129,9 @@ const describeTopic = ({nick, text}: Pick<ChatMessage, 'nick' | 'text'>): string
 
 const maxNamed = 10;
 const maxListed = 20;
+const topicsOf = rememberLast(
+	(rooms: readonly Room[]) => new Map(rooms.map(({name, topic}) => [name, topic])),
+);
 
 /** Describes a room's known occupants and its topic: `ann, bob - release on Friday`. */
 export function describeRoom(name: string, client: ClientSnapshot): string {
@@ -135,7 +139,7 @@ export function describeRoom(name: string, client: ClientSnapshot): string {
 	const nicks = (people ?? []).map(({nick}) => safeNick(nick));
 	const hidden = nicks.length - maxNamed;
 	const named = hidden > 0 ? [...nicks.slice(0, maxNamed), `${hidden} more`] : nicks;
-	const topic = safeLine(client.rooms.find(each => each.name === name)?.topic ?? '');
+	const topic = safeLine(topicsOf(client.rooms).get(name) ?? '');
 	return [people?.length === 0 ? 'nobody is there' : named.join(', '), topic]
 		.filter(text => text !== '')
 		.join(' - ');

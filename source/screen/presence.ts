@@ -1,18 +1,24 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {toConversationName} from '../chat/client/names.ts';
 import type {Presence} from '../chat/protocol/events.ts';
+import {peopleByRoom} from '../chat/protocol/presence-lists.ts';
 import {mainRoom, toRoomName} from '../chat/state/rooms.ts';
+import {rememberLast} from '../common/remember-last.ts';
 
 /**
  * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
  */
-export const peopleIn = (
+export function peopleIn(
 	conversation: string,
 	{connection, people}: Pick<ClientSnapshot, 'connection' | 'people'>,
-): readonly Presence[] | null =>
-	people === null || ['connecting', 'offline'].includes(connection.state)
-		? null
-		: people.filter(isIn(conversation));
+): readonly Presence[] | null {
+	if (people === null || ['connecting', 'offline'].includes(connection.state)) return null;
+	return conversation.startsWith('@')
+		? people.filter(isIn(conversation))
+		: (byRoom(people).get(conversation) ?? []);
+}
+
+const byRoom = rememberLast(peopleByRoom);
 
 /**
  * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody

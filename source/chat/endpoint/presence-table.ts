@@ -115,8 +115,9 @@ export class PresenceTable {
 			if (!owner && !isGateway && !this.#mayUseUnowned(name, user)) continue;
 			const isRegular = isGateway || (owner !== undefined && members.isRegular(owner));
 			const isSilent = !isRegular && !members.hasSpoken(user.person);
+			const listed = owner ? {...announced, nick: members.namesOf(owner).nick!} : announced;
 			// Readers and silent newcomers put no text on other people's screens.
-			const presence = isSilent || this.#admission.writeDenial(user) ? withoutText(announced) : announced;
+			const presence = isSilent || this.#admission.writeDenial(user) ? withoutText(listed) : listed;
 			if (isRegular) regulars.push(presence);
 			else newcomers.push({user, name, presence, isSilent, network: connection.network});
 		}
@@ -165,10 +166,11 @@ function merge(lists: readonly People[]): People {
 	let characters = 0;
 	for (const presence of lists.toSorted((one, other) => one.length - other.length).flat()) {
 		const {nick} = presence;
-		characters += charactersOf(presence);
-		if (characters > maxListCharacters) break;
 		const other = people.get(nick);
-		people.set(nick, other ? mergePresence(other, presence) : presence);
+		const merged = other ? mergePresence(other, presence) : presence;
+		characters += charactersOf(merged) - (other ? charactersOf(other) : 0);
+		if (characters > maxListCharacters) break;
+		people.set(nick, merged);
 	}
 
 	return [...people.values()];

@@ -65,6 +65,15 @@ describe('PresenceTable', () => {
 		expect(nicksOf(table.lists(1).own.connected)).toBe('dora alice');
 	});
 
+	test("lists all spellings of an owned nick as its owner's nick, which takes the space of one entry", () => {
+		claim('m', 'mallory');
+		const rooms = Array.from({length: 50}, (_, room) => `#${room}`.padEnd(32, 'x'));
+		for (let count = 0; count < 200; count++)
+			table.setClient(gatewayOf('m'), [here('rnallory', rooms), here('Ma1lory', rooms)]);
+		table.setClient(gatewayOf('a'), [here('Ann'), here('ann'), here('zoe')]);
+		expect(everybody(1)).toBe('Ann ann mallory zoe');
+	});
+
 	test('keeps a disconnected person for 10 s', () => {
 		const connection = gatewayOf('a');
 		table.setClient(connection, [here('alice')]);
@@ -236,7 +245,7 @@ describe('PresenceTable', () => {
 			] as const)
 				table.setClient(connect(person), [here(nick)]);
 			claim('fred', 'fue');
-			expect(everybody(0)).toBe('ſam ſue');
+			expect(everybody(0)).toBe('fue ſam');
 			for (const nick of ['sam', 'sue']) claim(nick, nick);
 			expect(everybody(1)).toBe('');
 		},
