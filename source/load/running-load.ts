@@ -20,7 +20,8 @@ export type LoadOptions = {
 	readonly messages: number;
 	/** Number of sessions, each with one message in flight at a time. */
 	readonly clients: number;
-	readonly messageBytes: number;
+	/** The size of each text. Without it, a text names its client and its sequence number. */
+	readonly messageBytes?: number | undefined;
 	readonly nick: string;
 	/**
 	 * The replica to try first. Default: 0. Connecting to the leader avoids forwarding, which saved the cluster
@@ -191,13 +192,17 @@ export class RunningLoad {
 		return client.session(this.#options.nick, {claimsName: false});
 	}
 
+	/** Returns a text that the session has not sent before, so that the history checker can match it against the log. */
+	#nextText({id, progress}: Session): string {
+		const {messageBytes} = this.#options;
+		if (messageBytes === undefined) return `client ${id.slice(0, 6)}, message ${progress.sequence + 1}`;
+		return `${this.#submitted.toString(36)} ${id} `.padEnd(messageBytes, 'x').slice(0, messageBytes);
+	}
+
 	#submitNext(client: LoadClient, session: Session): void {
-		const {messages, messageBytes} = this.#options;
-		if (this.#isStopping || this.#submitted + this.#unopened >= messages) return;
-		// Make each text unique, so that the history checker can match it against the log.
-		const text = `${(this.#submitted++).toString(36)} ${session.id} `
-			.padEnd(messageBytes, 'x')
-			.slice(0, messageBytes);
+		if (this.#isStopping || this.#submitted + this.#unopened >= this.messages) return;
+		const text = this.#nextText(session);
+		this.#submitted++;
 		const start = monotonicMs();
 		const onResult = (result: SubmitResult) => {
 			this.#onResult({client: session.id, text, start}, result);

@@ -57,7 +57,7 @@ export class Reader {
 	async follow(...headings: readonly string[]): Promise<void> {
 		for (const {language, text} of headings.flatMap(blocksOf)) {
 			if (language === 'json') writeFileSync(join(this.#homeOf(0), 'assignment/cluster.json'), text);
-			else await this.type(text);
+			else if (language === 'console') await this.type(text);
 		}
 	}
 

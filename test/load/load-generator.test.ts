@@ -43,6 +43,13 @@ const run = async (options: Partial<LoadOptions> = {}, stopAfter?: number) => {
 	return {...end, operations};
 };
 
+test('without a size, each text names its client and its sequence number', async () => {
+	const {operations} = await run({messageBytes: undefined});
+	expect(operations).toHaveLength(100);
+	for (const {client, sequence, text} of operations)
+		expect(text).toBe(`client ${client.slice(0, 6)}, message ${sequence}`);
+});
+
 describe('runLoad', () => {
 	test('acknowledges every message at its position in the chat logs', async () => {
 		const {report, reason, wasReached, operations} = await run({messages: 301, clients: 7, messageBytes: 64});

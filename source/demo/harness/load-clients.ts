@@ -10,8 +10,8 @@ export type LoadClientsOptions = {
 	readonly clients?: number;
 	/** The replica that all clients connect to first. By default they are spread across all replicas. */
 	readonly via?: ReplicaId;
-	/** Message size in bytes. Default: 100. */
-	readonly size?: number;
+	/** Message size in bytes, or `readable` for the texts that `--batch` sends without a size. Default: 100. */
+	readonly size?: number | 'readable';
 };
 type LoadContext = {
 	readonly programs: Programs;
@@ -45,7 +45,7 @@ export class LoadClients {
 			const flags = {
 				batch: unlimitedMessages,
 				clients,
-				size,
+				...(size !== 'readable' && {size}),
 				via: via ?? index % context.replicaCount,
 				nick: `client-${index}`,
 				history,

@@ -16,7 +16,7 @@ export const normalOperation = singleClusterScenario<ScenarioCluster>({
 			look: 'APPLIED is the last slot that a replica has added to its chat. A slot can hold several messages.',
 			proves: 'Every client gets its replies, and no replica is left behind.',
 		});
-		const load = cluster.startClients({processes, clients: 1});
+		const load = cluster.startClients({processes, clients: 1, size: 'readable'});
 		// Sixteen processes start at once, possibly on two cores.
 		await cluster.waitUntil('every client has an answer', () => load.answeredClients() === processes, {
 			seconds: 60,
