@@ -33,9 +33,42 @@ const withRooms = (...names: readonly string[]): UiState => ({
 });
 
 describe('a long nick', () => {
-	test('moves only the first row of its message to the right', () => {
-		const rows = rowsOf(inputOf(['ann', 'maria_gonzalez_2'].map(nick => ({nick, text: 'word '.repeat(15)}))));
-		expect(rows.map(row => row.indexOf('word'))).toEqual([18, 18, 26, 18]);
+	test.each([
+		['christopher', 80, [21, 21, 21, 21]],
+		['maria_gonzalez_2', 80, [26, 26, 26, 26]],
+		['maria_gonzalez_2', 56, [24, 24, 26, 24]],
+	])('such as %s widens the column of all texts at %i columns, up to a quarter', (long, columns, starts) => {
+		const text = 'word '.repeat(columns / 6);
+		const rows = rowsOf(
+			inputOf(
+				['jo', long].map(nick => ({nick, text})),
+				columns,
+			),
+		);
+		expect(rows.map(row => row.indexOf('word'))).toEqual(starts);
+	});
+
+	test('moves the texts that were already drawn, also while it is out of view, but not those of other rooms', () => {
+		const earlier = Array.from({length: 60}, (_, index) => chatMessageOf(index + 1, {text: 'word'}));
+		const startWith = (last: Partial<ChatMessage>) => {
+			const input = screenInputOf({
+				client: {messages: [...earlier, chatMessageOf(61, last)]},
+				columns: 80,
+				rows: 24,
+			});
+			return rowsOf(input, press(chat, 'pageup', input).state)[0]!.indexOf('word');
+		};
+		expect(startWith({nick: 'christopher', target: {room: '#ops'}})).toBe(18);
+		expect(startWith({nick: 'christopher'})).toBe(21);
+		expect(startWith({nick: '語'.repeat(16)})).toBe(26);
+	});
+
+	test.each([
+		[96, '#release-planning christopher> '],
+		[80, '#relea…nning chris…pher> '],
+	])('is cut in the prompt only beyond a third of %i columns', (columns, prompt) => {
+		const state = {...withRooms('#release-planning'), conversation: '#release-planning', nick: 'christopher'};
+		expect(pictureOf(state, inputOf([], columns))).toContain(prompt);
 	});
 
 	test.each(['maria_gonzalez_2', '語'.repeat(16)])('such as %s cuts neither itself nor the text', nick => {
@@ -213,4 +246,8 @@ test('/list shows eleven rooms at 80×24, and its advice leads to those beyond i
 	expect(pictureWith(10, "'/list' enter").match(/#\w+: /g)).toHaveLength(11);
 	expect(pictureWith(30, "'/list' enter")).toContain('and 11 more: type /join and a space');
 	expect(pictureWith(30, "'/join '")).toContain('1 of 31');
+});
+
+test('no jump to unread messages is offered before any have been loaded', () => {
+	expect(pictureOf(uiStateOf({firstUnread: 3}), inputOf([]))).not.toContain('new above');
 });

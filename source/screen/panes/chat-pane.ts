@@ -67,9 +67,9 @@ function moreLabel(
 	if (anchor === null) {
 		if (firstUnread === null || firstUnread >= from) return [];
 		const hasGap = entriesIn(state, input).some(each => isUnloaded(each) && each.position >= firstUnread);
-		return [
-			span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${unreadCount(state, input)} `}new above`, 'accent'),
-		];
+		const count = unreadCount(state, input);
+		if (count === 0 && !hasGap) return [];
+		return [span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${count} `}new above`, 'accent')];
 	}
 
 	// Only the tail of the last message is below the viewport.

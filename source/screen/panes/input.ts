@@ -26,13 +26,26 @@ export type InputBox = {
 	readonly cursor: {readonly x: number; readonly y: number};
 };
 
-/** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
-export function inputBox(state: UiState, {info}: ScreenInput, width: number, maxInputRows: number): InputBox {
+/** The widths that the names in the prompt keep in any window. */
+const minNickWidth = 10;
+const minLabelWidth = 12;
+
+/** Returns the prompt. Its names are cut only if it would take more than a third of the line. */
+function promptOf(state: UiState, {columns, info}: ScreenInput): Row {
 	const {nick, nickTones, conversation} = state;
-	const {label, line} = current(state);
-	const name = info.isReadOnly ? 'read-only' : truncateName(nick, 10);
-	const place = conversation === mainRoom ? '' : `${truncateName(label, 12)} `;
-	const prompt: Row = [span(` ${place}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
+	const [label, gap] = conversation === mainRoom ? ['', ''] : [current(state).label, ' '];
+	const available = Math.floor(columns / 3) - widthOf(` ${gap}> `);
+	const name = info.isReadOnly
+		? 'read-only'
+		: truncateName(nick, Math.max(minNickWidth, available - widthOf(label)));
+	const place = truncateName(label, Math.max(minLabelWidth, available - widthOf(name)));
+	return [span(` ${place}${gap}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
+}
+
+/** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
+export function inputBox(state: UiState, input: ScreenInput, width: number, maxInputRows: number): InputBox {
+	const {line} = current(state);
+	const prompt = promptOf(state, input);
 	const indent = rowWidth(prompt);
 	const textWidth = Math.max(8, width - indent - 1);
 	const rows: string[] = [];
