@@ -122,6 +122,38 @@ describe('an incident', () => {
 		expect(linesOf(stateAfter([...steps, [8, {}]], true))).toEqual(['the chat was unavailable for 5s']);
 	});
 
+	describe('amid messages', () => {
+		const amid = (count: number, change: Change): Change => ({
+			...change,
+			client: {messages: Array.from({length: count}, (_, index) => chatMessageOf(index + 1))},
+		});
+
+		test('moves below those that precede a further fault', () => {
+			const {notices} = stateAfter([
+				[1, amid(1, cluster(0, killed(2)))],
+				[3, amid(2, cluster(0, killed(1), killed(2)))],
+			]);
+			expect(notices).toMatchObject([{text: 'r1 r2 killed by ta', afterPosition: 2, at: noon + 3000}]);
+		});
+
+		test('moves below those that precede a further outage, also for a member', () => {
+			const steps = [
+				[1, {connection: offline}],
+				[4, {}],
+				[6, amid(1, {connection: offline})],
+				[8, amid(2, {})],
+			] as const;
+			expect(stateAfter(steps, true).notices).toMatchObject([
+				{text: 'the chat was unavailable for 5s', afterPosition: 1},
+			]);
+		});
+
+		test('stays one notice, at the place of its fault, during a failover', () => {
+			const {notices} = stateAfter(failover.map(([second, change]) => [second, amid(second, change)]));
+			expect(notices).toMatchObject([{text: 'r0 killed by ta; r1 leads view 1', afterPosition: 1}]);
+		});
+	});
+
 	test('is hidden exactly where Events is visible', () => {
 		const state = stateAfter(failover);
 		const chatIn = (view: 'chat' | 'split', columns: number) =>
