@@ -10,13 +10,16 @@ export const historyMatches = (state: UiState, query: string): readonly string[]
 		.inputHistory.filter(text => searchable(text).includes(searchable(query)))
 		.toReversed();
 
-/** Clears the input line and appends its text to the history, removing any older duplicate. */
+/** Clears the input line and appends its text to the history. */
 export function withLineInHistory(state: UiState): UiState {
 	const {text: entered, isPasted, killRing} = current(state).line;
 	// A pasted slash is doubled, so that the recalled message does not become a command.
 	const text = isPasted && entered.startsWith('/') ? `/${entered}` : entered;
-	const inputHistory = [...current(state).inputHistory.filter(each => each !== text), text].slice(
-		-maxHistoryEntries,
-	);
-	return withCurrent(leaveMode(state), {inputHistory, historyCursor: null, line: {...emptyLine, killRing}});
+	return withCurrent(leaveMode(withHistoryEntry(state, text)), {line: {...emptyLine, killRing}});
+}
+
+/** Makes `text` the newest entry of the history, removing any older duplicate. */
+export function withHistoryEntry(state: UiState, text: string): UiState {
+	const others = current(state).inputHistory.filter(each => each !== text);
+	return withCurrent(state, {inputHistory: [...others, text].slice(-maxHistoryEntries), historyCursor: null});
 }

@@ -16,6 +16,8 @@ export type Line = {
 	readonly lastEdit: 'typed' | 'killed' | 'refused' | 'other';
 	/** The mode of the line: the message that its text answers or replaces; null for an ordinary message. */
 	readonly reference: {readonly kind: 'reply' | 'edit'; readonly position: number} | null;
+	/** During an edit, the draft that it has displaced, as it is stored in the input history. */
+	readonly displacedDraft?: string | undefined;
 	/**
 	 * Whether the start of the text was pasted or loaded rather than typed, so that a slash there may be text.
 	 */

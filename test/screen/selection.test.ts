@@ -344,3 +344,14 @@ describe('the search', () => {
 		expect(state.conversations.map(({name}) => name)).toEqual(['#main', '#fun']);
 	});
 });
+
+test.each(["' fixed' enter", 'escape', 'ctrl+c', 'shift+up enter', "shift+up up ctrl+e '!' enter"])(
+	'an edit that ends with %s leaves the line empty, and ↑ brings back the draft that it displaced',
+	keys => {
+		const script = `'half a draft' shift+up up ctrl+e ${keys}`;
+		expect(current(press(start, script, input).state).line.text).toBe('');
+		expect(hintsAfter(script)).toBe('↑ brings your draft back');
+		expect(current(press(start, `${script} up`, input).state).line.text).toBe('half a draft');
+		expect(hintsAfter(`shift+up up ctrl+e ${keys}`)).not.toContain('draft');
+	},
+);

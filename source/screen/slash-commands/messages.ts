@@ -191,9 +191,14 @@ function startReply(state: UiState, position: number): UpdateResult {
 
 /** Loads a message into the input line. The draft moves to the input history. */
 function startEdit(state: UiState, {position, text: original}: ChatMessage): UpdateResult {
-	const cleared = current(state).line.text === '' ? state : withLineInHistory(state);
+	const before = current(state).line;
+	const cleared = before.text === '' ? state : withLineInHistory(state);
+	const draft = before.text === '' ? undefined : current(cleared).inputHistory.at(-1);
+	const displacedDraft = before.reference?.kind === 'edit' ? before.displacedDraft : draft;
 	const line = withText(current(cleared).line, sanitizeInput(original));
-	return withEffects(withLine(cleared, {...line, reference: {kind: 'edit', position}, isPasted: true}));
+	return withEffects(
+		withLine(cleared, {...line, reference: {kind: 'edit', position}, displacedDraft, isPasted: true}),
+	);
 }
 
 const send = ({state}: CommandContext, reference: Reference, content = '') =>
