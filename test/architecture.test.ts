@@ -319,6 +319,7 @@ describe('the screen', () => {
 		'source/chat/monitor/needed-voters.ts',
 		'source/common/count-of.ts',
 		'source/common/errors.ts',
+		'source/common/name-characters.ts',
 		'source/common/program-name.ts',
 		'source/common/remember-last.ts',
 		'source/common/safe-text.ts',

@@ -40,6 +40,7 @@ export const displayCommands = {
 	},
 	quit: {
 		description: 'quit; the TUI asks whether to stop the servers that it started',
+		aliases: ['exit'],
 		run: ({state, input}) => confirmQuit(state, input),
 		runInLineMode: () => ({quits: true}),
 	},

@@ -1,7 +1,9 @@
+import type {ClientSnapshot} from '../../chat/client/client-store.ts';
 import {toConversationName} from '../../chat/client/names.ts';
 import {validateTarget} from '../../chat/protocol/target-validation.ts';
-import {type MessageKind, mainRoom, targetOf} from '../../chat/state/rooms.ts';
-import {roomLines, topicText} from '../conversations.ts';
+import {type MessageKind, mainRoom, targetOf, toRoomName} from '../../chat/state/rooms.ts';
+import {nameCharacter} from '../../common/name-characters.ts';
+import {roomLines, roomNames, topicText} from '../conversations.ts';
 import type {UpdateResult} from '../state.ts';
 import {leaveConversation, refusalToLeave, showConversation} from '../update/conversations.ts';
 import {say, showError, showNotice, withEffects} from '../update/results.ts';
@@ -62,16 +64,21 @@ export const roomCommands = {
 			if (text === undefined) return showNotice(state, topicText(conversation, input.client), input);
 			if (input.info.isReadOnly)
 				return showError(state, 'read-only: restart without --read-only to set the topic', input);
-			const problem = problemOf(conversation, text, {isTopic: true});
+			const ownRooms = state.conversations.map(({name}) => name);
+			const problem =
+				problemOf(conversation, text, {isTopic: true}) ?? refusalOfTopic(text, ownRooms, input.client);
 			// Messages cannot be empty, so a single space clears the topic.
 			return problem === undefined
 				? withEffects(state, say(state, text === '-' ? ' ' : text, {isTopic: true}))
 				: showError(state, problem, input);
 		},
-		runInLineMode: ({state: {room}, client, texts: {text}}) =>
-			text === undefined
-				? {lines: [topicText(room, client)]}
-				: {message: {text: text === '-' ? '' : text, kind: {isTopic: true}}},
+		runInLineMode({state: {room, rooms}, client, texts: {text}}) {
+			if (text === undefined) return {lines: [topicText(room, client)]};
+			const refusal = refusalOfTopic(text, rooms, client);
+			return refusal
+				? {lines: [refusal]}
+				: {message: {text: text === '-' ? '' : text, kind: {isTopic: true}}};
+		},
 	},
 	list: {
 		description: 'all rooms, with people and topics',
@@ -105,3 +112,17 @@ const showPlace = (room: string, rooms: readonly string[], label = room): LineRe
 /** Returns why `name` is not a valid destination or `text` not a valid topic; undefined if both are valid. */
 const problemOf = (name: string, text = '', kind?: MessageKind): string | undefined =>
 	validateTarget(targetOf(name, kind) ?? {}, text);
+
+const leadingRoom = new RegExp(`^#${nameCharacter}+`, 'v');
+
+/** Refuses a topic that seems to select a room, as it would on IRC. */
+function refusalOfTopic(
+	text: string,
+	ownRooms: readonly string[],
+	client: ClientSnapshot,
+): string | undefined {
+	const [room] = leadingRoom.exec(text) ?? [];
+	if (room === undefined) return undefined;
+	const isRoom = room === text || [...ownRooms, ...roomNames(client)].includes(toRoomName(room));
+	return isRoom ? `/topic takes no room: /join ${room} first, then /topic or /topic TEXT` : undefined;
+}

@@ -1,0 +1,38 @@
+import {describe, expect, test} from '@jest/globals';
+import {runLine} from '../../cli/line-mode/line-commands.ts';
+import {enterLine, screenInputOf} from './fixtures.ts';
+
+const input = screenInputOf({
+	client: {rooms: [{name: '#dev', topic: '', topicBy: '', topicAt: 0}]},
+	info: {ownsReplicas: true},
+});
+const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
+const inLineMode = (line: string) =>
+	runLine(line, 3, {state, client: input.client, statusText: '', isMember: false});
+
+describe('a command that is typed as in other chats', () => {
+	test.each([
+		['/dm bob secret', '/msg NICK TEXT'],
+		['/mute', '/set notify never'],
+		['/topic #new', '/join #new'],
+		['/topic #dev release on Friday', '/join #dev'],
+		['/topic #Dev: release', '/join #Dev'],
+	])('such as %s sends nothing, and names %s', (line, advice) => {
+		const text = expect.stringContaining(advice);
+		expect(enterLine(line, input)).toMatchObject({state: {toast: {text, isError: true}}, effects: []});
+		expect(inLineMode(line)).toEqual({lines: [text]});
+	});
+
+	test.each(['#12 blocks us', '#developers wanted', 'see #dev'])('can still set the topic %s', text => {
+		expect(enterLine(`/topic ${text}`, input).effects).toMatchObject([{type: 'say', text}]);
+		expect(inLineMode(`/topic ${text}`)).toMatchObject({message: {text}});
+	});
+
+	test('such as /exit asks the question of /quit', () => {
+		expect(enterLine('/exit', input).state.mode).toEqual({
+			...enterLine('/quit', input).state.mode,
+			type: 'dialog',
+		});
+		expect(inLineMode('/exit')).toEqual({quits: true});
+	});
+});
