@@ -5,6 +5,8 @@ import {validateNick} from './protocol/nick-validation.ts';
 /** The type of a command-line value. `parse` returns undefined if the text is not a valid value. */
 export type ArgumentType<Value> = {
 	readonly expected: string;
+	/** A more precise form of `expected` for a text that was refused. */
+	expectedFor?(text: string): string;
 	/** The valid values, if there are few enough to list. */
 	readonly choices?: readonly string[];
 	parse(text: string): Value | undefined;
@@ -14,7 +16,9 @@ export type ArgumentType<Value> = {
 export function parseValue<Value>(name: string, type: ArgumentType<Value>, text: string): Value {
 	const value = type.parse(text);
 	if (value === undefined)
-		throw new UsageError(`${name}: must be ${type.expected}, got ${JSON.stringify(text.slice(0, 80))}`);
+		throw new UsageError(
+			`${name}: must be ${type.expectedFor?.(text) ?? type.expected}, got ${JSON.stringify(text.slice(0, 80))}`,
+		);
 	return value;
 }
 
@@ -54,14 +58,16 @@ export const probability: ArgumentType<number> = {
 	},
 };
 
-export const nick: ArgumentType<string> = {
-	expected: `${nickRule}, and not system`,
+export const nick = {
+	expected: nickRule(),
+	expectedFor: text =>
+		`${nickRule(text.normalize('NFC'))}${/^system$/i.test(text) ? ', and not system' : ''}`,
 	parse(text) {
 		// Some systems enter accents as separate combining characters.
 		const nick = text.normalize('NFC');
 		return validateNick(nick) === undefined ? nick : undefined;
 	},
-};
+} satisfies ArgumentType<string>;
 
 /** An address to listen on: `127.0.0.1:6667`, `[::1]:6667`, or a port alone on 127.0.0.1. */
 export const listenAddress: ArgumentType<{readonly host: string; readonly port: number}> = {

@@ -41,9 +41,26 @@ export const maxNickLength = 16;
 /** Returns the source of a pattern for the rest of a text, if that is a name of up to `maxLength` code points. */
 export const nameSource = (maxLength: number): string => `(?=.{1,${maxLength}}$)${unit}+$`;
 
-/** Describes `nameSource` for error messages. */
-export const nameRule = (maxLength: number): string =>
-	`1 to ${maxLength} letters, digits, _, - or marks (up to 4 different ones per letter, in Indian scripts, Sinhala, Thaana, Thai, Lao, Khmer and Burmese)`;
+/** Describes `nameSource` for error messages, including the first character of `name` that breaks the rule. */
+export function nameRule(maxLength: number, name: string): string {
+	const rule = `1 to ${maxLength} letters, digits, _ or -`;
+	// Nobody means such a name, and scanning it would take time.
+	if (name.length > 8 * maxLength) return rule;
+	for (const [character, valid] of name.matchAll(unitOrOther))
+		if (valid === undefined) return `${rule}, without ${describeCharacter(character)}`;
+	const isLongerByMarks = name.length > maxLength && name.replace(/\p{M}/gu, '').length <= maxLength;
+	return isLongerByMarks ? `${rule}, counting marks` : rule;
+}
+
+/** Names an invalid character. Only punctuation and symbols are safe to print. */
+function describeCharacter(character: string): string {
+	const code = `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`;
+	if (character === ' ') return 'spaces';
+	if (/[!-~]/.test(character)) return `"${character}"`;
+	if (/[\p{P}\p{S}]/u.test(character)) return `"${character}" (${code})`;
+	if (!/(?=\p{M})\P{Default_Ignorable_Code_Point}/u.test(character)) return code;
+	return `the mark ${code} there (a letter may have up to 4 different ones, in Indian scripts, Sinhala, Thaana, Thai, Lao, Khmer and Burmese)`;
+}
 
 /** Replaces each character that cannot stand at its place in a name. */
 export const replaceInvalid = (text: string, replacement: string): string =>

@@ -313,7 +313,7 @@ describe('room commands', () => {
 		expect(paneText('chat', opened.state, input).replace(/\s+/g, ' ')).toContain(
 			'They are stored on the servers',
 		);
-		expect(enter('/msg b;b x').state.toast?.text).toBe('invalid nick: b;b');
+		expect(enter('/msg b;b x').state.toast?.text).toMatch(/^a nick is .*, without ";"$/);
 	});
 
 	test('/topic shows, changes and removes the topic', () => {

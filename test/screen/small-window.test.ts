@@ -60,7 +60,7 @@ describe('a window of 80x24', () => {
 	});
 
 	test('shows the whole of an error that is longer than the bottom row', () => {
-		expect(pictureOf(enterLine('/join a,b', small()).state, small())).toContain('Burmese');
+		expect(pictureOf(enterLine('/join q\u0301', small()).state, small())).toContain('Burmese');
 	});
 
 	describe('with replicas on other machines', () => {

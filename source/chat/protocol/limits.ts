@@ -3,16 +3,16 @@ import {maxNickLength, nameRule, nameSource} from '../../common/name-characters.
 /** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
 export const nickPattern = new RegExp(`^(?=.*[\\p{L}\\p{N}])${nameSource(maxNickLength)}`, 'v');
-/** Describes `nickPattern` for error messages. */
-export const nickRule = nameRule(maxNickLength);
+/** Describes `nickPattern` for the error message about a nick. */
+export const nickRule = (nick = ''): string => nameRule(maxNickLength, nick);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
 export const maxSearchLength = 100;
 /** The maximum length of an away message, in UTF-16 code units. */
 export const maxAwayLength = 200;
 const maxRoomLength = 31;
 export const roomPattern = new RegExp(`^#${nameSource(maxRoomLength)}`, 'v');
-/** Describes what follows the `#` in `roomPattern`. */
-export const roomRule = nameRule(maxRoomLength);
+/** Describes what follows the `#` in `roomPattern`, for the error message about a room. */
+export const roomRule = (room: string): string => nameRule(maxRoomLength, room.replace(/^#/, ''));
 /**
  * A lenient pattern for nicks, rooms and conversations that a replica has already validated. The strict
  * patterns would be unsafe here, because Node versions disagree on which characters are letters.

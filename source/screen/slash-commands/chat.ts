@@ -23,7 +23,7 @@ export const chatCommands = {
 		run: ({state, input, texts}) => {
 			const nick = nickType.parse(texts.name ?? '');
 			return nick === undefined
-				? showError(state, `a nick is ${nickType.expected}`, input)
+				? showError(state, `a nick is ${nickType.expectedFor(texts.name!)}`, input)
 				: withEffects(withToast(state, `requesting the nick ${nick}`, input), {type: 'rename', nick});
 		},
 		runInLineMode: ({texts}) => ({state: {nick: texts.name!}}),

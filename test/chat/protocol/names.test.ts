@@ -124,7 +124,22 @@ test.each([
 	['a joiner', 'क्\u200dष'],
 	['sixteen other code points', `${'रा'.repeat(8)}\u0902`],
 ])('a mark with %s is refused', (_, name) => {
-	expect(validateNick(name)).toContain('up to 4 different ones per letter');
+	expect(validateNick(name)).toMatch(/without (?:the mark )?U\+|counting marks/);
+});
+
+test.each([
+	['j.smith', ', without "."'],
+	['राम.2', ', without "."'],
+	['j smith', ', without spaces'],
+	['o’neil', ', without "’" (U+2019)'],
+	['a\u001b[2J', ', without U+001B'],
+	['a\u202eb', ', without U+202E'],
+	['a'.repeat(32), ''],
+])('the error for the name %j names the character at fault, and no marks', (name, fault) => {
+	expect(validateNick(name)).toBe(`a nick is 1 to 16 letters, digits, _ or -${fault}`);
+	expect(validateTarget({room: `#${name.toLowerCase()}`}, 'x')).toBe(
+		`a room name is # followed by 1 to 31 letters, digits, _ or -${fault}`,
+	);
 });
 
 test.each([

@@ -86,7 +86,7 @@ describe('parseArguments', () => {
 });
 
 describe('parseArguments rejects with exit code 2', () => {
-	const noNick = `must be ${nickRule}, and not system`;
+	const noNick = `must be ${nickRule()}`;
 	const noF =
 		'f is not a flag; set "f" and list the replicas in cluster.json, or start a new local cluster with --replicas N (5 for f = 2)';
 	const table: ReadonlyArray<readonly [line: string, message: string]> = [
@@ -120,7 +120,9 @@ describe('parseArguments rejects with exit code 2', () => {
 		['--batch 1 --size 4097', '--size: must be a whole number from 16 to 4096, got "4097"'],
 		['--timeout 0', '--timeout: must be a positive number of seconds, at most 1000000, got "0"'],
 		['--timeout soon', '--timeout: must be a positive number of seconds, at most 1000000, got "soon"'],
-		...['System', '__', 'a/b', '12345678901234567'].map(
+		['--nick System', `--nick: ${noNick}, and not system, got "System"`],
+		['--nick a/b', `--nick: ${noNick}, without "/", got "a/b"`],
+		...['__', '12345678901234567'].map(
 			nick => [`--nick ${nick}`, `--nick: ${noNick}, got "${nick}"`] as const,
 		),
 		['--color sometimes', '--color: must be auto, always or never, got "sometimes"'],
