@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {chatMessageOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 describe.each([
 	['/copy', "'/copy' enter"],
@@ -53,6 +53,14 @@ describe.each([
 	])('says if part of %s is folded away', (lines, text) => {
 		expect(copyOf(text)).toMatchObject({text, description: `${lines} (partly folded away)`});
 		expect(copyOf(text, 'alt+m')).toMatchObject({text, description: lines});
+	});
+
+	test('copies no message from below the window', () => {
+		const messages = Array.from({length: 60}, (_, index) => chatMessageOf(index + 1, {text: `<${index}>`}));
+		const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
+		const {state} = press(uiStateOf({view: 'chat'}), 'pageup', input);
+		const copy = press(state, keys, input).effects.find(each => each.type === 'copy');
+		expect(pictureOf(state, input)).toContain(copy!.text);
 	});
 
 	test('leaves the clipboard alone if no text remains', () => {

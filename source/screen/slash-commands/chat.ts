@@ -82,7 +82,7 @@ export const chatCommands = {
 			}),
 	},
 	copy: {
-		description: 'copy the message that was found, or the last one; in the monitor, the checksum',
+		description: 'copy the message that was found, or the last one shown; in the monitor, the checksum',
 		keys: {panes: ['y']},
 		run: ({state, input}) => copySelection(state, input),
 	},

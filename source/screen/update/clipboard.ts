@@ -23,11 +23,12 @@ export function plainChat(state: UiState, input: ScreenInput): string {
 	return transcript(messages.slice(Math.max(0, end - maxPlainMessages), end), input.info);
 }
 
-/** Copies the search match or the last message; in a cluster view, the selected replica's state hash. */
+/** Copies the search match or the last visible message; in a cluster view, the selected replica's state hash. */
 export function copySelection(state: UiState, input: ScreenInput): UpdateResult {
 	if (showsChat(state.view)) {
-		const messages = messagesIn(state, input);
-		const found = messages.find(({position}) => position === current(state).foundPosition) ?? messages.at(-1);
+		const {anchor, foundPosition} = current(state);
+		const lowest = foundPosition ?? anchor?.position ?? Number.POSITIVE_INFINITY;
+		const found = messagesIn(state, input).findLast(({position}) => position <= lowest);
 		return found ? copyMessage(state, found, input) : showError(state, nothingToCopy, input);
 	}
 
