@@ -74,6 +74,8 @@ export type SocketListener = {
 export type ConnectionUsage = {
 	/** Whether the visitor has proved the cluster secret, and is thus exempt from scheduling and the quota. */
 	readonly isTrusted: boolean;
+	/** See `ClientSocket.isSlow`. */
+	readonly isSlow: boolean;
 	/** Whether the connection may multiplex any number of people, and thus send large packets. */
 	readonly isGateway: boolean;
 	/** The fair-share path that the connection is charged to; see `shareOf`. Replaced when it changes. */

@@ -9,6 +9,8 @@ import {beforeAll, expect, test} from '@jest/globals';
 import {generate} from 'selfsigned';
 import {WebSocket} from 'ws';
 import {Client} from '../../../source/chat/client/client.ts';
+import {ReplicaConnection} from '../../../source/chat/client/connection.ts';
+import {helloOf, newCredentials, signedPersonOf} from '../../../source/chat/client/credentials.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {readConfig} from '../../../source/chat/config.ts';
 import {ensureCertificate} from '../../../source/chat/directory/certificate.ts';
@@ -16,6 +18,7 @@ import {newSecret, writeSecretFile} from '../../../source/chat/directory/cluster
 import {paths} from '../../../source/chat/protocol/events.ts';
 import {ensureDataDirectory} from '../../../source/replication/disk/private-files.ts';
 import {systemHost} from '../../../source/replication/index.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
@@ -47,6 +50,35 @@ async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 }
 
 const clientOf = (config: ClusterConfig) => cluster.connect({cluster: config});
+
+// With TLS, a write completes only in a later turn of the event loop.
+test('a gateway can attach more people at once than the send queue has room for their profiles', async () => {
+	const address = encrypted.replicas[0]!;
+	const credentials = await cluster.operator();
+	const outcome = Promise.withResolvers<string>();
+	const people = 4000;
+	let profiles = 0;
+	const connection: ReplicaConnection = closeAfterTest(
+		new ReplicaConnection({
+			address,
+			connectTimeoutMs: 60_000,
+			hello: challenge => helloOf('client', credentials, challenge, address.certificate),
+			onWelcome() {
+				// Widen TCP's window first, so that the replica can read all attachments in one turn.
+				const receipt = {bytes: 0, padding: 'x'.repeat(500_000)};
+				for (let count = 0; count < 20; count++) connection.emit('received', receipt);
+				const person = signedPersonOf(newCredentials(), connection.challenge!, address.certificate);
+				for (let index = 0; index < people; index++)
+					connection.emit('attachSessions', {secrets: [`${index}`.padEnd(32, '.')], person});
+			},
+			onServerEvent({name}) {
+				if (name === 'profile' && ++profiles === people) outcome.resolve('all attached');
+			},
+			onClosed: ({reason}) => outcome.resolve(reason),
+		}),
+	);
+	expect(await outcome.promise).toBe('all attached');
+});
 
 test('no plaintext is visible on the wire', async () => {
 	const captured: Buffer[] = [];

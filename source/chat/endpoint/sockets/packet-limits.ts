@@ -77,9 +77,9 @@ export function scheduleReads(
 	receiver._write = (data, encoding, onHandled) => {
 		const usage = usageOf();
 		if (usage?.isTrusted) {
-			// A connection never loses its trust, so remove the hook.
-			receiver._write = write;
-			write(data, encoding, onHandled);
+			// The send queue drains only between turns, and a gateway that reconnects gets a packet for each of its users.
+			if (usage.isSlow) setImmediate(write, data, encoding, onHandled);
+			else write(data, encoding, onHandled);
 			return;
 		}
 
