@@ -145,6 +145,8 @@ export class ClientEndpoint {
 				(connection, sessions) => {
 					const owner = this.#sessionRouter.attach(connection, sessions);
 					if (!owner) return;
+					// A gateway relies on every page after a login to include that person's private messages.
+					this.#subscriptions.flush(connection);
 					this.#profiles.send(connection, owner);
 					// A gateway that was disconnected has missed the moment at which its user lost access.
 					if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);

@@ -53,6 +53,11 @@ export class SubscriberGroups {
 		this.#messages = isNext ? [...this.#messages, ...messages].slice(-bufferedMessages) : messages;
 	}
 
+	/** See `Subscriptions.flush`. */
+	flush(connection: ClientConnection): void {
+		this.#groupOf.get(connection)?.flush(connection);
+	}
+
 	/** See `Subscriptions.sweep`. */
 	sweep(): void {
 		for (const group of this.#groups) group.sweep();
