@@ -1370,6 +1370,44 @@ const clientMutants: readonly Mutant[] = [
 	]),
 ];
 
+const gatewayModel = 'test irc/model/gateway-model over random histories';
+const gatewayMutants: readonly Mutant[] = [
+	...mutantsOf(
+		'source/irc/irc-gateway.ts',
+		[
+			"a stranger's password falls back to the gateway's own credentials",
+			gatewayModel,
+			'if (own) return [',
+			'if (own && own.identity.word !== identity.word) return [own, undefined];\nif (own) return [',
+		],
+		["the owner's password borrows the secret", gatewayModel, '[!secret && own.identity', '[own.identity'],
+		[
+			'a connection outlasts the removal of its device',
+			gatewayModel,
+			"this.#disconnect(({person}) => person === '')",
+			'{}',
+		],
+	),
+	...mutantsOf(
+		'source/irc/delivery.ts',
+		[
+			'a resend after a lost connection skips what was unconfirmed',
+			gatewayModel,
+			'progress.sent = Math.min(received, sent);',
+		],
+		[
+			'history includes the private messages of whoever else is logged in',
+			gatewayModel,
+			'if (!this.#isWanted(privately, message)) return false;',
+		],
+	),
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
+		'a page without private messages follows the login of their recipient',
+		'test irc/model/gateway-model right after many private messages',
+		'this.#subscriptions.flush(connection);',
+	]),
+];
+
 /** Bugs that keep the protocol correct, but make a write wait longer. */
 const delayMutants: readonly Mutant[] = mutantsOf(
 	'source/replication/peers/message-batching.ts',
@@ -1615,6 +1653,7 @@ export const mutants: readonly Mutant[] = [
 	...chatMutants,
 	...clientMutants,
 	...peopleMutants,
+	...gatewayMutants,
 	...delayMutants,
 	...referenceMutants,
 	...lookupMutants,
@@ -1682,6 +1721,7 @@ export class ProjectCopy {
 			NODE_COMPILE_CACHE: join(this.#directory, 'cache'),
 			CRASH_STATES: '10000',
 			BIT_FLIPS: '60',
+			SHRINK_SECONDS: '0',
 		};
 		return new Promise((resolve, reject) => {
 			execFile(process.execPath, args, {env, timeout, killSignal: 'SIGKILL'}, (error, output) => {
