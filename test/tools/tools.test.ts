@@ -45,8 +45,7 @@ describe('simulate', () => {
 
 	test('reports the seed of a run that fails', async () => {
 		const folder = join(directory, 'with-bug');
-		for (const part of ['source', 'cli', 'test/simulation', 'test/model-checking', 'test/tools'])
-			cpSync(part, join(folder, part), {recursive: true});
+		for (const part of ['source', 'cli', 'test']) cpSync(part, join(folder, part), {recursive: true});
 		symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
 		writeFileSync(join(folder, 'package.json'), '{"type": "module"}');
 		// Inject a bug: one replica out of three counts as a majority.
