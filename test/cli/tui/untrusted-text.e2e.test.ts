@@ -208,12 +208,13 @@ test('aligns borders, right column and cursor beside wide, combined and right-to
 	expect(new Set(ends).size).toBe(1);
 });
 
-test('pages up through 10,000 messages in less than 50 ms of CPU time per page', async () => {
-	for (let count = 1; count <= 10_000; count++) fakes.chat.add('bob', `message ${count}`);
+/** Pages up from the end of a chat with `length` messages, and returns the CPU time per page in milliseconds. */
+async function pagingCostOf(length: number, pages: number): Promise<number> {
+	fakes.chat.messages.length = 0;
+	for (let count = 1; count <= length; count++) fakes.chat.add('bob', `message ${count}`);
 	const screen = open(['--nick', 'alice'], {columns: 80, rows: 24});
 	const numbers = (text: string) => [...text.matchAll(/message (\d+)/g)].map(([, number]) => Number(number));
-	let seen = numbers(await screen.waitUntil(text => text.includes('message 10000')));
-	const pages = 60;
+	let seen = numbers(await screen.waitUntil(text => text.includes(`message ${length}`)));
 	const start = screen.cpuMs;
 	for (let page = 0; page < pages; page++) {
 		const oldest = seen[0]!;
@@ -224,6 +225,14 @@ test('pages up through 10,000 messages in less than 50 ms of CPU time per page',
 		expect(seen).toEqual(seen.map((_, index) => seen[0]! + index));
 	}
 
-	expect((screen.cpuMs - start) / pages).toBeLessThan(50);
-	expect(seen[0]).toBeLessThan(10_000 - pages * 8);
+	const cost = (screen.cpuMs - start) / pages;
+	expect(seen[0]).toBeLessThan(length - pages * 8);
+	screen.write('/quit\r');
+	await screen.waitForExit();
+	return cost;
+}
+
+test('pages up through 10,000 messages at about the cost per page of a short history', async () => {
+	const short = await pagingCostOf(400, 20);
+	expect(await pagingCostOf(10_000, 60)).toBeLessThan(3 * short);
 });
