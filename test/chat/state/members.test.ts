@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import type {InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
@@ -270,6 +271,32 @@ describe('a closed chat', () => {
 		members.open(opener('bob', {invitation: hash('word'), claimsName: false}), 'n', 0);
 		members.revoke('bob');
 		expect(members.readDenial(hash('bob'), hash('word'), 0)).toBe('invitationUnknown');
+	});
+
+	test('after any history, no invitation for a revoked name lets its owner or a stranger read', () => {
+		const name = fc.constantFrom('ann', 'bob');
+		const action = fc.constantFrom('read', 'write', 'gateway', 'recovery', 'join', 'rename', 'revoke');
+		const history = fc.array(fc.tuple(action, name, name), {maxLength: 30, size: 'max'});
+		fc.assert(
+			fc.property(history, steps => {
+				const members = new Members();
+				const issued = {ann: [] as string[], bob: [] as string[]};
+				for (const [index, [action, person, nameKey]] of steps.entries()) {
+					const invitations = issued[nameKey];
+					if (action === 'join')
+						members.open(opener(person, {nameKey, invitation: invitations.at(-1) ?? null}), nameKey, 0);
+					else if (action === 'rename') members.open(opener(person, {nameKey, intent: 'rename'}), nameKey, 0);
+					else if (action === 'revoke') {
+						const devices = [members.ownerOf(nameKey) ?? [], hash('stranger')].flat();
+						members.revoke(nameKey);
+						for (const device of devices)
+							expect([null, ...invitations].filter(each => !members.readDenial(device, each, 0))).toEqual([]);
+					} else if (!members.invite(invite(`${index}.`, nameKey, action), 0))
+						invitations.push(hash(`${index}.`));
+				}
+			}),
+			{numRuns: 300},
+		);
 	});
 
 	test('revoking an invited name cancels the invitation', () => {
