@@ -1,5 +1,6 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
+import type {PendingMessage} from '../../source/chat/client/client-store.ts';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
 import {invitationHashOf} from '../../source/chat/protocol/identity.ts';
 import type {ChatMessage, Destination} from '../../source/chat/state/types.ts';
@@ -74,6 +75,9 @@ async function startChat(seed = 1, sessions = 100) {
 			pending,
 			isAlive: () => steps >= 0,
 			settled: () => until(isSettled).then(pending),
+			killAfter(count: number) {
+				steps = count;
+			},
 			kill() {
 				steps = -1;
 				client.close();
@@ -130,6 +134,19 @@ const targets: ReadonlyArray<Destination | undefined> = [
 	declinedReply,
 ];
 
+/** Whether a text is either logged or offered, once. It may be both only if the offer admits the doubt. */
+function isAccountedFor(
+	text: string,
+	log: readonly ChatMessage[],
+	offered: readonly PendingMessage[],
+): boolean {
+	const logged = log.filter(each => each.text === text).length;
+	const offers = offered.filter(each => each.text === text);
+	return (
+		logged + offers.length === 1 || (logged === 1 && offers.length === 1 && offers[0]!.isUnknown === true)
+	);
+}
+
 describe('the outbox', () => {
 	test.each([100, 1])(
 		'neither loses nor doubles a message if windows are killed at any step (%i sessions)',
@@ -159,18 +176,36 @@ describe('the outbox', () => {
 				const offered = await last.settled();
 				// Give late requests time to arrive.
 				await simulation.advance(500);
-				const wrong = accepted.filter(text => {
-					const logged = log.filter(each => each.text === text).length;
-					const offers = offered.filter(each => each.text === text);
-					return (
-						logged + offers.length !== 1 && !(logged === 1 && offers.length === 1 && offers[0]!.isUnknown)
-					);
-				});
+				const wrong = accepted.filter(text => !isAccountedFor(text, log, offered));
 				expect({seed, wrong}).toEqual({seed, wrong: []});
 				expect(accepted.length).toBeGreaterThan(0);
 				for (const {key} of offered) last.client.store.forget(key);
 				await simulation.settle();
 				expect(files).toEqual([[], []]);
+			}
+		},
+	);
+
+	test.each([0, 1])(
+		'accounts for a message that is resent in a second session, if killed at any step (%i sent before)',
+		async earlier => {
+			for (let steps = 1, hasSurvived = false; !hasSurvived; steps++) {
+				const {simulation, log, open, sayHello} = await startChat(1, 1);
+				const window = open();
+				await simulation.result(window.session.open());
+				if (earlier > 0) await simulation.result(window.session.submit('earlier'));
+				const evicted = window.session.id;
+				await sayHello('cat');
+				window.killAfter(steps);
+				void window.session.submit('resent');
+				await simulation.advance(100);
+				hasSurvived = window.isAlive();
+				window.kill();
+				const offered = await open().settled();
+				const isRight = isAccountedFor('resent', log, offered);
+				expect({steps, offered, isRight}).toEqual({steps, offered, isRight: true});
+				if (hasSurvived)
+					expect(log.at(-1)).toMatchObject({text: 'resent', client: expect.not.stringMatching(evicted)});
 			}
 		},
 	);
