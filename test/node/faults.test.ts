@@ -48,6 +48,19 @@ describe('a node whose results differ', () => {
 	});
 });
 
+test('a replayed request to join neither revives its sender nor evicts the successor', async () => {
+	const world = new SimulatedNodes(2);
+	const [first] = await world.startCluster(2);
+	const [replay] = world.joinNetwork.recorded;
+	const successor = await world.start(1, {directory: '/empty'});
+	await world.until(() => first!.description.members.length === 2);
+	const {members} = first!.description;
+	replay!();
+	await world.runFor(1000);
+	expect(first!.description.members).toEqual(members);
+	expect(await world.result(successor.submit('command'))).toBe(1);
+});
+
 describe('the time of a command', () => {
 	const apply = (_command: unknown, {time}: ApplyContext) => time;
 

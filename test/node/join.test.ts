@@ -20,10 +20,14 @@ function createMember(cluster = ours) {
 	return {admitted, node, answer: (body: string) => handleJoinRequest(body, key, node)};
 }
 
-function joinThrough(post: (body: string) => Promise<JoinResponse>) {
+type Post = (body: string) => Promise<JoinResponse>;
+
+function createClient(post: Post): JoinClient {
 	const joinChannel = {listen: async () => {}, post: (_: string, body: string) => post(body)};
-	return new JoinClient({...systemHost, joinChannel}, key, () => {}).join(['member:1'], newcomer);
+	return new JoinClient({...systemHost, joinChannel}, key, () => {});
 }
+
+const joinThrough = (post: Post) => createClient(post).join(['member:1'], newcomer);
 
 /** Resolves with a genuine request to join, as an eavesdropper would see it. */
 async function overhearRequest(): Promise<string> {
@@ -132,6 +136,21 @@ describe('a joining node', () => {
 			return {status, body: body.replace('signed', 'forged')};
 		});
 		await expect(altered).rejects.toMatchObject(refusal);
+	});
+
+	test.each([
+		['description', 0],
+		['welcome', 1],
+	])('refuses a %s that is replayed from its own earlier attempt', async (_, index) => {
+		const {answer} = createMember();
+		const answers: JoinResponse[] = [];
+		const requestsPerAttempt = 2;
+		const client = createClient(async request => {
+			answers.push(answers.length === requestsPerAttempt + index ? answers[index]! : await answer(request));
+			return answers.at(-1)!;
+		});
+		await client.join(['member:1'], newcomer);
+		await expect(client.join(['member:1'], newcomer)).rejects.toMatchObject(refusal);
 	});
 
 	test('refuses an answer to an earlier request', async () => {

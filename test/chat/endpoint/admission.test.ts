@@ -45,6 +45,25 @@ describe('the client handshake', () => {
 		await first.next('welcome');
 	});
 
+	test.each([
+		['client', 'signature', 'invalid signature'],
+		['client', 'proof', 'secretDiffers'],
+		['monitor', 'signature', 'invalid signature'],
+		['monitor', 'proof', 'secretDiffers'],
+	] as const)('is refused if a %s replays a %s that was accepted before', async (role, field, reason) => {
+		const {port} = await startEndpoint();
+		const credentials = {...newCredentials(), secret};
+		const first = new TestClient(port);
+		const recorded: Record<string, unknown> = helloOf(role, credentials, await first.next('challenge'));
+		first.socket.emit('hello', recorded);
+		await first.next('welcome');
+		const replay = (challenge: Challenge) => ({
+			...helloOf(role, credentials, challenge),
+			[field]: recorded[field],
+		});
+		expect(await refusalOf(port, replay)).toBe(reason);
+	});
+
 	test('cannot be relayed by a server with a different certificate', async () => {
 		const createCertificate = async () => (await generate([], {keyType: 'ec'})).cert;
 		const [own, other] = [await createCertificate(), await createCertificate()];
@@ -313,6 +332,18 @@ describe('an additional person on a connection', () => {
 			expect(await read()).toBe('invalid signature');
 		},
 	);
+
+	test("is refused with a signature that is replayed from the gateway's earlier connection", async () => {
+		const {connect, phone} = await startWithMembers(true);
+		const gateway = {...newCredentials(), secret};
+		const first = await connect(gateway);
+		const recorded = first.sign(phone);
+		first.bring('a', recorded);
+		expect(await first.read()).toBe(1);
+		const second = await connect(gateway);
+		second.bring('a', recorded);
+		expect(await second.read()).toBe('invalid signature');
+	});
 
 	test('reads their private messages with one of their devices, until that is removed', async () => {
 		const {connect, phone, removePhone} = await startWithMembers(true);

@@ -104,7 +104,7 @@ export function helloTo(challenge: Challenge, id: number, storage = storageClaim
 }
 
 /** Starts a WebSocket server that impersonates a peer by sending raw frames. */
-export async function rawServer(onConnection: (socket: WebSocket) => void) {
+export async function rawServer(onConnection: (socket: WebSocket, path: string) => void) {
 	const listener = new WebSocketServer({port: 0, host: '127.0.0.1'});
 	onCleanup(() => {
 		for (const client of listener.clients) client.terminate();
@@ -112,10 +112,10 @@ export async function rawServer(onConnection: (socket: WebSocket) => void) {
 	});
 	await once(listener, 'listening');
 	const server = {port: (listener.address() as AddressInfo).port, connectionCount: 0};
-	listener.on('connection', socket => {
+	listener.on('connection', (socket, request) => {
 		server.connectionCount++;
 		socket.on('error', () => {});
-		onConnection(socket);
+		onConnection(socket, request.url!);
 	});
 	return server;
 }
