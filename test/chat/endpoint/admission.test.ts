@@ -15,7 +15,7 @@ import {
 	newWord,
 } from '../../../source/chat/protocol/identity.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {Access, ClientRequest} from '../../../source/chat/state/types.ts';
+import type {Access, ClientRequest, Denial} from '../../../source/chat/state/types.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {healthyState} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
@@ -138,11 +138,11 @@ test('an invitation-only chat refuses strangers and former members', async () =>
 });
 
 describe('a gateway that reconnects with a user who is not a member', () => {
-	async function reconnect(replica: {isUpToDate: boolean; isMember: boolean}) {
+	async function reconnect(replica: {isUpToDate: boolean; isMember: boolean}, denial: Denial = 'notMember') {
 		const {log, port} = await startEndpoint({
 			isOpen: false,
 			handlers: {
-				readDenial: () => (replica.isMember ? undefined : 'notMember'),
+				readDenial: () => (replica.isMember ? undefined : denial),
 				isUpToDate: () => replica.isUpToDate,
 			},
 		});
@@ -180,11 +180,14 @@ describe('a gateway that reconnects with a user who is not a member', () => {
 		expect(await gateway.next('peopleDenied')).toEqual([device]);
 	});
 
-	test('is asked by a lagging replica to open the session later', async () => {
-		const {gateway} = await reconnect({isUpToDate: false, isMember: false});
-		gateway.socket.emit('submit', [{...createOpenRequest('a'), client: 0}]);
-		expect(await gateway.next('results')).toMatchObject([{status: 'busy'}]);
-	});
+	test.each<Denial>(['notMember', 'invitationUnknown'])(
+		'is asked by a lagging replica to open the session later, instead of getting %s',
+		async denial => {
+			const {gateway} = await reconnect({isUpToDate: false, isMember: false}, denial);
+			gateway.socket.emit('submit', [{...createOpenRequest('a'), client: 0}]);
+			expect(await gateway.next('results')).toMatchObject([{status: 'busy'}]);
+		},
+	);
 
 	test("gets the user's private messages once a lagging replica has learned that the user is a member", async () => {
 		const replica = {isUpToDate: false, isMember: false};
