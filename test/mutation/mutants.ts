@@ -1154,6 +1154,40 @@ const networkMutants: readonly Mutant[] = [
 		'isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;',
 		'storage;',
 	]),
+	...mutantsOf('source/replication/peers/peer-connection.ts', [
+		'a replica reuses its nonce when it dials again',
+		'test replication/peers/peer-transport does not believe a replayed',
+		'dialerNonce: randomId(options.environment)',
+		'dialerNonce: (this.nonce ??= randomId(options.environment))',
+	]),
+	...mutantsOf('source/chat/client/connection.ts', [
+		'a client reuses its nonce when it dials again',
+		'test chat/client/replays gets nothing',
+		'this.#nonce = randomId(',
+		'this.#nonce = ReplicaConnection.nonce ??= randomId(',
+	]),
+	...mutantsOf('source/chat/monitor/admin-client.ts', [
+		'an administrator reuses its nonce for the next command',
+		'test chat/client/replays from an administrator',
+		'...administratorHandshake(secret, address.certificate)',
+		'...(this.handshake ??= administratorHandshake(secret, address.certificate))',
+	]),
+	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
+		'an endpoint reuses its nonce for the next connection',
+		[
+			'test chat/endpoint/admission that was accepted before',
+			'test chat/endpoint/admission replayed from the gateway',
+			'test chat/endpoint/client-endpoint refuses a replayed proof',
+		],
+		'randomId(this.#options.host)',
+		'(this.nonce ??= randomId(this.#options.host))',
+	]),
+	...mutantsOf('source/node/join.ts', [
+		'a joining node reuses its nonce for the next request',
+		'test node/join replayed from its own earlier attempt',
+		'const nonce = randomId(',
+		'const nonce = this.nonce ??= randomId(',
+	]),
 	...mutantsOf(
 		'source/replication/peers/peer-transport.ts',
 		[
@@ -1606,6 +1640,18 @@ const regressionMutants: readonly Mutant[] = [
 		'test chat/state/devices that a later one has replaced',
 		'linksOf(person));\n\t\tthis.#invitations.add({',
 		'linksOf(person).filter(({madeBy}) => madeBy !== null));\n\t\tthis.#invitations.add({',
+	]),
+	...mutantsOf('source/chat/state/members.ts', [
+		"a revocation spares the read-only invitations for a member's name",
+		'test chat/state/members no invitation for a revoked name',
+		'this.#invitations.remove(invitations);',
+		'if (owner === undefined) this.#invitations.remove(invitations);',
+	]),
+	...mutantsOf('source/chat/client/outbox.ts', [
+		'an outbox remembers only the first session in which a message was sent',
+		'test simulation/outbox resent in a second session',
+		'const after = this.#client.store.lastPosition;',
+		"if (this.#entries.get(key)?.delivery.state === 'sent') return;\nconst after = this.#client.store.lastPosition;",
 	]),
 	...mutantsOf('source/chat/log/chat-log.ts', [
 		'only the first erasure in a slot is recorded',
