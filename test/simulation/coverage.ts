@@ -66,6 +66,7 @@ export const coveragePoints = [
 	'a replica with unusable storage was not started',
 	'the voters changed',
 	'the next leader reproposed the end of an epoch',
+	'a replica with undelivered decisions installed a snapshot two or more epochs ahead',
 	'replacement storage became a voter',
 	'an old directory was restored',
 	'all replicas crashed at once',
@@ -79,6 +80,7 @@ export const coveragePoints = [
 	'an idle replica slept',
 	'a node fetched a snapshot',
 	'a node started from a snapshot',
+	'a node restarted from a checkpoint that had overtaken a fetched snapshot',
 	'the version was raised amid faults',
 	'a node was rolled back before the upgrade',
 	'code that was too old was refused',
@@ -167,10 +169,18 @@ export class CoverageTracker {
 			this.#simulation.cover('three views were reported for one slot, the highest two with different values');
 	}
 
-	onInput(machine: ReplicaMachine, {type}: ChatInput): void {
-		if (type === 'tick') this.#onTick(machine);
-		if (type === 'compact' && this.#candidates.size > 0)
-			this.#simulation.cover('the journal was truncated during a view change');
+	onInput(machine: ReplicaMachine, input: ChatInput): void {
+		if (input.type === 'tick') this.#onTick(machine);
+		if (input.type === 'compact') this.#onCompact(machine, input.slot, input.configuration);
+	}
+
+	#onCompact({core}: ReplicaMachine, slot: Slot, {epoch}: Configuration): void {
+		if (this.#candidates.size > 0) this.#simulation.cover('the journal was truncated during a view change');
+		// Decisions that the snapshot covers are dropped in any case, so only later ones count.
+		if (core && core.learner.highestDecidedSlot > slot && epoch >= core.voters.epoch + 2)
+			this.#simulation.cover(
+				'a replica with undelivered decisions installed a snapshot two or more epochs ahead',
+			);
 	}
 
 	#onTick({core}: ReplicaMachine): void {

@@ -47,6 +47,8 @@ export class FaultyLinks implements Links {
 	/** If set, proposals to all other replicas are lost. */
 	proposalReceivers: readonly ReplicaId[] | undefined;
 	messageFaults: MessageFault[] = [];
+	/** If set, selects further messages to be lost or held. */
+	effectOf: ((message: Row, from: ReplicaId, to: ReplicaId) => 'lost' | 'held' | undefined) | undefined;
 	/** Called before a packet is handed to a connection. */
 	onArrival: (from: number, to: number, packet: string) => void = () => {};
 	readonly #heldMessages: (() => void)[] = [];
@@ -123,12 +125,13 @@ export class FaultyLinks implements Links {
 		this.narrow(direction === 'from' ? [id] : ids, direction === 'to' ? [id] : ids, bandwidth);
 	}
 
-	/** Restores all cut links, and clears their slowdowns, bandwidth limits and loss of proposals. */
+	/** Restores all cut links, and clears their slowdowns, bandwidth limits, loss of proposals and `effectOf`. */
 	heal(): void {
 		this.restoreAll();
 		this.slowdowns.clear();
 		this.bandwidths.clear();
 		this.proposalReceivers = undefined;
+		this.effectOf = undefined;
 	}
 
 	/** Delivers the held messages. */
@@ -161,7 +164,8 @@ export class FaultyLinks implements Links {
 		const loss = Math.max(faults.loss, this.lossRates.get(link.from) ?? 0, this.lossRates.get(link.to) ?? 0);
 		const isHeartbeatsOnly = this.heartbeatsOnly.has(link.from);
 		const losesProposals = this.proposalReceivers?.includes(link.to) === false;
-		const isFiltered = isHeartbeatsOnly || losesProposals || this.messageFaults.length > 0;
+		const isFiltered =
+			isHeartbeatsOnly || losesProposals || this.messageFaults.length > 0 || this.effectOf !== undefined;
 		if (loss + faults.duplicate + faults.late === 0 && !isFiltered) {
 			this.#send(link, packet, arrive, onBytes);
 			return;
@@ -173,7 +177,7 @@ export class FaultyLinks implements Links {
 			if (random.chance(loss)) this.#world.cover('fault: loss');
 			else if (isHeartbeatsOnly && type !== 'heartbeat') continue;
 			else if (losesProposals && type === 'accept') continue;
-			else if (!this.#applyMessageFault(link, type, () => this.#deliver(link, single, 1, arrive))) {
+			else if (!this.#applyMessageFault(link, row, () => this.#deliver(link, single, 1, arrive))) {
 				this.#send(link, single, arrive, onBytes);
 				if (!random.chance(faults.duplicate)) continue;
 				this.#world.cover('fault: duplicate');
@@ -221,14 +225,15 @@ export class FaultyLinks implements Links {
 		this.#deliver(link, packet, delay, arrive);
 	}
 
-	/** Returns true if a `MessageFault` has dropped or held the message. */
-	#applyMessageFault({from, to}: Link, type: string, deliver: () => void): boolean {
+	/** Returns true if a `MessageFault` or `effectOf` has dropped or held the message. */
+	#applyMessageFault({from, to}: Link, row: Row, deliver: () => void): boolean {
+		const [type] = row;
 		const fault = this.messageFaults.find(each => each.type === type && each.from === from && each.to === to);
-		if (!fault) return false;
-		if (fault.effect !== 'always lost')
-			this.messageFaults = this.messageFaults.filter(each => each !== fault);
-		if (fault.effect === 'held') this.#heldMessages.push(deliver);
-		this.#world.trace.add('replica', () => `${type} from r${from} to r${to} is ${fault.effect}`);
+		const effect = fault?.effect ?? this.effectOf?.(row, from, to);
+		if (!effect) return false;
+		if (effect !== 'always lost') this.messageFaults = this.messageFaults.filter(each => each !== fault);
+		if (effect === 'held') this.#heldMessages.push(deliver);
+		this.#world.trace.add('replica', () => `${type} from r${from} to r${to} is ${effect}`);
 		return true;
 	}
 

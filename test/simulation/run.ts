@@ -12,6 +12,7 @@ import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simul
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';
+import {leaveVoidDecisions, minWindowSlots} from './void-decisions.ts';
 import type {World} from './world.ts';
 
 /**
@@ -363,6 +364,7 @@ class SimulationRun {
 
 	async report(): Promise<RunReport> {
 		const simulation = this.#simulation;
+		let recovery: Pick<RunReport, 'views' | 'slowest'> | undefined;
 		const outcome = await observe(simulation, this.#config, async () => {
 			await this.#start();
 			await this.#injectFaults();
@@ -372,8 +374,9 @@ class SimulationRun {
 			await this.#waitForQueues();
 			this.#compareLogs();
 			if (this.#config.profile === 'crashes') await this.#checkDisplacedFiles();
+			recovery = this.#measureRecovery();
+			await this.#checkVoidDecisions();
 		});
-		const {highestView} = simulation;
 		return {
 			...outcome,
 			healthyReplicas: this.#healthyReplicas,
@@ -381,6 +384,13 @@ class SimulationRun {
 			messages: simulation.sentCount,
 			slots: simulation.checker.decided.size,
 			lines: simulation.checker.messageTexts.length - 1,
+			...(recovery ?? this.#measureRecovery()),
+		};
+	}
+
+	#measureRecovery() {
+		const {highestView} = this.#simulation;
+		return {
 			views: {
 				healing: viewsBetween(this.#viewAtRecoveryStart, this.#viewAfterRecovery),
 				later: viewsBetween(this.#viewAfterRecovery, highestView),
@@ -521,6 +531,21 @@ class SimulationRun {
 		for (const machine of machines) machine.start();
 		await simulation.settle();
 		await this.#waitForResults('after files were displaced');
+	}
+
+	/**
+	 * Leaves a replica with void decisions, and requires it to catch up. This silences one replica after another,
+	 * so it needs a cluster without permanent faults.
+	 */
+	async #checkVoidDecisions() {
+		const simulation = this.#simulation;
+		const {links, options, replicas} = simulation;
+		if (replicas === 1 || this.#permanentFaults.length > 0 || options.windowSlots < minWindowSlots) return;
+		await leaveVoidDecisions(simulation);
+		links.heal();
+		await this.#waitForResults('after void decisions');
+		for (const client of this.#clients) client.submit();
+		await this.#waitForResults('after void decisions');
 	}
 
 	/** Waits until all clients have results and all healthy replicas have caught up. */

@@ -30,6 +30,7 @@ export class SimulatedMachine {
 	readonly #syncs = new Map<() => void, string>();
 	/** The syncs that would have finished if the disk were not stalled. */
 	#stalledSyncs: (() => void)[] = [];
+	#stalledPathPart = '';
 
 	constructor(world: World, id: number, image: Image = new Map()) {
 		this.#world = world;
@@ -102,7 +103,9 @@ export class SimulatedMachine {
 		for (const socket of [...(this.process?.environment.network.sockets ?? [])]) socket.close();
 	}
 
-	stallDisk(): void {
+	/** Makes syncs hang until `resumeDisk`: all of them, or those whose path contains `pathPart`. */
+	stallDisk(pathPart = ''): void {
+		this.#stalledPathPart = pathPart;
 		this.isDiskStalled = true;
 	}
 
@@ -124,7 +127,8 @@ export class SimulatedMachine {
 		const {process} = this;
 		eventQueue.schedule(random.between(...faults.writeDelay) * this.writeSlowdown, () =>
 			process?.dispatch(() => {
-				if (this.isDiskStalled) this.#stalledSyncs.push(run);
+				if (this.isDiskStalled && this.#syncs.get(run)?.includes(this.#stalledPathPart))
+					this.#stalledSyncs.push(run);
 				else if (this.#syncs.delete(run)) run();
 			}),
 		);

@@ -78,6 +78,13 @@ export class World {
 		}
 	}
 
+	/** Runs the simulation until the condition holds, for at most 200 ticks. Resolves with whether it does. */
+	async reaches(condition: () => boolean): Promise<boolean> {
+		const end = this.eventQueue.now + 200 * unitsPerTick;
+		while (!condition() && this.eventQueue.now < end) await this.advance(2);
+		return condition();
+	}
+
 	/** Runs the simulation until the promise settles, and settles like it. */
 	async result<Value>(promise: Promise<Value>): Promise<Value> {
 		let isSettled = false;

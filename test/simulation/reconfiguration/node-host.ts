@@ -43,6 +43,26 @@ export class NodeHost extends ReplicaHost {
 	#hasJoined = false;
 	/** True once the current process has seen itself as a voter. */
 	#hasVoted = false;
+	/** The value of `syncingSnapshot` when the current process last fetched a snapshot. */
+	#syncingAtFetch: string | undefined;
+	/** True from applying a command on top of an unstored snapshot until the next checkpoint. */
+	#hasOvertakenSnapshot = false;
+	/** The length of the list in the last checkpoint that overtook a fetched snapshot. */
+	#overtakingLength: number | undefined;
+
+	get isLeader(): boolean {
+		return this.#node?.status().leader === addressOfMachine(this.id);
+	}
+
+	/** The path of the snapshot that is being synced, if any. */
+	get syncingSnapshot(): string | undefined {
+		return this.syncing.find(path => path.includes('snapshot'));
+	}
+
+	/** True while a fetched snapshot waits for the sync of an earlier one. */
+	get hasUnstoredSnapshot(): boolean {
+		return this.#syncingAtFetch !== undefined && this.#syncingAtFetch === this.syncingSnapshot;
+	}
 
 	get status(): HostStatus | undefined {
 		const members = this.#node?.status().members;
@@ -106,6 +126,8 @@ export class NodeHost extends ReplicaHost {
 		const environment = {...process.environment, settings, joinChannel: joinNetwork.channelOf(process)};
 		this.#list = [];
 		this.#hasVoted = false;
+		this.#syncingAtFetch = undefined;
+		this.#hasOvertakenSnapshot = false;
 		this.#deploy();
 		log(`runs version ${this.#release}`);
 		// A rollback or a join may come too late. The operator then deploys version 2, as the error advises.
@@ -185,15 +207,23 @@ export class NodeHost extends ReplicaHost {
 				simulation.check(() => history.onVersion(this.id, this.#list.length, version, stateVersion));
 				trace.add('applied', () => `n${this.id} applies slot ${slot}: ${titleOf(command as string)}`);
 				this.#checkEpoch(slot);
+				this.#hasOvertakenSnapshot ||= this.hasUnstoredSnapshot;
 				return store(command as string);
 			},
-			snapshot: () => (stateVersion === 1 ? this.#list : {list: this.#list}),
+			snapshot: () => {
+				if (this.#hasOvertakenSnapshot) this.#overtakingLength = this.#list.length;
+				this.#hasOvertakenSnapshot = false;
+				return stateVersion === 1 ? this.#list : {list: this.#list};
+			},
 			restore: (snapshot, {version}) => {
 				const state = version === 1 ? (snapshot as string[]) : (snapshot as {list: string[]}).list;
 				stateVersion = version;
 				// Every node restores the founder's empty state, which is not worth counting.
 				if (state.length > 0)
 					simulation.cover(this.#node ? 'a node fetched a snapshot' : 'a node started from a snapshot');
+				if (this.#node) this.#syncingAtFetch = this.syncingSnapshot;
+				else if (state.length === this.#overtakingLength)
+					simulation.cover('a node restarted from a checkpoint that had overtaken a fetched snapshot');
 				this.#list = [];
 				for (const command of state) store(command);
 			},

@@ -12,6 +12,7 @@ import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
 import {History, titleOf} from './history.ts';
 import {JoinNetwork} from './join-channel.ts';
 import {NodeHost} from './node-host.ts';
+import {overtakeFetchedSnapshot} from './overtaken-snapshot.ts';
 import {nextConfigurationIn, ReconfigurationFaults} from './reconfiguration-faults.ts';
 import type {Move, ReplicaHost} from './replica-host.ts';
 
@@ -32,6 +33,8 @@ const healingUnits = 12_000;
 const backlogCommands = 24;
 /** The bandwidth over which the lagging replica must catch up, in bytes per time unit (20 KB/s). */
 const backlogBandwidth = 100;
+/** A value of `retainBytes` that keeps the whole log of a run, so that peers seldom need a snapshot. */
+const wholeLogBytes = 1e6;
 /** Duration of the isolation in a directed run: enough for several elections and reconnections. */
 const isolationUnits = 2000;
 /** The probability that a read or a command has a signal that aborts. */
@@ -108,7 +111,10 @@ export class ReconfigurationSimulation extends World {
 		const {random} = this;
 		this.#options = options;
 		// A replica that is behind catches up either from the log of its peers or from a snapshot.
-		this.settings = toLibrarySettings({...settings, retainBytes: random.pick([settings.retainBytes, 1e6])});
+		this.settings = toLibrarySettings({
+			...settings,
+			retainBytes: random.pick([settings.retainBytes, wholeLogBytes]),
+		});
 		this.checkpointBytes = random.pick([600, 2000, 5000]);
 		this.founders = replicas;
 		this.startsEmpty = application === 'chat' && random.chance(0.3);
@@ -147,6 +153,8 @@ export class ReconfigurationSimulation extends World {
 		if (laggard) this.links.narrowAtRandom(laggard.id, backlogBandwidth);
 		await this.#requireProgress();
 		await this.#requireUpgrade();
+		// A backlog makes the state so large that checkpoints are rare.
+		if (!laggard) await this.#checkOvertakenSnapshot();
 	}
 
 	/**
@@ -476,7 +484,7 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	async #requireProgress(): Promise<void> {
-		const {founders, history, hosts} = this;
+		const {founders, hosts} = this;
 		await this.#waitUntilNone(
 			'cannot be replaced',
 			() => this.#pendingMoves[0] && hosts[this.#pendingMoves[0].firstId],
@@ -485,8 +493,7 @@ export class ReconfigurationSimulation extends World {
 		await this.#waitUntilNone('does not start', () => replicas.find(({status}) => !status));
 		const startedAt = this.eventQueue.now;
 		for (const host of replicas) void this.#submit(host, this.#newCommand(host));
-		const isWaiting = (call: Call) => call.host.role === 'stayer' && isInProgress(call);
-		await this.#waitUntilNone('has no result', () => [...this.#calls.values()].find(isWaiting)?.host);
+		await this.#waitForResults();
 		this.slowestTicks = (this.eventQueue.now - startedAt) / unitsPerTick;
 		await this.#waitUntilNone('does not see the hand-over end', () =>
 			replicas.find(({status}) => status?.replicas !== founders || status.voters !== founders),
@@ -494,9 +501,7 @@ export class ReconfigurationSimulation extends World {
 		await this.#waitUntilNone('is not released', () =>
 			hosts.find(({role, learnsOfRelease}) => role === 'leaver' && learnsOfRelease),
 		);
-		await this.#waitUntilNone('does not catch up', () =>
-			replicas.find(({status}) => status?.length !== history.commands.length),
-		);
+		await this.#waitForCatchUp();
 		if (this.#traffic.check(hosts.length - 1) > 50_000)
 			this.cover('a replica caught up with a large backlog');
 	}
@@ -510,6 +515,29 @@ export class ReconfigurationSimulation extends World {
 		}
 
 		await this.#waitUntilNone('does not reach version 2', () => nodes.find(({isUpgraded}) => !isUpgraded));
+	}
+
+	/** Restarts a node soon after it has fetched a snapshot, and requires all nodes to converge again. */
+	async #checkOvertakenSnapshot(): Promise<void> {
+		const nodes = this.replicas.filter(host => host instanceof NodeHost);
+		if (nodes.length < 3 || this.settings.retainBytes === wholeLogBytes) return;
+		await overtakeFetchedSnapshot(this, nodes, (host, isLarge) =>
+			this.#submit(host, this.#newCommand(host, isLarge)),
+		);
+		this.#endFaults();
+		await this.#waitForResults();
+		await this.#waitForCatchUp();
+	}
+
+	#waitForResults(): Promise<void> {
+		const isWaiting = (call: Call) => call.host.role === 'stayer' && isInProgress(call);
+		return this.#waitUntilNone('has no result', () => [...this.#calls.values()].find(isWaiting)?.host);
+	}
+
+	#waitForCatchUp(): Promise<void> {
+		return this.#waitUntilNone('does not catch up', () =>
+			this.replicas.find(({status}) => status?.length !== this.history.commands.length),
+		);
 	}
 
 	async #waitUntilNone(problem: string, find: () => ReplicaHost | undefined): Promise<void> {
