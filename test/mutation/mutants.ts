@@ -125,6 +125,12 @@ const consensusMutants: readonly Mutant[] = [
 			'voter.id === id',
 		],
 		[
+			'void decisions survive a snapshot that is two epochs ahead',
+			'simulation noFaults pages',
+			'configuration.epoch > this.epoch;',
+			'configuration.epoch === this.epoch + 1;',
+		],
+		[
 			'every epoch uses the quorum size of the first one',
 			'test consensus/voters',
 			'return majorityOf(this.configuration.voters.length);',
@@ -809,6 +815,12 @@ const replicaMutants: readonly Mutant[] = [
 			['source/node/running-node.ts', 'known || join.nextId < nextId', 'known'],
 		],
 	},
+	...mutantsOf('source/node/node-machine.ts', [
+		'a checkpoint stores a fetched snapshot although later slots have been applied',
+		'simulation node default',
+		'this.#fetched?.slot === appliedSlot ?',
+		'this.#fetched ?',
+	]),
 	...mutantsOf('source/node/node-state.ts', [
 		'a replayed command gets the latest version instead of that of its slot',
 		'simulation node',
