@@ -63,6 +63,27 @@ describe('the playground in a browser', () => {
 		JSON.parse(Buffer.from(url.split('.').at(-1)!, 'base64url').toString()).log;
 
 	testInBrowser(
+		'copies a message without its fences, and its own link unchanged',
+		async () => {
+			const page = await openAtFullSpeed();
+			await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+			const clipboard = () => page.evaluate<string>('navigator.clipboard.readText()');
+			await page.locator('.screen').click();
+			await page.keyboard.type('```');
+			await page.keyboard.press('Alt+Enter');
+			await write(page, 'cat notes');
+			await waitForScreen(page, '#1');
+			await write(page, '/copy');
+			await waitForScreen(page, 'copied 1 line');
+			expect(await clipboard()).toBe('cat notes');
+			const link = await share(page);
+			await waitForScreen(page, 'copied a link');
+			expect(await clipboard()).toBe(link);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
 		'passes the cases of the assignment, and a link reproduces the same logs',
 		async () => {
 			const page = await open(address);
