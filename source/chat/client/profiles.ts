@@ -1,5 +1,5 @@
 import type {Profile} from '../protocol/events.ts';
-import {deviceIdOf} from '../protocol/identity.ts';
+import {deviceIdOf, type Identity} from '../protocol/identity.ts';
 import type {ClientError} from './client-error.ts';
 import type {Credentials} from './credentials.ts';
 import type {Session} from './session.ts';
@@ -63,4 +63,10 @@ export class Profiles {
 	}
 }
 
-const deviceOf = ({identity}: Credentials): string => deviceIdOf(identity.publicKey);
+/** Each wrong password makes a gateway look at all of its sessions, which must not hash all of their keys. */
+const deviceIds = new WeakMap<Identity, string>();
+
+function deviceOf({identity}: Credentials): string {
+	if (!deviceIds.has(identity)) deviceIds.set(identity, deviceIdOf(identity.publicKey));
+	return deviceIds.get(identity)!;
+}
