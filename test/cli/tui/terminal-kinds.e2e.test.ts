@@ -115,7 +115,7 @@ testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text 
 	tmux.sendKeys('C-l');
 	await tmux.waitUntil(isWhole);
 	tmux.sendKeys('/copy', 'Enter');
-	await tmux.waitUntil(/copied 1 line to the tmux buffer/);
+	await tmux.waitUntil(/copied 2 lines to the tmux buffer/);
 	expect(tmux.run('show-buffer')).toBe('tea\tat\nfive 👍🏽');
 	tmux.sendKeys('/plain', 'Enter');
 	await tmux.waitUntil(/any key: back to the chat/);
