@@ -119,6 +119,18 @@ describe('the gateway of a closed chat', () => {
 		expect(local.text).not.toContain('ERROR');
 	});
 
+	test.each(['unlink', 'revoke', 'recovery'] as const)(
+		'disconnects its passwordless owner before the message that follows: %s',
+		async event => {
+			const {ann, cause, port} = await startTeam();
+			const local = await new TestIrcClient(port).join('owner');
+			await cause[event]('owner');
+			ann.send('PRIVMSG #main :afterwards');
+			await local.waitFor(/afterwards|ERROR/);
+			expect(local.text).not.toContain('afterwards');
+		},
+	);
+
 	test('refuses an owner who is revoked during the login', async () => {
 		const {cause, loginAs} = await startTeam();
 		const first = await loginAs('owner', 'owner');

@@ -1490,7 +1490,7 @@ const regressionMutants: readonly Mutant[] = [
 	]),
 	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
 		"a gateway learns of its owner's removal only at the next sweep",
-		'test irc/access exactly the access',
+		'test irc/access its passwordless owner',
 		'from the profile.\n\t\tthis.#profiles.publishProfiles(this.#connections);',
 	]),
 	...mutantsOf('source/consensus/replica.ts', [
