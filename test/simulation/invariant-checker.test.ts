@@ -187,3 +187,17 @@ test('InvariantChecker accepts a promise that reports a vote which became durabl
 	for (const view of [3, 2]) checker.onDurable(1, [{type: 'accepted', ...voteIn(view)}]);
 	expect(() => checker.onSent(1, 1, promise(3, 1, {accepted: [voteIn(2)]}))).not.toThrow();
 });
+
+test('InvariantChecker lets a topic differ only while its decided redaction is not applied yet', () => {
+	const compare = (erased: number, redacted: ReadonlyArray<readonly [number, string]>) => () => {
+		const checker = withVotes();
+		checker.onErased(erased);
+		for (const [id, topic] of ['secret', ''].entries()) {
+			const rooms = [{name: '#ops', topic, topicBy: 'ada', topicAt: 1, position: 1}];
+			checker.statesAreEqual(id, {...new ReplicatedState({sessions: 1}).state(), rooms, redacted});
+		}
+	};
+	expect(compare(1, [])).not.toThrow();
+	expect(compare(2, [])).toThrow(InvariantViolation);
+	expect(compare(1, [[1, 'root']])).toThrow(InvariantViolation);
+});

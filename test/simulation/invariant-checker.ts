@@ -772,13 +772,21 @@ export class InvariantChecker {
 
 	/**
 	 * Checks that all replicas have the same state at each slot, whether they applied it or rebuilt it from a
-	 * log.
+	 * log. A fetched log may already lack a topic that a later slot is known to redact.
 	 */
 	statesAreEqual(id: ReplicaId, {end, ...content}: StateSnapshot) {
 		const {slot} = end;
 		const text = JSON.stringify({end, ...encodeState(content)});
 		this.#states[slot] ??= text;
 		if (this.#states[slot] === text) return;
+		const isRedactedLater = (position = 0) =>
+			this.#erased.has(position) && !new Map(content.redacted).has(position);
+		const withLaterRedactions = (json: string) => {
+			const state: Pick<StateSnapshot, 'rooms'> = JSON.parse(json);
+			const rooms = state.rooms.map(room => (isRedactedLater(room.position) ? {...room, topic: ''} : room));
+			return JSON.stringify({...state, rooms});
+		};
+		if (withLaterRedactions(this.#states[slot]) === withLaterRedactions(text)) return;
 		throw new InvariantViolation(
 			'equal states at equal slots',
 			`r${id} has ${text} after slot ${slot}, another ${this.#states[slot]}`,
