@@ -64,6 +64,11 @@ type Backlog = {
 	newAfter: number;
 	/** Number of the oldest missed messages that are still to be skipped. */
 	leftOut: number;
+	/**
+	 * True until a replay that follows an earlier connection has sent a message. Until then, the device's progress
+	 * stays as it is, so that cancelling the replay does not lose the notice about the messages in doubt.
+	 */
+	isResuming?: boolean;
 };
 
 /** A page of missed messages up to position `end`. `isLast` is true if it reaches the end of the log. */
@@ -139,7 +144,8 @@ export class Delivery {
 	 * arrives.
 	 */
 	onPing(): () => void {
-		const sent = [...this.#left, ...this.#rooms.map(room => [room, this.#sentOf(room)] as const)];
+		const rooms = this.#rooms.filter(room => !this.#backlogs.get(room)?.isResuming);
+		const sent = [...this.#left, ...rooms.map(room => [room, this.#sentOf(room)] as const)];
 		return () => {
 			for (const [room, position] of sent) {
 				const progress = this.device.rooms.get(room);
@@ -232,16 +238,12 @@ export class Delivery {
 		const {position} = this.#host;
 		const left = this.#left.get(room);
 		const next = left ?? progress?.sent ?? Math.max(0, position - recentPositions);
-		const backlog = {next, newAfter: position, leftOut: 0};
+		const isResuming = progress !== undefined && left === undefined;
+		const backlog = {next, newAfter: position, leftOut: 0, isResuming};
 		this.#left.delete(room);
 		this.#backlogs.set(room, backlog);
 		try {
-			if (progress && left === undefined) {
-				const {received} = progress;
-				progress.received = Math.min(received, next);
-				await this.#announceUnknown(room, backlog, received);
-			}
-
+			if (isResuming) await this.#announceUnknown(room, backlog, progress.received);
 			if (progress || room === privately) await this.#skipOldest(room, backlog);
 			else backlog.next = await this.#host.history.startOfLast(recentMessages, room);
 			await this.#catchUp(room, backlog);
@@ -275,9 +277,10 @@ export class Delivery {
 	#stop(room: string): void {
 		const next = this.#sentOf(room);
 		const progress = this.device.rooms.get(room);
+		const isResuming = this.#backlogs.get(room)?.isResuming;
 		this.#backlogs.delete(room);
 		// The replay had not started yet, so there is no position to record.
-		if (!progress) return;
+		if (!progress || isResuming) return;
 		if (progress.sent === Number.POSITIVE_INFINITY) progress.sent = next;
 		setRoom(this.#left, room, next);
 	}
@@ -419,7 +422,7 @@ export class Delivery {
 		const isWaiting = () => !this.#connection.isClosed && this.#backlogs.get(room) === backlog;
 		while (isWaiting()) {
 			const part = await this.#readMissed(room, backlog.next, backlog);
-			if (!part) return;
+			if (!part || !isWaiting()) return;
 			let missed = part.messages.slice(backlog.leftOut);
 			backlog.leftOut -= part.messages.length - missed.length;
 			// Switch to live delivery synchronously, so that no message can arrive in between.
@@ -465,6 +468,8 @@ export class Delivery {
 			count++;
 		}
 
+		if (backlog.isResuming) progress.received = Math.min(progress.received, progress.sent);
+		backlog.isResuming = false;
 		backlog.next = messages[count - 1]!.position;
 		progress.sent = Math.max(progress.sent, backlog.next);
 		this.#save();

@@ -1442,6 +1442,12 @@ const gatewayMutants: readonly Mutant[] = [
 			'progress.sent = Math.min(received, sent);',
 		],
 		[
+			'a cancelled replay forgets that its messages are repeated',
+			'test irc/irc-gateway cancelled at once',
+			'if (!progress || isResuming) return;',
+			'if (!progress) return;',
+		],
+		[
 			'history includes the private messages of whoever else is logged in',
 			gatewayModel,
 			'if (!this.#isWanted(privately, message)) return false;',
