@@ -72,3 +72,16 @@ test('a login right after many private messages, which the gateway could not rea
 		patienceMs.searching,
 	);
 });
+
+test('a kill does not repeat a private message that the gateway could not read until its replay', async () => {
+	const history: readonly GatewayStep[] = [
+		['login', 'owner@laptop', 'own'],
+		['write', 'bob@laptop', 'ann'],
+		['login', 'ann@laptop', 'own'],
+		['join', 'ann@laptop', '#ops'],
+		['restart', 'kill'],
+	];
+	const transcript = await GatewayRun.run(history, patienceMs.searching);
+	// Each of ann's two devices and bob's gets it once.
+	expect(transcript.match(/:text-1\r/g)).toHaveLength(3);
+});
