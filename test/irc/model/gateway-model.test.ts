@@ -31,6 +31,18 @@ const repeatedStep = fc
 	.map(([each, times]) => Array.from({length: times}, () => each));
 const steps = fc.array(repeatedStep, {maxLength: 60, size: 'max'}).map(groups => groups.flat());
 
+/** A history with both notices of doubt, which some seeds would not reach. */
+const doubts: GatewayStep[] = [
+	['login', 'ann@laptop', 'own'],
+	['login', 'bob@laptop', 'own'],
+	['leave', 'ann@laptop', 'outage'],
+	['write', 'bob@laptop', '#main'],
+	['login', 'ann@laptop', 'own'],
+	['leave', 'ann@laptop', 'outage'],
+	['write', 'bob@laptop', '#main'],
+	['restart', 'kill'],
+];
+
 test(
 	'the gateway keeps the rules of login, privacy and delivery over random histories',
 	async () => {
@@ -47,7 +59,10 @@ test(
 				throw error;
 			}
 		});
-		const {counterexample, errorInstance, failed} = await fc.check(property, {numRuns: runs});
+		const {counterexample, errorInstance, failed} = await fc.check<[GatewayStep[]]>(property, {
+			numRuns: runs,
+			examples: [[doubts]],
+		});
 		if (failed)
 			throw new Error(
 				`${errorInstance}, after: ${counterexample![0].map(each => each.join(' ')).join('; ')}`,
