@@ -49,7 +49,7 @@ export class Newcomers {
 		}
 
 		for (const [person, newcomer] of present) {
-			const {isSilent, network, presence} = newcomer;
+			const {isSilent, network, presence, user} = newcomer;
 			const shown = this.#shown.get(person);
 			if (!shown && isSilent && (silentCounts.get(network) ?? 0) >= maxSilentPerNetwork) continue;
 			if (!shown) count(newcomer);
@@ -57,7 +57,7 @@ export class Newcomers {
 				!shown || (now - shown.changedAt >= minChangeMs && !isDeepStrictEqual(shown.presence, presence));
 			this.#shown.set(
 				person,
-				isChanged ? {...newcomer, changedAt: now, seenAt: now} : {...shown, isSilent, seenAt: now},
+				isChanged ? {...newcomer, changedAt: now, seenAt: now} : {...shown, isSilent, user, seenAt: now},
 			);
 		}
 

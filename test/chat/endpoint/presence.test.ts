@@ -74,6 +74,17 @@ describe('PresenceTable', () => {
 		expect(everybody(1)).toBe('Ann ann mallory zoe');
 	});
 
+	test('keeps listing a newcomer whose first device is removed while another is connected', () => {
+		claim('z', 'zoe');
+		const laptop = connectionOf('z');
+		table.setClient(laptop, [here('zoe')]);
+		expect(everybody(0)).toBe('zoe');
+		table.setClient(connectionOf('z'), [here('zoe')]);
+		Object.assign(laptop.visitor, {person: ''});
+		table.loseClient(laptop, 1);
+		expect(everybody(2)).toBe('zoe');
+	});
+
 	test('keeps a disconnected person for 10 s', () => {
 		const connection = gatewayOf('a');
 		table.setClient(connection, [here('alice')]);
