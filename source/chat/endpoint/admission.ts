@@ -133,7 +133,8 @@ export class Admission {
 		const known = isChecked ? visitorOf(signed) : this.#verify(signed, connection);
 		if (!known) return 'invalid signature';
 		if (!isChecked && signatures.size >= maxSignatures) signatures.clear();
-		signatures.add(signed.publicKey + signed.signature);
+		// A gateway has too many users for so small a cache.
+		if (!isGateway) signatures.add(signed.publicKey + signed.signature);
 		if (!isGateway && !others.has(known.device) && others.size >= maxOthers)
 			return this.#withPerson({...known, denial: 'tooManyPeople'});
 		const other = this.#withPerson({
