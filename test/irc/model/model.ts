@@ -24,7 +24,7 @@ export type Addressee = RoomName | PersonName;
 export const personOfDevice = (device: DeviceName) => device.split('@')[0] as PersonName;
 export const isRoom = (to: string): to is RoomName => to.startsWith('#');
 
-/** What a notice of doubt refers to: a room, or all private messages. */
+/** The scope of a notice of doubt: a room, or all private messages. */
 type Stream = RoomName | 'private';
 const streamOf = (to: string): Stream => (isRoom(to) ? to : 'private');
 
@@ -40,7 +40,7 @@ type Message = {
 const conversationOf = ({from, to}: Message, device: DeviceName): Addressee =>
 	to === personOfDevice(device) ? from : to;
 
-/** What one device's client has been sent, over all of its connections. */
+/** The messages and notices that one device has received, over all of its connections. */
 class Inbox {
 	readonly shown = new Set<Message>();
 	/** The messages that a notice has said may not have arrived. */
