@@ -9,6 +9,7 @@ export class TestIrcClient {
 	text = '';
 	/** Set to false to simulate a dead connection. */
 	answersPings = true;
+	#partialLine = '';
 
 	constructor(port: number, isEncrypted = false) {
 		this.socket = isEncrypted
@@ -16,8 +17,10 @@ export class TestIrcClient {
 			: connect(port, '127.0.0.1');
 		this.socket.setEncoding('utf8').on('data', (data: string) => {
 			this.text += data;
-			if (this.answersPings && data.includes('PING :'))
-				for (const [, token] of data.matchAll(/^PING (.*)\r$/gm)) this.send(`PONG ${token}`);
+			const lines = (this.#partialLine + data).split('\r\n');
+			this.#partialLine = lines.pop()!;
+			if (!this.answersPings || !this.socket.writable) return;
+			for (const line of lines) if (line.startsWith('PING ')) this.send(line.replace('PING', 'PONG'));
 		});
 		this.socket.on('error', () => {});
 		onCleanup(() => this.socket.destroy());

@@ -3,87 +3,84 @@ import {type Credentials, newCredentials} from '../../../source/chat/client/cred
 import {identityOfInvitation} from '../../../source/chat/client/invitation.ts';
 import type {OpenFailure} from '../../../source/chat/client/session.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {IrcGateway} from '../../../source/irc/irc-gateway.ts';
+import type {Access} from '../../../source/chat/state/types.ts';
+import {IrcGateway, type IrcGatewayOptions} from '../../../source/irc/irc-gateway.ts';
 import {type InProcessCluster, startCluster} from '../../chat/server/test-cluster.ts';
 import {createDevicesFile} from '../devices-file.ts';
-import type {DeviceName} from './model.ts';
 
-/** A real replica of a closed chat that has the model's people, and their gateway. */
+/** A person's nick, and the name of one of their devices. */
+export type NamedDevice = `${string}@${string}`;
+
+/** Real replicas of a closed chat, the keys of its people, and their gateway. */
 export class ClosedChat {
 	readonly cluster: InProcessCluster;
+	readonly keys = new Map<NamedDevice | 'operator', Credentials>();
+	/** The port of the running gateway. */
 	port = 0;
-	readonly #keys: Readonly<Record<DeviceName | 'operator', Credentials>>;
 	#gateway: IrcGateway | undefined;
 	#devicesFile = createDevicesFile();
 
-	private constructor(cluster: InProcessCluster, operator: Credentials) {
-		const invited = () => ({...newCredentials(), invitation: newWord()});
-		const invitation = newWord();
+	private constructor(cluster: InProcessCluster) {
 		this.cluster = cluster;
-		this.#keys = {
-			operator,
-			'owner@laptop': {...newCredentials(), secret: operator.secret},
-			'owner@phone': invited(),
-			'ann@laptop': invited(),
-			'ann@phone': invited(),
-			'bob@laptop': invited(),
-			'cat@laptop': {identity: identityOfInvitation(invitation), invitation},
-			'eve@laptop': newCredentials(),
-		};
 	}
 
-	static async start(): Promise<ClosedChat> {
-		const cluster = await startCluster(0, {open: false});
-		const chat = new ClosedChat(cluster, await cluster.operator());
-		await chat.#admitPeople();
-		await chat.restartGateway();
+	/** Starts 2f+1 replicas, but no gateway. */
+	static async start(f: number): Promise<ClosedChat> {
+		const chat = new ClosedChat(await startCluster(f, {open: false}));
+		chat.keys.set('operator', await chat.cluster.operator());
 		return chat;
 	}
 
-	async #admitPeople(): Promise<void> {
-		const hashOf = (device: DeviceName) => invitationHashOf(this.#keys[device].invitation!);
-		for (const nick of ['ann', 'bob', 'cat'] as const) {
-			const invite = {
-				type: 'invite',
-				invitation: hashOf(`${nick}@laptop`),
-				access: 'write',
-				validForMs: 3_600_000,
-			} as const;
-			await this.change('operator', client => client.administer(invite, nick));
-		}
-
-		for (const nick of ['owner', 'ann', 'bob'] as const)
-			await this.change(`${nick}@laptop`, client => client.session(nick).open());
-		for (const nick of ['owner', 'ann'] as const) {
-			const link = {type: 'link', invitation: hashOf(`${nick}@phone`)} as const;
-			await this.change(`${nick}@laptop`, client => client.administer(link, nick));
-			await this.change(`${nick}@phone`, client =>
-				client.administer({type: 'addDevice', name: 'phone'}, nick),
-			);
-		}
+	/** Invites a person, whose laptop has only the invitation's password. */
+	async invite(nick: string, access: Access = 'write'): Promise<void> {
+		const word = newWord();
+		const invite = {
+			type: 'invite',
+			invitation: invitationHashOf(word),
+			access,
+			validForMs: 3_600_000,
+		} as const;
+		await this.change('operator', client => client.administer(invite, nick));
+		this.keys.set(`${nick}@laptop`, {identity: identityOfInvitation(word), invitation: word});
 	}
 
-	passwordOf(device: DeviceName): string {
-		const {identity, invitation} = this.#keys[device];
-		return device === 'cat@laptop' ? `invitation-${invitation}` : identity.word;
+	/** Redeems a person's invitation with a random key, as `join` does. */
+	async join(nick: string): Promise<void> {
+		const laptop = `${nick}@laptop` as const;
+		this.keys.set(laptop, {...this.keys.get(laptop), ...newCredentials()});
+		await this.change(laptop, client => client.session(nick).open());
 	}
 
-	idOf(device: DeviceName): string {
-		return deviceIdOf(this.#keys[device].identity.publicKey);
+	async linkPhone(nick: string): Promise<void> {
+		const word = newWord();
+		const link = {type: 'link', invitation: invitationHashOf(word)} as const;
+		this.keys.set(`${nick}@phone`, {...newCredentials(), invitation: word});
+		await this.change(`${nick}@laptop`, client => client.administer(link, nick));
+		await this.change(`${nick}@phone`, client => client.administer({type: 'addDevice', name: 'phone'}, nick));
+	}
+
+	passwordOf(device: NamedDevice): string {
+		const {identity, invitation} = this.keys.get(device)!;
+		const isShort = invitation && identityOfInvitation(invitation).word === identity.word;
+		return isShort ? `invitation-${invitation}` : identity.word;
+	}
+
+	idOf(device: NamedDevice): string {
+		return deviceIdOf(this.keys.get(device)!.identity.publicKey);
 	}
 
 	/** Connects a device straight to the replica, as the TUI does, for the duration of `use`. */
 	withClient<Result>(
-		device: DeviceName | 'operator',
+		device: NamedDevice | 'operator',
 		use: (client: Client) => Promise<Result>,
 	): Promise<Result> {
-		const client = new Client({cluster: this.cluster.config, credentials: this.#keys[device]});
+		const client = new Client({cluster: this.cluster.config, credentials: this.keys.get(device)!});
 		return use(client).finally(() => client.close());
 	}
 
 	/** Like `withClient`, for a request that must succeed. */
 	async change(
-		device: DeviceName | 'operator',
+		device: NamedDevice | 'operator',
 		use: (client: Client) => Promise<OpenFailure | undefined>,
 	): Promise<void> {
 		const failure = await this.withClient(device, use);
@@ -95,21 +92,23 @@ export class ClosedChat {
 		this.#devicesFile = createDevicesFile(this.#devicesFile.text);
 	}
 
-	async restartGateway(): Promise<void> {
+	/** Starts a gateway with the key of `owner@laptop`, after stopping the previous one. */
+	async restartGateway(options: Partial<IrcGatewayOptions> = {}): Promise<void> {
 		await this.#gateway?.close();
 		this.freezeGatewayFile();
 		this.#gateway = new IrcGateway({
 			cluster: this.cluster.config,
-			credentials: this.#keys['owner@laptop'],
+			credentials: this.keys.get('owner@laptop')!,
 			nick: 'owner',
 			devicesFile: this.#devicesFile,
 			log() {},
+			...options,
 		});
 		this.port = await this.#gateway.listen('127.0.0.1', 0);
 	}
 
 	async close(): Promise<void> {
 		await this.#gateway?.close();
-		await this.cluster.stop(0);
+		for (const {id} of this.cluster.config.replicas) await this.cluster.stop(id);
 	}
 }

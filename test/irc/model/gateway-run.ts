@@ -1,3 +1,4 @@
+import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {TestIrcClient} from '../irc-client.ts';
@@ -45,6 +46,18 @@ const hasTags = (device: DeviceName) => device !== 'cat@laptop';
 const capabilitiesOf = (device: DeviceName) =>
 	`server-time ${hasTags(device) ? 'message-tags batch' : ''} ${hasEcho(device) ? 'echo-message' : ''}`;
 
+/** Starts one replica and a gateway for the model's people. */
+async function startChat(): Promise<ClosedChat> {
+	const chat = await ClosedChat.start(0);
+	chat.keys.set('owner@laptop', await chat.cluster.operator());
+	chat.keys.set('eve@laptop', newCredentials());
+	for (const nick of ['ann', 'bob', 'cat']) await chat.invite(nick);
+	for (const nick of ['owner', 'ann', 'bob']) await chat.join(nick);
+	for (const nick of ['owner', 'ann']) await chat.linkPhone(nick);
+	await chat.restartGateway();
+	return chat;
+}
+
 /** Takes steps with real IRC clients in a new chat, and shows the model all that they receive. */
 export class GatewayRun {
 	readonly #chat: ClosedChat;
@@ -65,7 +78,7 @@ export class GatewayRun {
 	 * counts as missing after `patienceMs`.
 	 */
 	static async run(steps: readonly GatewayStep[], patienceMs: number): Promise<string> {
-		const run = new GatewayRun(await ClosedChat.start(), patienceMs);
+		const run = new GatewayRun(await startChat(), patienceMs);
 		try {
 			for (const step of steps) await run.#takeAndCheck(step);
 			await run.#finish();
