@@ -6,12 +6,13 @@ import {isMentionOf} from '../chat/text/addressing.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';
-import {addClient, type Device, type Progress, setRoom} from './devices.ts';
+import {addClient, type Device, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {formatLine, ircText, splitText} from './line.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
+import {Progress} from './progress.ts';
 
 /** Number of recent messages replayed to a device that joins a room for the first time. */
 const recentMessages = 100;
@@ -64,11 +65,6 @@ type Backlog = {
 	newAfter: number;
 	/** Number of the oldest missed messages that are still to be skipped. */
 	leftOut: number;
-	/**
-	 * True until a replay that follows an earlier connection has sent a message. Until then, the device's progress
-	 * stays as it is, so that cancelling the replay does not lose the notice about the messages in doubt.
-	 */
-	isResuming?: boolean;
 };
 
 /** A page of missed messages up to position `end`. `isLast` is true if it reaches the end of the log. */
@@ -85,8 +81,6 @@ export class Delivery {
 	readonly #host: DeliveryHost;
 	readonly #connection: IrcConnection;
 	readonly #backlogs = new Map<string, Backlog>();
-	/** For each room that the client has left, the position up to which this connection was sent messages. */
-	readonly #left = new Map<string, number>();
 	/**
 	 * The log position at login. Earlier private messages must be read from the log, because the gateway was
 	 * not allowed to receive them before the person logged in.
@@ -126,15 +120,10 @@ export class Delivery {
 		return this.#hasBegun ? [privately, ...rooms] : [...rooms];
 	}
 
-	#sentOf(room: string): number {
-		return this.#backlogs.get(room)?.next ?? this.#host.position;
-	}
-
 	#progressOf(room: string): Progress {
 		const known = this.device.rooms.get(room);
 		if (known) return known;
-		const next = this.#sentOf(room);
-		const progress = {received: next, sent: next};
+		const progress = new Progress('paused', this.#backlogs.get(room)?.next ?? this.#host.position);
 		setRoom(this.device.rooms, room, progress);
 		return progress;
 	}
@@ -144,14 +133,13 @@ export class Delivery {
 	 * arrives.
 	 */
 	onPing(): () => void {
-		const rooms = this.#rooms.filter(room => !this.#backlogs.get(room)?.isResuming);
-		const sent = [...this.#left, ...rooms.map(room => [room, this.#sentOf(room)] as const)];
+		const active = [...this.device.rooms].filter(([, progress]) => progress.isActive);
+		const sent = active.map(([room, progress]) => [room, progress.sentThrough(this.#host.position)] as const);
 		return () => {
-			for (const [room, position] of sent) {
+			for (const [room, position] of sent) this.device.rooms.get(room)?.confirm(position);
+			for (const room of this.#rooms) {
 				const progress = this.device.rooms.get(room);
-				if (!progress) continue;
-				progress.received = Math.max(progress.received, position);
-				setRoom(this.device.rooms, room, progress);
+				if (progress) setRoom(this.device.rooms, room, progress);
 			}
 
 			this.#save();
@@ -193,7 +181,7 @@ export class Delivery {
 	 */
 	async #sendMissedMentions(): Promise<void> {
 		const {history, position} = this.#host;
-		const after = this.device.rooms.get(privately)?.received ?? Math.max(0, position - recentPositions);
+		const after = this.device.rooms.get(privately)?.confirmed ?? Math.max(0, position - recentPositions);
 		try {
 			for (const message of await history.mentions(this.#nicks, after))
 				if (!this.device.rooms.has(roomOf(message))) this.sendMention(message);
@@ -211,17 +199,14 @@ export class Delivery {
 		const {pings, rooms} = this.#connection;
 		// Ping now, so that the messages sent so far are acknowledged for the previous device.
 		void pings.confirmed();
-		const waiting = new Set(earlier.#backlogs.keys());
-		earlier.close(false);
 		for (const room of rooms) {
 			const progress = earlier.device.rooms.get(room);
-			if (progress) setRoom(this.device.rooms, room, {...progress});
-			const next = earlier.#left.get(room);
-			if (next !== undefined) this.#left.set(room, next);
-			if (waiting.has(room)) void this.begin(room);
+			if (progress) setRoom(this.device.rooms, room, progress.clone());
+			if (earlier.#backlogs.has(room)) void this.begin(room);
 			else this.#goLive(room);
 		}
 
+		earlier.close(false);
 		pings.onMessages();
 	}
 
@@ -236,14 +221,11 @@ export class Delivery {
 		}
 
 		const {position} = this.#host;
-		const left = this.#left.get(room);
-		const next = left ?? progress?.sent ?? Math.max(0, position - recentPositions);
-		const isResuming = progress !== undefined && left === undefined;
-		const backlog = {next, newAfter: position, leftOut: 0, isResuming};
-		this.#left.delete(room);
+		const next = progress?.resumeAfter ?? Math.max(0, position - recentPositions);
+		const backlog = {next, newAfter: position, leftOut: 0};
 		this.#backlogs.set(room, backlog);
 		try {
-			if (isResuming) await this.#announceUnknown(room, backlog, progress.received);
+			if (progress && !progress.isActive) await this.#announceUnconfirmed(room, backlog, progress);
 			if (progress || room === privately) await this.#skipOldest(room, backlog);
 			else backlog.next = await this.#host.history.startOfLast(recentMessages, room);
 			await this.#catchUp(room, backlog);
@@ -262,27 +244,16 @@ export class Delivery {
 
 	/** Switches a room to live delivery. */
 	#goLive(room: string): void {
-		this.#progressOf(room).sent = Number.POSITIVE_INFINITY;
+		this.#progressOf(room).becomeLive();
 		this.#backlogs.delete(room);
-		this.#left.delete(room);
 		this.#save();
 	}
 
 	/** Stops delivery for a room that the client has left. */
 	end(room: string): void {
-		this.#stop(room);
-		this.#save();
-	}
-
-	#stop(room: string): void {
-		const next = this.#sentOf(room);
-		const progress = this.device.rooms.get(room);
-		const isResuming = this.#backlogs.get(room)?.isResuming;
 		this.#backlogs.delete(room);
-		// The replay had not started yet, so there is no position to record.
-		if (!progress || isResuming) return;
-		if (progress.sent === Number.POSITIVE_INFINITY) progress.sent = next;
-		setRoom(this.#left, room, next);
+		this.device.rooms.get(room)?.onParted(this.#host.position);
+		this.#save();
 	}
 
 	/**
@@ -290,12 +261,10 @@ export class Delivery {
 	 * resent.
 	 */
 	close(isLost: boolean): void {
-		for (const room of this.#rooms) {
-			this.#stop(room);
-			const progress = this.device.rooms.get(room);
-			if (progress && isLost) markForResend(progress);
-		}
-
+		const {position} = this.#host;
+		if (isLost) for (const room of this.#rooms) this.device.rooms.get(room)?.onLost(position);
+		for (const progress of this.device.rooms.values()) progress.onClosed(position);
+		this.#backlogs.clear();
 		const lostAt = secondOf(this.#connection.pings.heardAt);
 		if (this.#hasBegun)
 			this.device.note = isLost
@@ -318,9 +287,8 @@ export class Delivery {
 		const startedAt = performance.now();
 		this.#backlogs.set(room, backlog);
 		const progress = this.#progressOf(room);
-		progress.sent = next;
-		// Record the need to resend now, in case the gateway is killed before the connection closes.
-		if (pings.isLate) markForResend(progress);
+		if (pings.isLate) progress.becomeStalled(next);
+		else progress.becomePaused(next);
 		this.#save();
 		void Promise.all([this.#connection.drained(), pings.onTime()])
 			.then(() => {
@@ -345,13 +313,15 @@ export class Delivery {
 	 * Tells the client how many messages may be missing or duplicated because its last connection did not
 	 * acknowledge them.
 	 */
-	async #announceUnknown(room: string, backlog: Backlog, received: number): Promise<void> {
-		const {next} = backlog;
-		const [after, end] = [Math.min(received, next), Math.max(received, next)];
-		const count = await this.#countMissed(room, backlog, after, end);
+	async #announceUnconfirmed(
+		room: string,
+		backlog: Backlog,
+		{confirmed, sent, state}: Progress,
+	): Promise<void> {
+		const count = await this.#countMissed(room, backlog, confirmed, sent);
 		if (count === 0) return;
-		if (received > next) this.#announce(room, noun => `${countOf(count, noun)} may be repeated`);
-		else this.#announce(room, noun => `${countOf(count, noun)} may not have arrived`, received);
+		if (state === 'lost') this.#announce(room, noun => `${countOf(count, noun)} may be repeated`);
+		else this.#announce(room, noun => `${countOf(count, noun)} may not have arrived`, confirmed);
 	}
 
 	/** Skips the oldest missed messages of a room if there are more than `maxMissed`, and tells the client. */
@@ -468,10 +438,8 @@ export class Delivery {
 			count++;
 		}
 
-		if (backlog.isResuming) progress.received = Math.min(progress.received, progress.sent);
-		backlog.isResuming = false;
 		backlog.next = messages[count - 1]!.position;
-		progress.sent = Math.max(progress.sent, backlog.next);
+		progress.becomePaused(backlog.next);
 		this.#save();
 		for (const {batch, lines} of groups.values()) {
 			const text = lines.join('');
@@ -578,13 +546,6 @@ export class Delivery {
 		if (this.#isFromSelf(message)) return people.maskOf(safeNick(this.#connection.nick!));
 		return people.maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
 	}
-}
-
-/** Marks unacknowledged messages for resending, since they were probably lost with the connection. */
-function markForResend(progress: Progress): void {
-	const {received, sent} = progress;
-	progress.sent = Math.min(received, sent);
-	progress.received = Math.max(received, sent);
 }
 
 const secondOf = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;

@@ -1,19 +1,7 @@
 import * as v from 'valibot';
 import {count, createDecoder} from '../chat/protocol/schema-parts.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
-
-/**
- * A device's delivery progress in one room. Messages between the two positions may or may not have arrived.
- */
-export type Progress = {
-	/**
-	 * The position up to which the device has acknowledged messages. If it exceeds `sent`, the messages in
-	 * between were sent on a lost connection and will be resent.
-	 */
-	received: number;
-	/** The position after which the replay resumes at the next login; Infinity during live delivery. */
-	sent: number;
-};
+import {Progress, progressStates} from './progress.ts';
 
 /** The state of one of a person's IRC clients, such as their phone, which persists across connections. */
 export type Device = {
@@ -45,10 +33,24 @@ const sentLine = v.object({
 	knownMessage: v.object({position: count, client: v.string(), at: count}),
 });
 type SentLine = v.InferOutput<typeof sentLine>;
-/** A room with its `Progress`, in which a null `sent` means Infinity. */
-const roomRow = v.pipe(v.tuple([v.string(), count, v.nullable(count)]), v.readonly());
+/** A room with the `confirmed`, `sent` and `state` of its progress. */
+const roomRow = v.tuple([v.string(), count, count, v.picklist(progressStates)]);
+type RoomRow = v.InferOutput<typeof roomRow>;
+/** Older files have no state. They mark `live` with null, and `lost` by swapping the positions. */
+const olderRoomRow = v.pipe(
+	v.strictTuple([v.string(), count, v.nullable(count)]),
+	v.transform(([room, first, second]): RoomRow => {
+		if (second === null) return [room, first, first, 'live'];
+		return first > second ? [room, second, first, 'lost'] : [room, first, second, 'closed'];
+	}),
+);
 /** A device's record in the devices file: its key, rooms, clients and note. */
-const deviceLine = v.tuple([v.string(), v.array(roomRow), v.array(v.string()), v.string()]);
+const deviceLine = v.tuple([
+	v.string(),
+	v.array(v.union([roomRow, olderRoomRow])),
+	v.array(v.string()),
+	v.string(),
+]);
 type DeviceLine = v.InferOutput<typeof deviceLine>;
 const decodeLine = createDecoder(v.pipe(v.string(), v.parseJson(), v.union([sentLine, deviceLine])));
 
@@ -62,7 +64,7 @@ const maxAppendedLength = 1_048_576;
 
 /**
  * Tracks what each device has received, in a file that survives a crash of the gateway. Messages are recorded
- * as sent just before sending and as received once acknowledged, so a crash causes no duplicates and any
+ * as sent just before sending and as confirmed once acknowledged, so a crash causes no duplicates and any
  * possible gap is known. Later records supersede earlier ones. File errors are ignored; at worst, recent
  * messages are replayed.
  */
@@ -89,7 +91,7 @@ export class Devices {
 	 */
 	get(name: string, connected: ReadonlySet<Device> = new Set()): Device {
 		const known = this.#named(name).filter(device => !connected.has(device));
-		const [latest] = known.toSorted((one, other) => lastReceived(other) - lastReceived(one));
+		const [latest] = known.toSorted((one, other) => lastConfirmed(other) - lastConfirmed(one));
 		let number = 1;
 		while (!latest && this.#devices.has(`${name} ${number}`)) number++;
 		const device = latest ?? {key: `${name} ${number}`, rooms: new Map(), clients: [], note: ''};
@@ -127,11 +129,12 @@ export class Devices {
 			if (!last) return;
 			if (last.knownMessage.position > 0 && !(await confirm(last.knownMessage))) return;
 			this.#knownMessage = last.knownMessage;
-			for (const [key, rooms, clients, note] of devices.values()) {
-				const progress = rooms.map(
-					([room, received, sent]) => [room, {received, sent: sent ?? last.sent}] as const,
+			for (const [key, rows, clients, note] of devices.values()) {
+				const rooms = new Map(
+					rows.map(([room, confirmed, sent, state]) => [room, new Progress(state, confirmed, sent)]),
 				);
-				this.#devices.set(key, {key, rooms: new Map(progress), clients: [...clients], note});
+				for (const progress of rooms.values()) progress.onClosed(last.sent);
+				this.#devices.set(key, {key, rooms, clients, note});
 			}
 		} catch {
 		} finally {
@@ -189,19 +192,21 @@ export class Devices {
 	}
 }
 
-const lastReceived = ({rooms}: Device): number =>
-	Math.max(0, ...Array.from(rooms.values(), ({received}) => received));
+const lastConfirmed = ({rooms}: Device): number =>
+	Math.max(0, ...Array.from(rooms.values(), ({confirmed}) => confirmed));
 
 function toLine({key, rooms, clients, note}: Device): string {
-	const positions = Array.from(rooms, ([room, {received, sent}]) => [room, received, sent] as const);
-	// JSON.stringify turns Infinity into null.
-	return `${JSON.stringify([key, positions, clients, note] satisfies DeviceLine)}\n`;
+	const rows = Array.from(
+		rooms,
+		([room, {confirmed, sent, state}]): RoomRow => [room, confirmed, sent, state],
+	);
+	return `${JSON.stringify([key, rows, clients, note] satisfies DeviceLine)}\n`;
 }
 
 /** Sets a room's entry and marks it most recently used, evicting the oldest entries beyond `keptRooms`. */
-export function setRoom<Value>(rooms: Map<string, Value>, room: string, value: Value): void {
+export function setRoom(rooms: Device['rooms'], room: string, progress: Progress): void {
 	rooms.delete(room);
-	rooms.set(room, value);
+	rooms.set(room, progress);
 	for (const key of rooms.keys()) if (rooms.size > keptRooms) rooms.delete(key);
 }
 

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
+import {Progress} from '../../source/irc/progress.ts';
 import {createDevicesFile} from './devices-file.ts';
 
 const message = {
@@ -32,8 +33,8 @@ async function createSavedFile() {
 	const devices = await createDevices(file);
 	devices.setSent(7, message);
 	const [laptop, phone] = [devices.get('laptop'), devices.get('phone')];
-	laptop.rooms.set('#main', {received: 3, sent: 4});
-	phone.rooms.set('#main', {received: 6, sent: Number.POSITIVE_INFINITY});
+	laptop.rooms.set('#main', new Progress('closed', 3, 4));
+	phone.rooms.set('#main', new Progress('live', 6));
 	devices.save([laptop, phone]);
 	devices.setSent(8);
 	return file;
@@ -41,13 +42,16 @@ async function createSavedFile() {
 
 async function loadFrom(file: DevicesFile, isSameChat = true) {
 	const devices = await createDevices(file, isSameChat);
-	return ['laptop', 'phone'].map(name => devices.get(name).rooms.get('#main'));
+	return ['laptop', 'phone'].map(name => {
+		const progress = devices.get(name).rooms.get('#main');
+		return progress && {confirmed: progress.confirmed, sent: progress.sent};
+	});
 }
 
 describe('Devices', () => {
 	const saved = [
-		{received: 3, sent: 4},
-		{received: 6, sent: 8},
+		{confirmed: 3, sent: 4},
+		{confirmed: 6, sent: 8},
 	];
 
 	test('remembers across any crashes what was acknowledged and what may have arrived', async () => {
@@ -59,7 +63,7 @@ describe('Devices', () => {
 				let position = 8;
 				let model = [...saved];
 				const afterCrash = () =>
-					model.map(({received, sent}) => ({received, sent: Math.min(sent, position)}));
+					model.map(({confirmed, sent}) => ({confirmed, sent: Math.min(sent, position)}));
 				for (const [action, index] of steps) {
 					if (action === 'crash') {
 						file.append('{"sent":9');
@@ -73,9 +77,10 @@ describe('Devices', () => {
 						const device = devices.get(index === 0 ? 'laptop' : 'phone');
 						model[index] =
 							action === 'acknowledge'
-								? {received: position, sent: Number.POSITIVE_INFINITY}
+								? {confirmed: position, sent: Number.POSITIVE_INFINITY}
 								: {...model[index]!, sent: position};
-						device.rooms.set('#main', {...model[index]});
+						const state = action === 'acknowledge' ? 'live' : 'closed';
+						device.rooms.set('#main', new Progress(state, model[index].confirmed, position));
 						devices.save([device]);
 					}
 
@@ -93,9 +98,22 @@ describe('Devices', () => {
 		const devices = await createDevices(file);
 		devices.setSent(0);
 		const phone = devices.get('phone');
-		phone.rooms.set('#main', {received: 0, sent: Number.POSITIVE_INFINITY});
+		phone.rooms.set('#main', new Progress('live', 0));
 		devices.save([phone]);
-		expect((await createDevices(file)).get('phone').rooms.get('#main')).toEqual({received: 0, sent: 0});
+		expect((await createDevices(file)).get('phone').rooms.get('#main')).toMatchObject({
+			confirmed: 0,
+			sent: 0,
+		});
+	});
+
+	test('loads a file from before progress had states', async () => {
+		const device = '["phone 1",[["#live",3,null],["#closed",3,5],["#lost",5,3]],[],""]';
+		const file = createDevicesFile(`${device}\n${JSON.stringify({sent: 8, knownMessage: message})}\n`);
+		expect([...(await createDevices(file)).get('phone').rooms.values()]).toMatchObject([
+			{state: 'closed', confirmed: 3, sent: 8, resumeAfter: 8},
+			{state: 'closed', confirmed: 3, sent: 5, resumeAfter: 5},
+			{state: 'lost', confirmed: 3, sent: 5, resumeAfter: 3},
+		]);
 	});
 
 	test('does not overwrite the file before loading it', async () => {
@@ -128,20 +146,20 @@ describe('Devices', () => {
 	test('remembers a limited number of rooms per device', () => {
 		const {rooms} = new Devices().get('bot');
 		for (let room = 0; room < 1000; room++) {
-			setRoom(rooms, `#${room}`, {received: 1, sent: 1});
-			setRoom(rooms, '#main', {received: room, sent: room});
+			setRoom(rooms, `#${room}`, new Progress('closed', 1));
+			setRoom(rooms, '#main', new Progress('closed', room));
 		}
 
 		expect(rooms.size).toBe(100);
-		expect(rooms.get('#main')?.received).toBe(999);
+		expect(rooms.get('#main')?.confirmed).toBe(999);
 	});
 
 	test('matches an unnamed client to the most up-to-date device', () => {
 		const devices = new Devices();
 		const old = devices.get('ann');
 		const recent = devices.get('ann', new Set([old]));
-		old.rooms.set('#main', {received: 3, sent: 3});
-		recent.rooms.set('#main', {received: 8, sent: 8});
+		old.rooms.set('#main', new Progress('closed', 3));
+		recent.rooms.set('#main', new Progress('closed', 8));
 		expect(devices.get('ann')).toBe(recent);
 		expect(devices.get('ann', new Set([recent]))).toBe(old);
 		expect(devices.isAmbiguous('ann')).toBe(true);

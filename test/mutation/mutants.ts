@@ -1439,13 +1439,14 @@ const gatewayMutants: readonly Mutant[] = [
 		[
 			'a resend after a lost connection skips what was unconfirmed',
 			gatewayModel,
-			'progress.sent = Math.min(received, sent);',
+			'progress?.resumeAfter',
+			'progress?.sent',
 		],
 		[
 			'a cancelled replay forgets that its messages are repeated',
 			'test irc/irc-gateway cancelled at once',
-			'if (!progress || isResuming) return;',
-			'if (!progress) return;',
+			'?.onParted(this.#host.position)',
+			'?.becomePaused(this.device.rooms.get(room)!.resumeAfter)',
 		],
 		[
 			'history includes the private messages of whoever else is logged in',
