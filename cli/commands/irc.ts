@@ -10,6 +10,7 @@ import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {programName} from '../../source/common/program-name.ts';
+import {isMissing, toUserError} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {DevicesFile} from '../../source/irc/devices.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
@@ -86,7 +87,14 @@ const describeCertificate = ({cert}: ServerCertificate): string =>
 function devicesFileOf({folder}: Context, port: number): DevicesFile {
 	const path = join(folder.path, `irc-${port}.json`);
 	return {
-		read: () => readFileSync(path, 'utf8'),
+		read() {
+			try {
+				return readFileSync(path, 'utf8');
+			} catch (error) {
+				if (isMissing(error)) return '';
+				throw toUserError(path, error);
+			}
+		},
 		write: text => writeUserFile(path, text, {flush: false}),
 		append: text => appendFileSync(path, text),
 	};

@@ -2,14 +2,14 @@ import type {Renames} from '../chat/client/names.ts';
 import type {Session} from '../chat/client/session.ts';
 import {isPrivate, privately, roomOf, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
-import {isMentionOf} from '../chat/text/addressing.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';
 import {addClient, type Device, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
-import {formatLine, ircText, splitText} from './line.ts';
+import {formatLine} from './line.ts';
+import {MentionNotices} from './mention-notices.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 import {Progress} from './progress.ts';
@@ -22,12 +22,16 @@ const recentPositions = 1000;
 const maxUnreadBytes = 1_048_576;
 /** Approximate size of one chunk of replayed messages. A single message with many lines can exceed it. */
 const partBytes = 262_144;
-/** How much of a message is quoted in the notice about a mention. */
-const maxExcerptBytes = 300;
 /** Messages delayed by more than this are marked as history, so that bots do not act on stale commands. */
 export const lateMs = 10_000;
 /** Notice shown at a device's next login if the gateway was killed while it was connected. */
 const afterKill = 'the gateway was interrupted: what you wrote just before may not have arrived';
+
+const olderPrivateMessages = [
+	'this device is new, so it may lack older private messages',
+	'to list the nicks: /quote CHATHISTORY TARGETS timestamp=2999-01-01T00:00:00Z timestamp=2000-01-01T00:00:00Z 100',
+	'to read them: /quote CHATHISTORY LATEST NICK * 100',
+].join('; ');
 
 /** The chat session under which an IRC connection writes, and the id of its key. */
 export type Speaker = {
@@ -80,6 +84,7 @@ export class Delivery {
 	speaker: Speaker;
 	readonly #host: DeliveryHost;
 	readonly #connection: IrcConnection;
+	readonly #mentions: MentionNotices;
 	readonly #backlogs = new Map<string, Backlog>();
 	/**
 	 * The log position at login. Earlier private messages must be read from the log, because the gateway was
@@ -94,6 +99,7 @@ export class Delivery {
 		this.#connection = connection;
 		this.speaker = speaker;
 		this.device = device;
+		this.#mentions = new MentionNotices(host, connection);
 		this.#loginPosition = host.position;
 	}
 
@@ -108,11 +114,6 @@ export class Delivery {
 		// The session id changes when a session expires, so record the current one.
 		addClient(this.device, this.speaker.session.id);
 		return this.device.clients;
-	}
-
-	/** The client's nick, and the nicks that its person had before. */
-	get #nicks(): readonly string[] {
-		return this.#host.renames.nicksOf(this.#connection.nick!);
 	}
 
 	get #rooms(): readonly string[] {
@@ -135,7 +136,9 @@ export class Delivery {
 	onPing(): () => void {
 		const active = [...this.device.rooms].filter(([, progress]) => progress.isActive);
 		const sent = active.map(([room, progress]) => [room, progress.sentThrough(this.#host.position)] as const);
+		const mentioned = this.#mentions.isCurrent ? this.#host.position : undefined;
 		return () => {
+			if (mentioned !== undefined) this.device.mentionsConfirmed = mentioned;
 			for (const [room, position] of sent) this.device.rooms.get(room)?.confirm(position);
 			for (const room of this.#rooms) {
 				const progress = this.device.rooms.get(room);
@@ -147,6 +150,7 @@ export class Delivery {
 	}
 
 	#save(): void {
+		if (this.#hasBegun) this.device.joined = [...this.#connection.rooms];
 		this.#host.save([this.device]);
 	}
 
@@ -157,38 +161,18 @@ export class Delivery {
 		if (this.device.note !== '') this.#connection.notify(this.device.note);
 		this.device.note = afterKill;
 		addClient(this.device, this.speaker.session.id);
-		void this.#sendMissedMentions();
+		const recentStart = Math.max(0, this.#host.position - recentPositions);
+		const replayStart = this.#canMarkHistory ? recentStart : this.#host.position;
+		if (!this.device.rooms.has(privately) && !this.#fetchesHistory && replayStart > 0)
+			this.#connection.notify(olderPrivateMessages);
+		this.device.mentionsConfirmed ??= recentStart;
+		void this.#mentions.sendMissed(this.device.mentionsConfirmed, this.device.joined);
 		void this.begin(privately);
 	}
 
 	/** Tells the client about a message or an edit that addresses its user in a room that it has not joined. */
 	sendMention(message: ChatMessage): void {
-		const {rooms, unreadBytes} = this.#connection;
-		const room = roomOf(message);
-		if (
-			!this.#hasBegun ||
-			rooms.has(room) ||
-			unreadBytes > maxUnreadBytes ||
-			!isMentionOf(message, this.#nicks)
-		)
-			return;
-		const [excerpt] = splitText(ircText(message.text), maxExcerptBytes);
-		this.#connection.notify(`${safeNick(message.nick)} mentioned you in ${ircText(room)}: ${excerpt}`);
-	}
-
-	/**
-	 * Sends the mentions that the device missed while offline. Skips its own rooms, which are replayed in full.
-	 */
-	async #sendMissedMentions(): Promise<void> {
-		const {history, position} = this.#host;
-		const after = this.device.rooms.get(privately)?.confirmed ?? Math.max(0, position - recentPositions);
-		try {
-			for (const message of await history.mentions(this.#nicks, after))
-				if (!this.device.rooms.has(roomOf(message))) this.sendMention(message);
-		} catch (error) {
-			if (!(error instanceof UserError)) throw error;
-			this.#connection.notify('earlier mentions could not be read');
-		}
+		if (this.#hasBegun) this.#mentions.onMessage(message);
 	}
 
 	/**
@@ -215,7 +199,7 @@ export class Delivery {
 		const progress = this.device.rooms.get(room);
 		// Skip the replay if the client fetches history itself, or if it has never been in this room and cannot
 		// distinguish history from live messages.
-		if (this.#connection.enabled.has('draft/chathistory') || (!progress && !this.#canMarkHistory)) {
+		if (this.#fetchesHistory || (!progress && !this.#canMarkHistory)) {
 			this.#goLive(room);
 			return;
 		}
@@ -306,7 +290,7 @@ export class Delivery {
 		const {enabled, tags} = this.#connection;
 		if (!enabled.has('echo-message') && this.#isOwn(message)) return;
 		const lines = toLines(this.#addressed(message), tags, this.#maskOf(message));
-		if (this.canSend(privately, message, lines.length)) this.#connection.deliver(lines);
+		if (this.canSend(privately, message, Buffer.byteLength(lines))) this.#connection.deliver(lines);
 	}
 
 	/**
@@ -402,7 +386,9 @@ export class Delivery {
 			}
 
 			while (missed.length > 0 && isWaiting()) {
-				missed = missed.slice(this.#sendChunk(room, missed, backlog));
+				// All rooms share the output, which another one may just have filled.
+				if (this.#connection.unreadBytes <= partBytes)
+					missed = missed.slice(this.#sendChunk(room, missed, backlog));
 				await this.#connection.drained();
 				await this.#connection.pings.ready();
 			}
@@ -434,7 +420,7 @@ export class Delivery {
 			const {batch, lines} = group;
 			const toText = isNew ? toLines : toHistoryLines;
 			lines.push(toText(this.#addressed(message), {...tags, batch: batch.id}, this.#maskOf(message)));
-			bytes += lines.at(-1)!.length;
+			bytes += Buffer.byteLength(lines.at(-1)!);
 			count++;
 		}
 
@@ -479,6 +465,10 @@ export class Delivery {
 			`:${serverName} BATCH -${id}\r\n`,
 		];
 		return {id, enclose: lines => `${begin}${lines}${end}`};
+	}
+
+	get #fetchesHistory(): boolean {
+		return this.#connection.enabled.has('draft/chathistory');
 	}
 
 	get #canMarkHistory(): boolean {

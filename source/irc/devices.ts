@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import {count, createDecoder} from '../chat/protocol/schema-parts.ts';
+import {privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {Progress, progressStates} from './progress.ts';
 
@@ -9,6 +10,10 @@ export type Device = {
 	readonly key: string;
 	/** Progress per room, including rooms the device has left. Private messages use the key `privately`. */
 	readonly rooms: Map<string, Progress>;
+	/** The rooms that the device is in, or was still in when its last connection ended. */
+	joined: readonly string[];
+	/** The position up to which the device has acknowledged mentions; undefined until its first login. */
+	mentionsConfirmed?: number | undefined;
 	/** The session ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
 	readonly clients: string[];
 	/** A notice to show at the next login; empty if there is none. */
@@ -17,6 +22,7 @@ export type Device = {
 
 /** Persistent storage for device state. Any of its operations may throw. */
 export type DevicesFile = {
+	/** Returns an empty text if there is no file yet. */
 	readonly read: () => string;
 	readonly write: (text: string) => void;
 	readonly append: (text: string) => void;
@@ -27,10 +33,21 @@ export type DevicesFile = {
  * different message at that position.
  */
 type KnownMessage = Pick<ChatMessage, 'position' | 'client' | 'at'>;
+
+/** The chat as a current replica has it. */
+export type CurrentChat = {
+	/** The cluster's id, which changes with a restore. */
+	readonly cluster: string;
+	/** The position of the last message. */
+	readonly end: number;
+	readonly messageAt: (position: number) => Promise<KnownMessage | undefined>;
+};
+
 /** A record in the devices file, stating that all live devices have been sent every message up to `sent`. */
 const sentLine = v.object({
 	sent: count,
 	knownMessage: v.object({position: count, client: v.string(), at: count}),
+	cluster: v.optional(v.string()),
 });
 type SentLine = v.InferOutput<typeof sentLine>;
 /** A room with the `confirmed`, `sent` and `state` of its progress. */
@@ -44,12 +61,15 @@ const olderRoomRow = v.pipe(
 		return first > second ? [room, second, first, 'lost'] : [room, first, second, 'closed'];
 	}),
 );
-/** A device's record in the devices file: its key, rooms, clients and note. */
+/** The fields of a device that older files lack. */
+const laterFields = v.object({joined: v.array(v.string()), mentionsConfirmed: v.optional(count)});
+/** A device's record in the devices file: its key, rooms, clients, note and later fields. */
 const deviceLine = v.tuple([
 	v.string(),
 	v.array(v.union([roomRow, olderRoomRow])),
 	v.array(v.string()),
 	v.string(),
+	v.optional(laterFields),
 ]);
 type DeviceLine = v.InferOutput<typeof deviceLine>;
 const decodeLine = createDecoder(v.pipe(v.string(), v.parseJson(), v.union([sentLine, deviceLine])));
@@ -65,7 +85,7 @@ const maxAppendedLength = 1_048_576;
 /**
  * Tracks what each device has received, in a file that survives a crash of the gateway. Messages are recorded
  * as sent just before sending and as confirmed once acknowledged, so a crash causes no duplicates and any
- * possible gap is known. Later records supersede earlier ones. File errors are ignored; at worst, recent
+ * possible gap is known. Later records supersede earlier ones. Failed writes are ignored; at worst, recent
  * messages are replayed.
  */
 export class Devices {
@@ -73,8 +93,8 @@ export class Devices {
 	readonly #devices = new Map<string, Device>();
 	/** The record last saved for each device. */
 	readonly #saved = new WeakMap<Device, string>();
-	/** Whether `load` has finished. The file must not be written before then. */
-	#isLoaded = false;
+	/** The id of the cluster, once `load` has succeeded. The file must not be written before then. */
+	#cluster: string | undefined;
 	/** Starts at position 0, which matches any chat. */
 	#knownMessage: KnownMessage = {position: 0, client: '', at: 0};
 	#sent = 0;
@@ -94,7 +114,7 @@ export class Devices {
 		const [latest] = known.toSorted((one, other) => lastConfirmed(other) - lastConfirmed(one));
 		let number = 1;
 		while (!latest && this.#devices.has(`${name} ${number}`)) number++;
-		const device = latest ?? {key: `${name} ${number}`, rooms: new Map(), clients: [], note: ''};
+		const device = latest ?? newDevice(`${name} ${number}`);
 		this.#devices.delete(device.key);
 		this.#devices.set(device.key, device);
 		if (this.#devices.size > maxRemembered) this.#devices.delete(this.#devices.keys().next().value!);
@@ -112,34 +132,32 @@ export class Devices {
 		return [...this.#devices.values()].filter(({key}) => key.slice(0, key.lastIndexOf(' ')) === name);
 	}
 
-	/** Loads the file. Its contents are discarded unless `confirm` verifies that they belong to this chat. */
-	async load(confirm: (knownMessage: KnownMessage) => Promise<boolean>): Promise<void> {
-		try {
-			// Drop the text after the last newline, which is either empty or a torn write.
-			const lines = this.#file?.read().split('\n').slice(0, -1) ?? [];
-			const devices = new Map<string, DeviceLine>();
-			let last: SentLine | undefined;
-			for (const line of lines) {
-				const parsed = decodeLine(line);
-				if (!parsed) continue;
-				if ('sent' in parsed) last = parsed;
-				else devices.set(parsed[0], parsed);
-			}
+	get isLoaded(): boolean {
+		return this.#cluster !== undefined;
+	}
 
-			if (!last) return;
-			if (last.knownMessage.position > 0 && !(await confirm(last.knownMessage))) return;
-			this.#knownMessage = last.knownMessage;
-			for (const [key, rows, clients, note] of devices.values()) {
-				const rooms = new Map(
-					rows.map(([room, confirmed, sent, state]) => [room, new Progress(state, confirmed, sent)]),
-				);
-				for (const progress of rooms.values()) progress.onClosed(last.sent);
-				this.#devices.set(key, {key, rooms, clients, note});
-			}
-		} catch {
-		} finally {
-			this.#isLoaded = true;
+	/**
+	 * Loads the file, and keeps as much progress as is valid in this chat. Rejects if the file or the chat cannot be
+	 * read, in which case nothing has changed and the call can be repeated.
+	 */
+	async load(chat: CurrentChat): Promise<void> {
+		const lines = new Map<string, DeviceLine>();
+		let last: SentLine | undefined;
+		// Drop the text after the last newline, which is either empty or a torn write.
+		for (const text of this.#file?.read().split('\n').slice(0, -1) ?? []) {
+			const line = decodeLine(text);
+			if (line && 'sent' in line) last = line;
+			else if (line) lines.set(line[0], line);
 		}
+
+		const valid = last && (await contains(chat, last.knownMessage)) ? last : undefined;
+		for (const [key, line] of lines) {
+			const [, , clients, note] = line;
+			this.#devices.set(key, {...newDevice(key), clients, note, ...(valid && progressOf(line, valid, chat))});
+		}
+
+		if (valid) this.#knownMessage = valid.knownMessage;
+		this.#cluster = chat.cluster;
 	}
 
 	/**
@@ -157,7 +175,8 @@ export class Devices {
 	}
 
 	get #sentLine(): string {
-		return `${JSON.stringify({sent: this.#sent, knownMessage: this.#knownMessage})}\n`;
+		const line: SentLine = {sent: this.#sent, knownMessage: this.#knownMessage, cluster: this.#cluster};
+		return `${JSON.stringify(line)}\n`;
 	}
 
 	/** Appends a record for each of these devices that has changed. */
@@ -173,7 +192,7 @@ export class Devices {
 	}
 
 	#append(text: string): void {
-		if (!this.#file || !this.#isLoaded) return;
+		if (!this.#file || !this.isLoaded) return;
 		this.#appendedLength += text.length;
 		try {
 			if (this.#appendedLength <= Math.max(maxAppendedLength, this.#writtenLength)) {
@@ -192,15 +211,44 @@ export class Devices {
 	}
 }
 
+const newDevice = (key: string): Device => ({key, rooms: new Map(), joined: [], clients: [], note: ''});
+
+async function contains(chat: CurrentChat, {at, client, position}: KnownMessage): Promise<boolean> {
+	if (position === 0) return true;
+	const message = position <= chat.end ? await chat.messageAt(position) : undefined;
+	return message?.client === client && message.at === at;
+}
+
+/** Returns a device's stored progress. After a restore, it counts only up to the known message. */
+function progressOf([, rows, , , later]: DeviceLine, last: SentLine, chat: CurrentChat) {
+	const isRestored = (last.cluster ?? chat.cluster) !== chat.cluster || last.sent > chat.end;
+	const common = isRestored ? last.knownMessage.position : chat.end;
+	const rooms = new Map<string, Progress>();
+	for (const [room, confirmed, sent, state] of rows) {
+		const progress = new Progress(state, confirmed, sent);
+		progress.onClosed(last.sent);
+		progress.limitTo(common, chat.end);
+		rooms.set(room, progress);
+	}
+
+	const mentions = later?.mentionsConfirmed ?? rooms.get(privately)?.confirmed;
+	return {
+		rooms,
+		joined: later?.joined ?? [...rooms.keys()],
+		mentionsConfirmed: mentions && Math.min(mentions, common),
+	};
+}
+
 const lastConfirmed = ({rooms}: Device): number =>
 	Math.max(0, ...Array.from(rooms.values(), ({confirmed}) => confirmed));
 
-function toLine({key, rooms, clients, note}: Device): string {
+function toLine({key, rooms, clients, note, joined, mentionsConfirmed}: Device): string {
 	const rows = Array.from(
 		rooms,
 		([room, {confirmed, sent, state}]): RoomRow => [room, confirmed, sent, state],
 	);
-	return `${JSON.stringify([key, rows, clients, note] satisfies DeviceLine)}\n`;
+	const later = {joined: [...joined], mentionsConfirmed};
+	return `${JSON.stringify([key, rows, clients, note, later] satisfies DeviceLine)}\n`;
 }
 
 /** Sets a room's entry and marks it most recently used, evicting the oldest entries beyond `keptRooms`. */

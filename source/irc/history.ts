@@ -41,12 +41,16 @@ export class History {
 		return messages.slice(messages.findLastIndex(({position}) => position <= after) + 1);
 	}
 
-	/** Returns the latest mentions of a nick after a position, in any public room. */
-	async mentions(nicks: readonly string[], after: number): Promise<readonly ChatMessage[]> {
-		const latest = this.latest(after)?.filter(message => isMentionOf(message, nicks));
+	/** Returns the latest mentions of a nick after a position that satisfy `passes`. */
+	async mentions(
+		nicks: readonly string[],
+		after: number,
+		passes: (message: ChatMessage) => boolean,
+	): Promise<readonly ChatMessage[]> {
+		const latest = this.latest(after)?.filter(message => passes(message) && isMentionOf(message, nicks));
 		return (
 			latest?.slice(-maxMentions) ??
-			readMentions(this.#store.read, nicks, after, this.#store.receivedPosition)
+			readMentions(this.#store.read, nicks, after, this.#store.receivedPosition, passes)
 		);
 	}
 

@@ -91,6 +91,13 @@ export class Progress {
 		this.#become('lost', this.sentThrough(end));
 	}
 
+	/** Has the messages after the position `common` resent, because a restored chat may have other ones there. */
+	limitTo(common: number, end: number): void {
+		if (this.#sent <= common) return;
+		this.#confirmed = Math.min(this.#confirmed, common);
+		this.#become('lost', Math.min(this.#sent, end));
+	}
+
 	clone(): Progress {
 		return new Progress(this.#state, this.#confirmed, this.#sent);
 	}

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
+import {type CurrentChat, Devices, type DevicesFile, setRoom} from '../../source/irc/devices.ts';
 import {Progress} from '../../source/irc/progress.ts';
 import {createDevicesFile} from './devices-file.ts';
 
@@ -15,12 +15,15 @@ const message = {
 	at: 1000,
 };
 
-async function createDevices(file: DevicesFile, isSameChat = true) {
+const chat: CurrentChat = {
+	cluster: 'first',
+	end: 50_000,
+	messageAt: async position => (position === message.position ? message : undefined),
+};
+
+async function createDevices(file: DevicesFile, change: Partial<CurrentChat> = {}) {
 	const devices = new Devices(file);
-	await devices.load(async ({at, client, position}) => {
-		expect([at, client, position]).toEqual([1000, 'zoe', 7]);
-		return isSameChat;
-	});
+	await devices.load({...chat, ...change});
 	return devices;
 }
 
@@ -40,8 +43,8 @@ async function createSavedFile() {
 	return file;
 }
 
-async function loadFrom(file: DevicesFile, isSameChat = true) {
-	const devices = await createDevices(file, isSameChat);
+async function loadFrom(file: DevicesFile, change?: Partial<CurrentChat>) {
+	const devices = await createDevices(file, change);
 	return ['laptop', 'phone'].map(name => {
 		const progress = devices.get(name).rooms.get('#main');
 		return progress && {confirmed: progress.confirmed, sent: progress.sent};
@@ -87,7 +90,8 @@ describe('Devices', () => {
 					expect(await loadFrom(file)).toEqual(afterCrash());
 				}
 
-				expect(await loadFrom(file, false)).toEqual([undefined, undefined]);
+				const otherChat = {messageAt: async () => ({...message, at: 2000})};
+				expect(await loadFrom(file, otherChat)).toEqual([undefined, undefined]);
 			}),
 			{numRuns: 40},
 		);
@@ -116,9 +120,34 @@ describe('Devices', () => {
 		]);
 	});
 
-	test('does not overwrite the file before loading it', async () => {
+	test('counts progress only up to the known message after a restore', async () => {
+		const file = await createSavedFile();
+		const devices = await createDevices(file);
+		const phone = devices.get('phone');
+		phone.rooms.get('#main')!.confirm(20);
+		phone.mentionsConfirmed = 20;
+		devices.setSent(20);
+		const olderFile = createDevicesFile(file.text.replaceAll(',"cluster":"first"', ''));
+		for (const restored of [
+			await createDevices(file, {cluster: 'second'}),
+			await createDevices(olderFile, {end: 10}),
+		]) {
+			expect(restored.get('phone').rooms.get('#main')).toMatchObject({state: 'lost', resumeAfter: 7});
+			expect(restored.get('phone').mentionsConfirmed).toBe(7);
+			expect(restored.get('laptop').rooms.get('#main')).toMatchObject({state: 'closed', resumeAfter: 4});
+		}
+	});
+
+	test('takes a log that ends before the known message for another chat, without reading it', async () => {
+		const shorter = {end: 6, messageAt: () => Promise.reject(new Error('no answer'))};
+		expect(await loadFrom(await createSavedFile(), shorter)).toEqual([undefined, undefined]);
+	});
+
+	test('does not overwrite the file before it has been checked', async () => {
 		const file = await createSavedFile();
 		const devices = new Devices(file);
+		const messageAt = () => Promise.reject(new Error('no answer'));
+		await expect(devices.load({...chat, messageAt})).rejects.toThrow('no answer');
 		devices.setSent(9, message);
 		devices.save([devices.get('phone')]);
 		expect(await loadFrom(file)).toEqual(saved);

@@ -28,7 +28,7 @@ test('a replay gets only the mentions of its nick, and only the part of a shared
 	const store = new ClientStore(async request => readFrom(messages, request));
 	store.append({after: 600, end: 602, messages: [messageAt(601, {text: '@bob hi'}), messageAt(602)]});
 	const history = new History(store);
-	expect(await history.mentions(['bob'], 600)).toMatchObject([{position: 601}]);
+	expect(await history.mentions(['bob'], 600, () => true)).toMatchObject([{position: 601}]);
 	expect((await history.page('#main', 598)).messages).toMatchObject([{position: 599}, {position: 600}]);
 	expect((await history.page('#ops', 598)).messages).toEqual([]);
 	expect(await history.startOfLast(3, '#main')).toBe(599);

@@ -1,4 +1,4 @@
-import type {ReplicaId} from '../../consensus/index.ts';
+import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {KnownReplicas, Profile, Redactions} from '../protocol/events.ts';
 import type {ChatMessage} from '../state/types.ts';
@@ -27,6 +27,11 @@ export type ClientOptions = LogReadsOptions & {
 	readonly outbox?: OutboxFile | undefined;
 	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
+	/**
+	 * Returns a slot that a replica must have applied before the client moves to it. A gateway passes that of its latest
+	 * login, because a replica that does not know a user yet silently omits their private messages. Default: none.
+	 */
+	readonly minSlot?: () => Slot;
 	/** Where to start the subscription. If null or omitted, the client receives no messages. */
 	readonly subscribeFrom?: SubscriptionStart | null;
 	/**
@@ -66,7 +71,7 @@ export type ClientOptions = LogReadsOptions & {
 	 * time.
 	 */
 	readonly onReplicas?: (replicas: KnownReplicas) => void;
-	/** Called with the device ids (see `deviceIdOf`) of other users on this connection who have lost access. */
+	/** Called with the device ids (see `deviceIdOf`) of other users whom the replica does not serve. */
 	readonly onPeopleDenied?: (people: readonly string[]) => void;
 	/** Called at most once, when `timeoutMs` expires. The client keeps retrying until it is closed. */
 	readonly onTimeout?: (reason: 'unreachable' | 'no quorum') => void;

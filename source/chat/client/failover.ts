@@ -20,7 +20,7 @@ const minReportedMs = 300;
 
 type FailoverOptions = Pick<
 	ClientOptions,
-	'cluster' | 'via' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
+	'cluster' | 'via' | 'minSlot' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
 > & {
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
@@ -77,6 +77,7 @@ export class Failover {
 			cluster: () => this.#cluster,
 			credentials: options.credentials,
 			via: options.via ?? 0,
+			minSlot: options.minSlot ?? (() => 0),
 			resumedCluster: options.resumedCluster,
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onDisconnected: () => this.#onDisconnected(),

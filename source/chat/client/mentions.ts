@@ -9,13 +9,14 @@ const maxSearched = 1_000_000;
 
 /**
  * Reads the latest mentions of a person's `nicks` in all public rooms within the position range (`after`,
- * `through`], oldest first.
+ * `through`], oldest first. Only those that satisfy `passes` count.
  */
 export async function readMentions(
 	read: ReadPart,
 	nicks: readonly string[],
 	after: number,
 	through: number,
+	passes = (_message: ChatMessage) => true,
 ): Promise<readonly ChatMessage[]> {
 	const range = {after: Math.max(after, through - maxSearched), before: through + 1};
 	// A search for the bare nick would also fetch every message with a word that contains it.
@@ -23,8 +24,10 @@ export async function readMentions(
 		nicks
 			.flatMap(nick => [`@${nick}`, `${nick}:`])
 			.map(text =>
-				readMatching(read, {...range, by: -1, limit: maxMentions, text}, message =>
-					isMentionOf(message, nicks),
+				readMatching(
+					read,
+					{...range, by: -1, limit: maxMentions, text},
+					message => passes(message) && isMentionOf(message, nicks),
 				),
 			),
 	);

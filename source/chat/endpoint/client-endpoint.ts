@@ -145,11 +145,10 @@ export class ClientEndpoint {
 				(connection, sessions) => {
 					const owner = this.#sessionRouter.attach(connection, sessions);
 					if (!owner) return;
-					// A gateway relies on every page after a login to include that person's private messages.
-					this.#subscriptions.flush(connection);
-					this.#profiles.send(connection, owner);
+					this.#introduce(connection, owner);
+					if (owner.denial) connection.socket.emit('peopleDenied', [owner.device]);
 					// A gateway that was disconnected has missed the moment at which its user lost access.
-					if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);
+					else if (!this.#admission.hasAccess(owner)) this.#checkAccess(connection);
 				},
 			),
 			detachSessions: createEventHandler(['client'], clientDecoders.detachSessions, (connection, indexes) =>
@@ -268,6 +267,12 @@ export class ClientEndpoint {
 
 	/** Routes results to their clients, batched into one event per connection. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
+		for (const {client, status} of results) {
+			const connection = status === 'opened' && this.#sessionRouter.connectionOf(client);
+			// This replica may have learned whose key it is only after the session was attached.
+			if (connection) this.#introduce(connection, connection.visitorOf(client));
+		}
+
 		this.#sessionRouter.sendResults(results);
 		// Enforce a removal along with its result, instead of waiting for the next message or sweep.
 		if (!this.#isClosed) this.#enforceRemovals();
@@ -400,6 +405,15 @@ export class ClientEndpoint {
 		// Fast path: the share rarely changes, and there may be thousands of connections.
 		if (!isRepeated || sharePath[0] !== connection.sharePath[0]) connection.sharePath = sharePath;
 		socket.admit();
+	}
+
+	/**
+	 * Tells a client which person a key acts as. Withheld pages go first, because a gateway relies on every page after a
+	 * login to include that person's private messages.
+	 */
+	#introduce(connection: ClientConnection, visitor: Visitor): void {
+		this.#subscriptions.flush(connection);
+		this.#profiles.send(connection, visitor);
 	}
 
 	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {

@@ -71,6 +71,11 @@ export class SessionRouter {
 		return owner;
 	}
 
+	/** Returns the connection that gets a client's results, if there is one. */
+	connectionOf(client: string): ClientConnection | undefined {
+		return this.#routes.get(client)?.connection;
+	}
+
 	/** Records a request of an attached client as pending. Returns false if too many requests are pending. */
 	trackRequest(connection: ClientConnection, request: ClientRequest): boolean {
 		const {client} = request;

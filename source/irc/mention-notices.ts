@@ -1,0 +1,72 @@
+import {maxMentions} from '../chat/client/mentions.ts';
+import type {Renames} from '../chat/client/names.ts';
+import {roomOf} from '../chat/state/rooms.ts';
+import type {ChatMessage} from '../chat/state/types.ts';
+import {isMentionOf} from '../chat/text/addressing.ts';
+import {UserError} from '../common/errors.ts';
+import {safeNick} from '../common/safe-text.ts';
+import type {History} from './history.ts';
+import type {IrcConnection} from './irc-connection.ts';
+import {ircText, splitText} from './line.ts';
+
+/** How much of a message is quoted in the notice about a mention. */
+const maxExcerptBytes = 300;
+
+type MentionsHost = {readonly history: History; readonly renames: Renames};
+
+/** Tells one IRC client about the messages that address its user in rooms that it is not in. */
+export class MentionNotices {
+	readonly #host: MentionsHost;
+	readonly #connection: IrcConnection;
+	/** The latest mentions that wait for the client to read its output. */
+	#waiting: ChatMessage[] = [];
+	#hasSentMissed = false;
+
+	constructor(host: MentionsHost, connection: IrcConnection) {
+		this.#host = host;
+		this.#connection = connection;
+	}
+
+	/** Whether the client has been sent the mentions up to the gateway's latest message. */
+	get isCurrent(): boolean {
+		return this.#hasSentMissed && this.#waiting.length === 0;
+	}
+
+	/** Sends the latest mentions after a position, except those in `replayedRooms`. */
+	async sendMissed(after: number, replayedRooms: readonly string[]): Promise<void> {
+		const isWanted = (message: ChatMessage) => !replayedRooms.includes(roomOf(message));
+		try {
+			this.#send(await this.#host.history.mentions(this.#nicks, after, isWanted));
+			this.#hasSentMissed = true;
+		} catch (error) {
+			if (!(error instanceof UserError)) throw error;
+			this.#connection.notify('earlier mentions could not be read: reconnect to get them');
+		}
+	}
+
+	/** Handles a new public message or edit. */
+	onMessage(message: ChatMessage): void {
+		const connection = this.#connection;
+		if (connection.rooms.has(roomOf(message)) || !isMentionOf(message, this.#nicks)) return;
+		if (connection.isDrained) {
+			this.#send([message]);
+			return;
+		}
+
+		if (this.#waiting.length === 0) void connection.drained().then(() => this.#send(this.#waiting.splice(0)));
+		this.#waiting = [...this.#waiting, message].slice(-maxMentions);
+	}
+
+	/** The client's nick, and the nicks that its person had before. */
+	get #nicks(): readonly string[] {
+		return this.#host.renames.nicksOf(this.#connection.nick!);
+	}
+
+	#send(messages: readonly ChatMessage[]): void {
+		for (const message of messages) {
+			const [excerpt] = splitText(ircText(message.text), maxExcerptBytes);
+			const room = ircText(roomOf(message));
+			this.#connection.deliverNotice(`${safeNick(message.nick)} mentioned you in ${room}: ${excerpt}`);
+		}
+	}
+}
