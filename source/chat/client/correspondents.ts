@@ -10,6 +10,14 @@ type SavedCorrespondents = {
 	readonly people: ReadonlyArray<{readonly room: string; readonly person: string}>;
 };
 
+/**
+ * The person behind a name. The binding with the highest rank wins, so the order in which messages are read does not
+ * matter. A new message from the user has its position as its rank, and any other the negated position.
+ */
+type Binding = {readonly person: string; readonly rank: number};
+/** The rank of a binding from an earlier run, which only the user's own messages replace. */
+const restoredRank = 0;
+
 const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room)}`;
 
 /**
@@ -19,7 +27,7 @@ const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room
 export class Correspondents {
 	/** The id of the client's own user as last known, which may be from an earlier run. */
 	user: string | undefined;
-	readonly #people = new Map<string, string>();
+	readonly #people = new Map<string, Binding>();
 	readonly #renames: () => Renames;
 
 	constructor(renames: () => Renames) {
@@ -29,7 +37,7 @@ export class Correspondents {
 	/** Returns the id of the person whom `user` knows by a name such as `@bob`. */
 	get(user: string, room: string): string | undefined {
 		const owner = this.#renames().ownerOf(room.slice(1));
-		const people = this.#keysOf(user, room).flatMap(key => this.#people.get(key) ?? []);
+		const people = this.#keysOf(user, room).flatMap(key => this.#people.get(key)?.person ?? []);
 		return people.find(person => person !== owner) ?? people[0];
 	}
 
@@ -47,18 +55,18 @@ export class Correspondents {
 	/** Continues the conversations of an earlier run, whose messages may never be loaded in this one. */
 	restore({user, people}: SavedCorrespondents): void {
 		this.user ??= user;
-		for (const {room, person} of people) this.#set(keyOf(user, room), person, false);
+		for (const {room, person} of people) this.#set(keyOf(user, room), {person, rank: restoredRank});
 	}
 
 	/**
-	 * Learns from a message. Only the latest message that the user has addressed to a name replaces its person:
-	 * a new owner cannot take a conversation over by writing to it.
+	 * Learns from a message. A name stands for the person whom the user has last addressed by it, or else for the first
+	 * who wrote under it: a new owner cannot take a conversation over by writing to it.
 	 */
-	add({author, nick, target}: ChatMessage, isLatest: boolean): void {
+	add({author, nick, position, target}: ChatMessage): void {
 		if (!target?.readers || target.room === undefined) return;
 		const recipient = target.readers.at(-1)!;
-		this.#set(keyOf(author, target.room), recipient, isLatest && !target.reference);
-		this.#set(keyOf(recipient, `@${nick}`), author, false);
+		this.#set(keyOf(author, target.room), {person: recipient, rank: target.reference ? -position : position});
+		this.#set(keyOf(recipient, `@${nick}`), {person: author, rank: -position});
 	}
 
 	/**
@@ -66,10 +74,11 @@ export class Correspondents {
 	 * so it may have a name that no message has used.
 	 */
 	onRenamesChanged(before: Renames): void {
-		for (const [key, person] of this.#people) {
+		for (const [key, binding] of this.#people) {
+			const {person} = binding;
 			const [user = '', name = ''] = key.split(' @');
 			if (before.ownerOf(name) !== person || this.#renames().ownerOf(name) === person) continue;
-			for (const nick of before.nicksOf(name)) this.#set(keyOf(user, `@${nick}`), person, false);
+			for (const nick of before.nicksOf(name)) this.#set(keyOf(user, `@${nick}`), binding);
 		}
 	}
 
@@ -84,8 +93,9 @@ export class Correspondents {
 		return nicks.map(nick => keyOf(user, `@${nick}`));
 	}
 
-	#set(key: string, person: string, replaces: boolean): void {
-		if (this.#people.has(key) ? replaces : this.#people.size < maxConversations)
-			this.#people.set(key, person);
+	#set(key: string, binding: Binding): void {
+		const known = this.#people.get(key);
+		if (known ? binding.rank > known.rank : this.#people.size < maxConversations)
+			this.#people.set(key, binding);
 	}
 }

@@ -4,31 +4,45 @@ import {Renames} from '../../../source/chat/client/names.ts';
 import {messageAt} from './fixtures.ts';
 
 /** A private message. Each party is written as `PERSON/NICK`. */
-function whisper(from: string, to: string, more = {}) {
+function whisper(from: string, to: string, position = 1, more = {}) {
 	const [[author = '', nick = ''], [recipient = '', name]] = [from.split('/'), to.split('/')];
-	return messageAt(1, {author, nick, target: {room: `@${name}`, readers: [author, recipient], ...more}});
+	return messageAt(position, {
+		author,
+		nick,
+		target: {room: `@${name}`, readers: [author, recipient], ...more},
+	});
 }
 
 const renamed = (person: string) =>
 	new Renames({slot: 1, people: [{person, nick: 'robert', formerNicks: ['bob']}]});
 
 describe('Correspondents', () => {
-	test('keeps a name with its person until the user writes a new message to its next owner', () => {
-		const people = new Correspondents(() => new Renames());
-		people.add(messageAt(1, {target: {room: '#ops'}}), true);
-		people.add(whisper('first/bob', 'ann/ann'), true);
-		people.add(whisper('next/bob', 'ann/ann'), true);
-		people.add(whisper('ann/ann', 'next/bob'), false);
-		people.add(whisper('ann/ann', 'next/bob', {reference: {kind: 'reply', position: 1}}), true);
-		expect([people.get('ann', '@Bob'), people.get('eve', '@bob')]).toEqual(['first', undefined]);
-		people.add(whisper('ann/ann', 'next/bob'), true);
-		expect(people.get('ann', '@bob')).toBe('next');
-	});
+	test.each(['forward', 'backward'])(
+		'keeps a name with its person until the user writes a new message to its next owner, reading %s',
+		direction => {
+			const messages = [
+				messageAt(1, {target: {room: '#ops'}}),
+				whisper('first/bob', 'ann/ann', 2),
+				whisper('next/bob', 'ann/ann', 3),
+				whisper('ann/ann', 'next/bob', 4, {reference: {kind: 'reply', position: 3}}),
+				whisper('ann/ann', 'next/bob', 5),
+				whisper('ann/ann', 'third/bob', 6),
+			];
+			const personAfter = (count: number, user = 'ann') => {
+				const people = new Correspondents(() => new Renames());
+				const read = messages.slice(0, count);
+				for (const message of direction === 'forward' ? read : read.reverse()) people.add(message);
+				return people.get(user, '@Bob');
+			};
+			expect([3, 4, 5, 6].map(count => personAfter(count))).toEqual(['first', 'first', 'next', 'third']);
+			expect(personAfter(6, 'eve')).toBeUndefined();
+		},
+	);
 
 	test('follows a rename, and keeps the person when both nicks pass to somebody else', () => {
 		let renames = renamed('first');
 		const people = new Correspondents(() => renames);
-		people.add(whisper('ann/ann', 'first/bob'), true);
+		people.add(whisper('ann/ann', 'first/bob'));
 		expect(people.get('ann', '@robert')).toBe('first');
 		renames = new Renames();
 		people.onRenamesChanged(renamed('first'));
@@ -39,8 +53,8 @@ describe('Correspondents', () => {
 
 	test('names the earlier person if a conversation has two', () => {
 		const people = new Correspondents(() => renamed('next'));
-		people.add(whisper('next/bob', 'ann/ann'), true);
-		people.add(whisper('first/robert', 'ann/ann'), true);
+		people.add(whisper('next/bob', 'ann/ann'));
+		people.add(whisper('first/robert', 'ann/ann'));
 		expect(people.get('ann', '@robert')).toBe('first');
 	});
 
@@ -49,11 +63,11 @@ describe('Correspondents', () => {
 			new Correspondents(() => new Renames()),
 			new Correspondents(() => new Renames()),
 		];
-		earlier.add(whisper('ann/ann', 'first/bob'), true);
+		earlier.add(whisper('ann/ann', 'first/bob'));
 		expect(earlier.save(['@bob'])).toBeUndefined();
 		earlier.user = 'ann';
 		later.restore(earlier.save(['#bob', '@bob', '@eve'])!);
-		later.add(whisper('next/bob', 'ann/ann'), true);
+		later.add(whisper('next/bob', 'ann/ann'));
 		expect(later.save(['#bob', '@bob', '@eve'])).toEqual({
 			user: 'ann',
 			people: [{room: '@bob', person: 'first'}],

@@ -359,6 +359,30 @@ describe('an additional person on a connection', () => {
 		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 2]);
 	});
 
+	test('is reported at once if the connection has no room for them', async () => {
+		const {connect, phone} = await startWithMembers(true);
+		const {bring, client, read, sign} = await connect(newCredentials());
+		for (const name of 'abcdefgh') bring(name, sign(newCredentials()));
+		bring('i', sign(phone));
+		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 1]);
+		expect(await client.next('peopleDenied')).toEqual([deviceOf(phone)]);
+	});
+
+	test('has a current profile when their session opens, although the replica learned of the link late', async () => {
+		const {connect, endpoint, laptop, members} = await startWithMembers(true);
+		const {bring, client, sign} = await connect(newCredentials());
+		const tablet = newCredentials();
+		bring('a', sign(tablet));
+		expect(await client.next('profile')).toMatchObject({person: deviceOf(tablet)});
+		members.link({type: 'link', device: deviceOf(laptop), standing: 'secret', invitation: 'later'}, 0);
+		members.addDevice(deviceOf(tablet), '', 'later', 0);
+		const {client: session, nonce} = createOpenRequest('a');
+		endpoint.sendResults([{status: 'opened', client: session, nonce, session: 1, sequence: 0}]);
+		await client.next('results');
+		expect(client.unreadCount('profile')).toBe(1);
+		expect(await client.next('profile')).toMatchObject({person: deviceOf(laptop)});
+	});
+
 	test.each([
 		['a guest', {}, 8],
 		['a gateway', {secret}, 9],
