@@ -13,6 +13,7 @@ import {MentionNotices} from './mention-notices.ts';
 import {serverName, toHistoryLines, toLines} from './messages.ts';
 import type {People} from './people.ts';
 import {Progress} from './progress.ts';
+import {WrittenLines} from './written-lines.ts';
 
 /** Number of recent messages replayed to a device that joins a room for the first time. */
 const recentMessages = 100;
@@ -24,9 +25,6 @@ const maxUnreadBytes = 1_048_576;
 const partBytes = 262_144;
 /** Messages delayed by more than this are marked as history, so that bots do not act on stale commands. */
 export const lateMs = 10_000;
-/** Notice shown at a device's next login if the gateway was killed while it was connected. */
-const afterKill = 'the gateway was interrupted: what you wrote just before may not have arrived';
-
 const olderPrivateMessages = [
 	'this device is new, so it may lack older private messages',
 	'to list the nicks: /quote CHATHISTORY TARGETS timestamp=2999-01-01T00:00:00Z timestamp=2000-01-01T00:00:00Z 100',
@@ -80,6 +78,7 @@ type Batch = {readonly id: string | undefined; readonly enclose: (lines: string)
 /** Delivers chat messages to one IRC client: first the ones it missed, then live ones. */
 export class Delivery {
 	readonly device: Device;
+	readonly written: WrittenLines;
 	/** Replaced on a nick change. If the person changes too, the connection gets a new `Delivery` instead. */
 	speaker: Speaker;
 	readonly #host: DeliveryHost;
@@ -91,7 +90,11 @@ export class Delivery {
 	 * not allowed to receive them before the person logged in.
 	 */
 	readonly #loginPosition: number;
-	#hasBegun = false;
+	/**
+	 * `waiting` lasts until the client has been told its nick. Once `closed`, the device's progress is no longer this
+	 * delivery's to change, although the connection may still have lines to handle.
+	 */
+	#state: 'waiting' | 'delivering' | 'closed';
 	#batchCount = 0;
 
 	constructor(host: DeliveryHost, connection: IrcConnection, speaker: Speaker, device: Device) {
@@ -100,13 +103,15 @@ export class Delivery {
 		this.speaker = speaker;
 		this.device = device;
 		this.#mentions = new MentionNotices(host, connection);
+		this.written = new WrittenLines(connection, device, () => this.#save());
+		this.#state = connection.hasEnded ? 'closed' : 'waiting';
 		this.#loginPosition = host.position;
 	}
 
 	/** Whether the client gets this room's messages live, with no backlog pending. */
 	isCurrent(room: string): boolean {
-		if (this.#backlogs.has(room)) return false;
-		return room === privately ? this.#hasBegun : this.#connection.rooms.has(room);
+		if (this.#state === 'closed' || this.#backlogs.has(room)) return false;
+		return room === privately ? this.#isDelivering : this.#connection.rooms.has(room);
 	}
 
 	/** The session ids under which this device has written. IRC clients display their own messages locally. */
@@ -116,9 +121,13 @@ export class Delivery {
 		return this.device.clients;
 	}
 
+	get #isDelivering(): boolean {
+		return this.#state === 'delivering';
+	}
+
 	get #rooms(): readonly string[] {
 		const {rooms} = this.#connection;
-		return this.#hasBegun ? [privately, ...rooms] : [...rooms];
+		return this.#isDelivering ? [privately, ...rooms] : [...rooms];
 	}
 
 	#progressOf(room: string): Progress {
@@ -134,10 +143,13 @@ export class Delivery {
 	 * arrives.
 	 */
 	onPing(): () => void {
+		if (this.#state === 'closed') return () => {};
+		const confirmWarning = this.written.onPing();
 		const active = [...this.device.rooms].filter(([, progress]) => progress.isActive);
 		const sent = active.map(([room, progress]) => [room, progress.sentThrough(this.#host.position)] as const);
 		const mentioned = this.#mentions.isCurrent ? this.#host.position : undefined;
 		return () => {
+			confirmWarning();
 			if (mentioned !== undefined) this.device.mentionsConfirmed = mentioned;
 			for (const [room, position] of sent) this.device.rooms.get(room)?.confirm(position);
 			for (const room of this.#rooms) {
@@ -150,17 +162,16 @@ export class Delivery {
 	}
 
 	#save(): void {
-		if (this.#hasBegun) this.device.joined = [...this.#connection.rooms];
+		if (this.#isDelivering) this.device.joined = [...this.#connection.rooms];
 		this.#host.save([this.device]);
 	}
 
 	/** Starts delivering private messages. Call once the client has been told its nick. */
 	beginPrivateMessages(): void {
-		if (this.#hasBegun) return;
-		this.#hasBegun = true;
-		if (this.device.note !== '') this.#connection.notify(this.device.note);
-		this.device.note = afterKill;
+		this.written.showWarning();
 		addClient(this.device, this.speaker.session.id);
+		if (this.#state !== 'waiting') return;
+		this.#state = 'delivering';
 		const recentStart = Math.max(0, this.#host.position - recentPositions);
 		const replayStart = this.#canMarkHistory ? recentStart : this.#host.position;
 		if (!this.device.rooms.has(privately) && !this.#fetchesHistory && replayStart > 0)
@@ -172,7 +183,7 @@ export class Delivery {
 
 	/** Tells the client about a message or an edit that addresses its user in a room that it has not joined. */
 	sendMention(message: ChatMessage): void {
-		if (this.#hasBegun) this.#mentions.onMessage(message);
+		if (this.#isDelivering) this.#mentions.onMessage(message);
 	}
 
 	/**
@@ -180,6 +191,8 @@ export class Delivery {
 	 * person.
 	 */
 	continueFrom(earlier: Delivery): void {
+		earlier.written.release();
+		if (this.#state === 'closed') return;
 		const {pings, rooms} = this.#connection;
 		// Ping now, so that the messages sent so far are acknowledged for the previous device.
 		void pings.confirmed();
@@ -196,6 +209,7 @@ export class Delivery {
 
 	/** Replays what the client missed in a room (or in private), then switches to live delivery. */
 	async begin(room: string): Promise<void> {
+		if (this.#state === 'closed') return;
 		const progress = this.device.rooms.get(room);
 		// Skip the replay if the client fetches history itself, or if it has never been in this room and cannot
 		// distinguish history from live messages.
@@ -235,6 +249,7 @@ export class Delivery {
 
 	/** Stops delivery for a room that the client has left. */
 	end(room: string): void {
+		if (this.#state === 'closed') return;
 		this.#backlogs.delete(room);
 		this.device.rooms.get(room)?.onParted(this.#host.position);
 		this.#save();
@@ -245,17 +260,13 @@ export class Delivery {
 	 * resent.
 	 */
 	close(isLost: boolean): void {
+		if (this.#state === 'closed') return;
 		const {position} = this.#host;
 		if (isLost) for (const room of this.#rooms) this.device.rooms.get(room)?.onLost(position);
 		for (const progress of this.device.rooms.values()) progress.onClosed(position);
 		this.#backlogs.clear();
-		const lostAt = secondOf(this.#connection.pings.heardAt);
-		if (this.#hasBegun)
-			this.device.note = isLost
-				? `the connection was lost: anything you wrote after ${lostAt} did not arrive`
-				: '';
-		this.#hasBegun = false;
 		this.#save();
+		this.#state = 'closed';
 	}
 
 	/**
@@ -373,7 +384,7 @@ export class Delivery {
 
 	async #catchUp(room: string, backlog: Backlog): Promise<void> {
 		// The replay is cancelled when the client disconnects or leaves the room.
-		const isWaiting = () => !this.#connection.isClosed && this.#backlogs.get(room) === backlog;
+		const isWaiting = () => this.#backlogs.get(room) === backlog;
 		while (isWaiting()) {
 			const part = await this.#readMissed(room, backlog.next, backlog);
 			if (!part || !isWaiting()) return;
@@ -537,5 +548,3 @@ export class Delivery {
 		return people.maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
 	}
 }
-
-const secondOf = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;

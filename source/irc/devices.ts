@@ -4,6 +4,9 @@ import {privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {Progress, progressStates} from './progress.ts';
 
+/** A notice that lines may be lost, none of which arrived before `since`, in Unix milliseconds. */
+export type LossWarning = {readonly text: string; readonly since: number};
+
 /** The state of one of a person's IRC clients, such as their phone, which persists across connections. */
 export type Device = {
 	/** The device's name followed by a number, since names are not unique. */
@@ -16,8 +19,10 @@ export type Device = {
 	mentionsConfirmed?: number | undefined;
 	/** The session ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
 	readonly clients: string[];
-	/** A notice to show at the next login; empty if there is none. */
-	note: string;
+	/** The warning that the device has yet to acknowledge. */
+	warning?: LossWarning | undefined;
+	/** The connections whose lines would be in doubt if the gateway were killed now; see `WrittenLines`. */
+	readonly writers: Set<{readonly unsettledSince: number}>;
 };
 
 /** Persistent storage for device state. Any of its operations may throw. */
@@ -62,8 +67,12 @@ const olderRoomRow = v.pipe(
 	}),
 );
 /** The fields of a device that older files lack. */
-const laterFields = v.object({joined: v.array(v.string()), mentionsConfirmed: v.optional(count)});
-/** A device's record in the devices file: its key, rooms, clients, note and later fields. */
+const laterFields = v.object({
+	joined: v.array(v.string()),
+	mentionsConfirmed: v.optional(count),
+	warningSince: v.optional(count),
+});
+/** A device's record in the devices file: its key, rooms, clients, the text of its warning if any, and later fields. */
 const deviceLine = v.tuple([
 	v.string(),
 	v.array(v.union([roomRow, olderRoomRow])),
@@ -152,8 +161,14 @@ export class Devices {
 
 		const valid = last && (await contains(chat, last.knownMessage)) ? last : undefined;
 		for (const [key, line] of lines) {
-			const [, , clients, note] = line;
-			this.#devices.set(key, {...newDevice(key), clients, note, ...(valid && progressOf(line, valid, chat))});
+			const [, , clients, text, later] = line;
+			const warning = text === '' ? undefined : {text, since: later?.warningSince ?? Date.now()};
+			this.#devices.set(key, {
+				...newDevice(key),
+				clients,
+				warning,
+				...(valid && progressOf(line, valid, chat)),
+			});
 		}
 
 		if (valid) this.#knownMessage = valid.knownMessage;
@@ -211,7 +226,13 @@ export class Devices {
 	}
 }
 
-const newDevice = (key: string): Device => ({key, rooms: new Map(), joined: [], clients: [], note: ''});
+const newDevice = (key: string): Device => ({
+	key,
+	rooms: new Map(),
+	joined: [],
+	clients: [],
+	writers: new Set(),
+});
 
 async function contains(chat: CurrentChat, {at, client, position}: KnownMessage): Promise<boolean> {
 	if (position === 0) return true;
@@ -242,13 +263,23 @@ function progressOf([, rows, , , later]: DeviceLine, last: SentLine, chat: Curre
 const lastConfirmed = ({rooms}: Device): number =>
 	Math.max(0, ...Array.from(rooms.values(), ({confirmed}) => confirmed));
 
-function toLine({key, rooms, clients, note, joined, mentionsConfirmed}: Device): string {
+function toLine({key, rooms, clients, joined, mentionsConfirmed, warning, writers}: Device): string {
+	let afterKill = warning;
+	for (const {unsettledSince} of writers)
+		afterKill = addWarning(afterKill, 'the gateway was interrupted', unsettledSince);
 	const rows = Array.from(
 		rooms,
 		([room, {confirmed, sent, state}]): RoomRow => [room, confirmed, sent, state],
 	);
-	const later = {joined: [...joined], mentionsConfirmed};
-	return `${JSON.stringify([key, rows, clients, note, later] satisfies DeviceLine)}\n`;
+	const later = {joined: [...joined], mentionsConfirmed, warningSince: afterKill?.since};
+	return `${JSON.stringify([key, rows, clients, afterKill?.text ?? '', later] satisfies DeviceLine)}\n`;
+}
+
+/** Returns a warning that covers both an earlier one and the lines that have arrived since the time `at`. */
+export function addWarning(earlier: LossWarning | undefined, reason: string, at: number): LossWarning {
+	const since = Math.min(earlier?.since ?? at, at);
+	const second = new Date(since).toISOString().slice(0, 19).replace('T', ' ');
+	return {since, text: `${reason}: some of what you wrote after ${second} UTC may not have arrived`};
 }
 
 /** Sets a room's entry and marks it most recently used, evicting the oldest entries beyond `keptRooms`. */

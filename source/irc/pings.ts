@@ -53,7 +53,6 @@ export class Pings {
 	#askedAt = Number.NEGATIVE_INFINITY;
 	/** Estimated round-trip time, damped against outliers; null until the first PONG. */
 	#roundTripMs: number | null = null;
-	#heardAt = performance.now();
 	/** Whether messages have been sent since the last ping. */
 	#hasNewMessages = false;
 	#timer: NodeJS.Timeout | undefined;
@@ -71,10 +70,10 @@ export class Pings {
 
 	/** Records a sign of life: input has arrived or is waiting to be processed. */
 	onHeard(): void {
-		this.#heardAt = performance.now();
 		this.#settle(true);
 	}
 
+	/** Stops pinging, because the client can no longer answer. */
 	onClosed(): void {
 		this.#isClosed = true;
 		clearTimeout(this.#timer);
@@ -156,13 +155,13 @@ export class Pings {
 
 	/** Resolves when the client has acknowledged all output so far or has disconnected. */
 	confirmed(): Promise<void> {
-		return this.#isClosed ? Promise.resolve() : this.#ping();
+		return this.#ping();
 	}
 
 	/** Probes the client, and resolves to whether it shows a sign of life within `answerMs`. */
 	answers(): Promise<boolean> {
 		if (this.#isClosed || !this.isAnswering) return Promise.resolve(false);
-		if (this.#asked.length === 0) void this.#ping();
+		void this.#ping();
 		return new Promise(resolve => {
 			const timer = setTimeout(() => resolve(false), answerMs);
 			this.#waiting.push(isPresent => {
@@ -185,6 +184,7 @@ export class Pings {
 	}
 
 	#ping(): Promise<void> {
+		if (this.#isClosed) return Promise.resolve();
 		clearTimeout(this.#timer);
 		this.#timer = undefined;
 		this.#hasNewMessages = false;
@@ -194,10 +194,5 @@ export class Pings {
 		this.#asked.push({token, at: this.#askedAt, onAnswer: this.#host.onPing(), answer});
 		this.#host.send(token);
 		return answer.promise;
-	}
-
-	/** The time of the last input from the client, in Unix milliseconds. */
-	get heardAt(): number {
-		return Date.now() - (performance.now() - this.#heardAt);
 	}
 }

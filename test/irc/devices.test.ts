@@ -165,11 +165,11 @@ describe('Devices', () => {
 			append(text.slice(0, 10));
 			throw new Error('the disk is full');
 		};
-		phone.note = 'new';
+		phone.warning = {text: 'new', since: 1};
 		devices.save([phone]);
 		file.append = append;
 		devices.setSent(30_000);
-		expect((await createDevices(file)).get('phone').note).toBe('new');
+		expect((await createDevices(file)).get('phone').warning).toEqual(phone.warning);
 	});
 
 	test('remembers a limited number of rooms per device', () => {
