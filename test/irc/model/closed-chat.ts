@@ -95,7 +95,6 @@ export class ClosedChat {
 	/** Starts a gateway with the key of `owner@laptop`, after stopping the previous one. */
 	async restartGateway(options: Partial<IrcGatewayOptions> = {}): Promise<void> {
 		await this.#gateway?.close();
-		this.freezeGatewayFile();
 		this.#gateway = new IrcGateway({
 			cluster: this.cluster.config,
 			credentials: this.keys.get('owner@laptop')!,

@@ -1,0 +1,226 @@
+import {describe, expect, test} from '@jest/globals';
+import {newCredentials} from '../../source/chat/client/credentials.ts';
+import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
+import {targetOf} from '../../source/chat/state/rooms.ts';
+import {UserError} from '../../source/common/errors.ts';
+import type {IrcGatewayOptions} from '../../source/irc/irc-gateway.ts';
+import {closeAfterTest} from '../support/cleanup.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {pollUntil} from '../support/wait.ts';
+import {createDevicesFile} from './devices-file.ts';
+import {TestIrcClient} from './irc-client.ts';
+import {ClosedChat} from './model/closed-chat.ts';
+
+const numbered = (count: number, text: string) =>
+	Array.from({length: count}, (_, index) => `${text} ${index}`);
+
+/** Starts a chat in which ann uses the gateway, and zoe writes without it. */
+async function start(options: Partial<IrcGatewayOptions> = {}, f = 0) {
+	const chat = closeAfterTest(await ClosedChat.start(f));
+	chat.keys.set('owner@laptop', await chat.cluster.operator());
+	for (const nick of ['ann', 'zoe']) await chat.invite(nick).then(() => chat.join(nick));
+	await chat.restartGateway(options);
+	const dial = (capabilities = 'server-time message-tags batch', device = 'laptop') => {
+		const client = new TestIrcClient(chat.port, options.certificate !== undefined);
+		client.send(`CAP REQ :${capabilities}`, `PASS ${chat.passwordOf('ann@laptop')}`);
+		client.send('NICK ann', `USER ann@${device} 0 * :-`, 'CAP END', 'JOIN #main');
+		return client;
+	};
+	return {
+		chat,
+		dial,
+		logIn: (...how: Parameters<typeof dial>) => synchronize(dial(...how)),
+		texts: () => chat.cluster.messages(0).map(({text}) => text),
+		zoe: chat.cluster.connect({credentials: chat.keys.get('zoe@laptop')!}).session('zoe'),
+	};
+}
+
+/** Waits until the gateway has carried out all that a client has sent. */
+async function synchronize(client: TestIrcClient): Promise<TestIrcClient> {
+	const token = client.text.length;
+	client.send(`PING ${token}`);
+	await client.waitFor(new RegExp(`PONG \\S+ :${token}\r`));
+	return client;
+}
+
+const untilClosed = ({socket}: TestIrcClient) => pollUntil(() => socket.closed, 'the gateway to close');
+
+function quit(client: TestIrcClient): Promise<void> {
+	client.send('QUIT');
+	return untilClosed(client);
+}
+
+describe('a device that logs in', () => {
+	test('waits while the devices file cannot be read, and keeps its progress', async () => {
+		const devicesFile = createDevicesFile();
+		const {chat, dial, logIn, zoe} = await start({devicesFile});
+		const ann = await logIn();
+		await zoe.submit('seen');
+		await ann.waitFor(/:seen/);
+		await quit(ann);
+		await zoe.submit('missed');
+		const {read} = devicesFile;
+		devicesFile.read = () => {
+			throw new UserError('too many open files');
+		};
+		await chat.restartGateway({devicesFile});
+		const again = dial();
+		await again.waitFor(/NOTICE \* :waiting: the gateway| 001 /);
+		devicesFile.read = read;
+		await again.waitFor(/:missed/);
+		expect(again.text).not.toContain(':seen');
+	});
+
+	test('is told once how to read older private messages if it is new', async () => {
+		const {logIn, zoe} = await start();
+		await zoe.submit('waiting', targetOf('@ann'));
+		const ann = await logIn('multi-prefix');
+		const advice = ann.text.match(/(?<=\/quote )[^;\r]+/g) ?? [];
+		ann.send(...advice.map(command => command.replace('NICK', 'zoe')));
+		await synchronize(ann);
+		expect(ann.text).toMatch(/TARGETS zoe [\s\S]*<zoe> waiting/);
+		await quit(ann);
+		for (const other of [await logIn('multi-prefix'), await logIn('server-time', 'phone')])
+			expect(other.text).not.toContain('older private');
+	});
+
+	test('gets the latest mentions from a room that it has left, but none from one that it was still in', async () => {
+		const {chat, logIn, zoe} = await start();
+		const ann = await logIn();
+		ann.send('JOIN #ops');
+		await zoe.submit('hello', targetOf('#ops'));
+		await ann.waitFor(/:hello/);
+		ann.send('PART #ops');
+		await quit(ann);
+		for (const room of ['#ops', '#main'])
+			for (const text of numbered(25, '@ann')) await zoe.submit(text, targetOf(room));
+		await chat.restartGateway();
+		const again = await logIn();
+		await again.waitFor(/PRIVMSG #main :@ann 24/);
+		expect(again.text.match(/(?<=mentioned you in ).*/g)).toEqual(numbered(25, '#ops: @ann').slice(5));
+	});
+
+	test('stays connected while many rooms replay very long messages', async () => {
+		const {logIn, zoe} = await start();
+		const rooms = Array.from({length: 30}, (_, index) => `#room${index}`);
+		for (const room of rooms) await zoe.submit(`x${'\n'.repeat(4000)}end`, targetOf(room));
+		const ann = await logIn();
+		ann.send(`JOIN ${rooms}`);
+		await pollUntil(
+			() => ann.socket.closed || ann.text.split(':end\r').length > rooms.length,
+			'the replay',
+			200,
+		);
+		expect(ann.socket.closed).toBe(false);
+	});
+
+	test.each(['a replay', 'CHATHISTORY'])(
+		"cannot answer a name's new owner by mistake after %s",
+		async route => {
+			const {chat, logIn, texts, zoe} = await start();
+			await zoe.submit('question', targetOf('@ann'));
+			const invitation = newWord();
+			const invite = {type: 'invite', access: 'write', validForMs: 3_600_000, reissues: true} as const;
+			await chat.change('operator', client => client.administer({type: 'revoke'}, 'zoe'));
+			await chat.change('operator', client =>
+				client.administer({...invite, invitation: invitationHashOf(invitation)}, 'zoe'),
+			);
+			const newcomer = chat.cluster.connect({credentials: {...newCredentials(), invitation}});
+			await newcomer.session('zoe').submit('well?', targetOf('@ann'));
+			const ann = await logIn(route === 'a replay' ? 'batch' : 'batch draft/chathistory');
+			if (route === 'CHATHISTORY') ann.send('CHATHISTORY LATEST zoe * 10');
+			await ann.waitFor(/:question[\s\S]*:well/);
+			ann.send('PRIVMSG zoe :answer');
+			await synchronize(ann);
+			expect(texts()).toEqual(['question', 'well?']);
+			expect(ann.text).toMatch(/not sent: .*: answer/);
+		},
+	);
+});
+
+test('the gateway does not move to a replica that has missed a login', async () => {
+	const {chat, logIn} = await start({}, 1);
+	await chat.cluster.stop(2);
+	const ann = await logIn();
+	await Promise.all([chat.cluster.stop(0), chat.cluster.stop(1)]);
+	await chat.cluster.start(2);
+	await ann.waitFor(/r2 has not caught up/);
+	await chat.cluster.start(1);
+	await ann.waitFor(/r2 has not caught up[\s\S]*online via/);
+});
+
+describe.each(['TCP', 'TLS'])('a line that has reached the gateway over %s', transport => {
+	const optionsOf = async () =>
+		transport === 'TLS' ? {certificate: await ownCertificate(temporaryDirectory())} : {};
+
+	test('is sent although its script has ended its side before the welcome', async () => {
+		const {dial, texts} = await start(await optionsOf());
+		const script = dial();
+		script.send(...numbered(50, 'PRIVMSG #main :line'), 'PRIVMSG nobody :hello');
+		script.socket.end();
+		await untilClosed(script);
+		expect(texts()).toEqual(numbered(50, 'line'));
+		expect(script.text).toMatch(/ 401 .*\r\nERROR :bye\r\n$/);
+	});
+
+	test('is named before the gateway has stopped, even if it had to wait behind others', async () => {
+		const {chat, logIn} = await start(await optionsOf());
+		const ann = await logIn();
+		await chat.cluster.stop(0);
+		ann.send('TIME', ...numbered(30, 'PRIVMSG #main :line'));
+		await ann.waitFor(/ 391 /);
+		await chat.close();
+		expect(ann.text.match(/(?<=sent: .*: )line \d+/g)).toEqual(numbered(30, 'line'));
+	});
+});
+
+describe('a writer who leaves during an outage', () => {
+	test.each(['quit', 'reset'])('is warned after a %s and a restart, until they acknowledge it', async how => {
+		const {chat, logIn} = await start();
+		const ann = await logIn();
+		await chat.cluster.stop(0);
+		ann.send(
+			'TIME',
+			...(how === 'quit' ? ['PRIVMSG #main :line', 'QUIT'] : numbered(30, 'PRIVMSG #main :line')),
+		);
+		await ann.waitFor(/ 391 /);
+		const writtenAt = Date.now();
+		ann.socket.resetAndDestroy();
+		await chat.restartGateway();
+		await chat.cluster.start(0);
+		const again = await logIn();
+		expect(Date.parse(/wrote after (.* UTC)/.exec(again.text)?.[1] ?? '')).toBeLessThanOrEqual(writtenAt);
+		await again.waitFor(/wrote after[\s\S]*^PING/m);
+		await quit(again);
+		expect((await logIn()).text).not.toContain('wrote after');
+	});
+
+	test('gets their device back while their earlier lines are still being sent', async () => {
+		const {chat, logIn, texts, zoe} = await start();
+		const ann = await logIn();
+		await zoe.submit('seen');
+		await ann.waitFor(/:seen[\s\S]*^PING/m);
+		await chat.cluster.stop(0);
+		ann.send(...numbered(100, 'PRIVMSG #main :line'));
+		ann.socket.end();
+		const [again] = await Promise.all([logIn(), chat.cluster.start(0), untilClosed(ann)]);
+		await zoe.submit('new');
+		await again.waitFor(/:new/);
+		expect(texts()).toEqual(['seen', ...numbered(100, 'line'), 'new']);
+		expect(again.text).not.toMatch(/:seen|:line|wrote after/);
+	});
+});
+
+test.each([
+	['another method', 'PUT / HTTP/1.1'],
+	['a path longer than an IRC line', `POST /${'a'.repeat(600)} HTTP/1.1`],
+	['a path longer than the input buffer', `POST /${'a'.repeat(200_000)} HTTP/1.1`],
+	['a TLS handshake', '\u0016\u0003\u0001'],
+])("the gateway obeys no line of a browser's request with %s", async (_name, firstLine) => {
+	const {chat} = await start();
+	const page = new TestIrcClient(chat.port);
+	page.send(firstLine, 'NICK owner', 'USER u 0 * :u');
+	await page.waitFor(/ 001 |ERROR.*\r/);
+	expect(page.text).toMatch(/^ERROR :this is not a web server/);
+});
