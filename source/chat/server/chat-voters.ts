@@ -52,11 +52,8 @@ export class ChatVoters {
 
 	/** Whether this replica reaches a majority and no connected peer has reported a later slot. */
 	get isUpToDate(): boolean {
-		const {core, voters} = this.#replica;
-		const isAhead = [...voters.livePeers.values()].some(
-			peer => peer.deliveredSlot > core.learner.deliveredSlot,
-		);
-		return voters.hasQuorum && !isAhead;
+		const {hasQuorum, isBehind} = this.#replica.voters;
+		return hasQuorum && !isBehind;
 	}
 
 	/**

@@ -21,6 +21,8 @@ const slowProbePings = 10;
 const voteHeartbeats = 3;
 /** The maximum number of outstanding probes. An evicted probe is simply restarted. */
 const maxProbes = 64;
+/** The pause between a lagging replica's retransmissions of a large command, which has probably been decided. */
+const laggingPauseMs = 30_000;
 
 type OutstandingProbe = {
 	readonly number: number;
@@ -32,6 +34,10 @@ type OutstandingProbe = {
 type RetransmissionLimiterOptions<Command> = {
 	readonly self: ReplicaId;
 	readonly commands: CommandFunctions<Command>;
+	/** Returns the time in milliseconds on a monotonic clock. */
+	now(): number;
+	/** Returns whether a live peer has delivered more slots than this replica. */
+	isBehind(): boolean;
 	peers(): readonly ReplicaId[];
 	send(to: ReplicaId, probe: Probe): void;
 };
@@ -43,6 +49,9 @@ type RetransmissionLimiterOptions<Command> = {
  *
  * A connection delivers in order, so the peer is sent a `ping` instead, and its `pong` proves that the first
  * copy has either arrived or been lost. If the core retransmits the same message after that, it is sent.
+ *
+ * A replica that is behind cannot tell whether its commands have been decided, and their copies would delay its
+ * requests for the log. Only its first retransmission is prompt, since that reaches a leader to which it has no link.
  */
 export class RetransmissionLimiter<Command> {
 	readonly #options: RetransmissionLimiterOptions<Command>;
@@ -52,6 +61,8 @@ export class RetransmissionLimiter<Command> {
 	readonly #unprobedBytes = new Map<ReplicaId, number>();
 	/** The first slot of the last log page for each peer. */
 	readonly #logPages = new Map<OutgoingMessage<Command>['to'], Slot>();
+	/** The last retransmission of large commands to each peer. */
+	readonly #resentCommands = new Map<ReplicaId, {readonly key: string; readonly at: number}>();
 	#lastNumber = 0;
 	/**
 	 * The first slots of the promise pages already sent, tracked here because the core does not mark them with
@@ -105,9 +116,19 @@ export class RetransmissionLimiter<Command> {
 		const bytes = messages.reduce((sum, message) => sum + payloadBytesOf(message, commands), 0);
 		const unprobedBytes = (this.#unprobedBytes.get(peer) ?? 0) + bytes;
 		const key = `${peer} ${payloadKeyOf(messages[0]!, commands)}`;
+		if (bytes > maxSmallBytes && messages[0]!.type === 'request') return this.#admitCommands(peer, key);
 		if (bytes > maxSmallBytes || unprobedBytes > maxUnprobedBytes) return this.#probe(peer, key);
 		this.#probes.delete(key);
 		this.#unprobedBytes.set(peer, unprobedBytes);
+		return true;
+	}
+
+	#admitCommands(peer: ReplicaId, key: string): boolean {
+		const {isBehind, now} = this.#options;
+		const last = this.#resentCommands.get(peer);
+		if (last?.key === key && now() - last.at < laggingPauseMs && isBehind()) return false;
+		if (!this.#probe(peer, key)) return false;
+		this.#resentCommands.set(peer, {key, at: now()});
 		return true;
 	}
 

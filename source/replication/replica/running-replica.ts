@@ -203,6 +203,8 @@ export class RunningReplica<
 		this.#retransmissions = new RetransmissionLimiter({
 			self: id,
 			commands: protocol.commands,
+			now: clock.now,
+			isBehind: () => this.voters.isBehind,
 			peers: () => this.peers.ids,
 			send: (to, probe) => this.#batching.send(to, [probe]),
 		});

@@ -65,6 +65,12 @@ export class VoterPolicy<Command> {
 		);
 	}
 
+	/** Whether a live peer has reported a later slot than this replica has delivered. */
+	get isBehind(): boolean {
+		const {deliveredSlot} = this.#options.core.learner;
+		return [...this.livePeers.values()].some(peer => peer.deliveredSlot > deliveredSlot);
+	}
+
 	/** The voters that are alive, including this replica if it has a vote. */
 	get active(): readonly ReplicaId[] {
 		const {options, voters} = this.#options.core;

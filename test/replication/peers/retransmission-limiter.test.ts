@@ -13,11 +13,13 @@ const accept = (slot: number, length = 10_000): Message<string> => ({
 const repeat = (message: Message<string>): OutgoingMessage<string> => ({to: 'all', message, isRepeat: true});
 
 /** Creates the limiter of replica 0, whose peers are 1 and 2. */
-function createLimiter() {
+function createLimiter(replica = {now: 0, isBehind: false}) {
 	const pings = new Map<number, Probe>();
 	const limiter = new RetransmissionLimiter<string>({
 		self: 0,
 		commands: {keyOf: command => command, sizeOf: command => command.length},
+		now: () => replica.now,
+		isBehind: () => replica.isBehind,
 		peers: () => [1, 2],
 		send: (to, probe) => pings.set(to, probe),
 	});
@@ -51,6 +53,25 @@ describe('RetransmissionLimiter', () => {
 			[0, 2],
 			[0, 2],
 		]);
+	});
+
+	test("retransmits a lagging replica's large command once promptly, and then rarely until it has caught up", () => {
+		const replica = {now: 0, isBehind: true};
+		const {answer, receiversOf} = createLimiter(replica);
+		const isResent = (message: Message<string>) => {
+			receiversOf(repeat(message));
+			answer(2);
+			return receiversOf(repeat(message)).some(to => to !== 0);
+		};
+		const twice = (message: Message<string>) => [isResent(message), isResent(message)];
+		const request = (length: number): Message<string> => ({type: 'request', requests: ['x'.repeat(length)]});
+		expect(twice(request(10_000))).toEqual([true, false]);
+		expect([...twice(request(100)), ...twice(accept(1))]).not.toContain(false);
+		replica.now = 30_000;
+		expect(twice(request(10_000))).toEqual([true, false]);
+		expect(twice(request(20_000))).toEqual([true, false]);
+		replica.isBehind = false;
+		expect(twice(request(20_000))).toEqual([true, true]);
 	});
 
 	test('waits for the vote after a slow probe', () => {

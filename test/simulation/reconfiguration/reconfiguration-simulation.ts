@@ -453,9 +453,6 @@ export class ReconfigurationSimulation extends World {
 	/**
 	 * Cuts one replica off while the others decide large commands. Returns that replica. If the others have no
 	 * majority without it, it has to vote on full batches instead of catching up.
-	 *
-	 * Returns undefined if the commands were decided while their writer was itself far behind. It then keeps
-	 * resending them, for which a narrow link has no room; docs/node.md states that limitation.
 	 */
 	async #buildBacklog(): Promise<ReplicaHost | undefined> {
 		const {links, replicas, random} = this;
@@ -469,8 +466,7 @@ export class ReconfigurationSimulation extends World {
 			if (writer.status) void this.#submit(writer, this.#newCommand(writer, true));
 		const end = this.eventQueue.now + healingUnits / 10;
 		while (this.history.commands.length < lastLength && this.eventQueue.now < end) await this.advance(20);
-		const writerLag = this.history.commands.length - (writer.status?.length ?? lastLength);
-		return writerLag > backlogCommands ? undefined : laggard;
+		return laggard;
 	}
 
 	#endFaults(): void {
