@@ -112,6 +112,7 @@ export class Client {
 			credentials,
 			ticker: this.#ticker,
 			resumedCluster: this.#subscription?.resumedCluster,
+			needsEnd: this.#subscription?.needsEnd ?? false,
 			silenceMs: requestTimeoutMs,
 			store: this.store,
 			requests: this.#requests,
@@ -296,11 +297,11 @@ export class Client {
 		return this.#closeError ? Promise.reject(this.#closeError) : wait();
 	}
 
-	#onConnected(connection: ReplicaConnection, {profile, serviceState}: Welcome): void {
+	#onConnected(connection: ReplicaConnection, {profile}: Welcome): void {
 		if (profile) this.#profiles.onProfile(profile);
 		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		this.#requests.onConnected(connection);
-		this.#subscription?.onConnected(serviceState.position);
+		this.#subscription?.onConnected(this.#failover.highestPosition);
 		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
 		this.#reads.onConnected(connection, () => this.#failover.position < seen);
 		this.outbox?.onConnected(connection.challenge!.cluster);

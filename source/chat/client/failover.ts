@@ -26,6 +26,7 @@ type FailoverOptions = Pick<
 	readonly ticker: Ticker;
 	readonly credentials: Credentials;
 	readonly resumedCluster: string | undefined;
+	readonly needsEnd: boolean;
 	/** Milliseconds without a sign of life after which a probed replica counts as silent. */
 	readonly silenceMs: number;
 	readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
@@ -78,6 +79,7 @@ export class Failover {
 			credentials: options.credentials,
 			via: options.via ?? 0,
 			minSlot: options.minSlot ?? (() => 0),
+			needsEnd: options.needsEnd,
 			resumedCluster: options.resumedCluster,
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onDisconnected: () => this.#onDisconnected(),
@@ -113,6 +115,11 @@ export class Failover {
 	/** The position of the last message that the connected replica has reported. */
 	get position(): number {
 		return this.#serviceState?.position ?? 0;
+	}
+
+	/** See `ReplicaSelector.highestPosition`. */
+	get highestPosition(): number {
+		return this.#selector.highestPosition;
 	}
 
 	get wasReached(): boolean {

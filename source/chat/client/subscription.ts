@@ -52,6 +52,12 @@ export class Subscription {
 		}
 	}
 
+	/** Whether a lagging replica's idea of the chat's end would make old messages pass for new ones. */
+	get needsEnd(): boolean {
+		const {from} = this.#options;
+		return from === 'now' || 'last' in from;
+	}
+
 	get isRequesting(): boolean {
 		return this.#isRequesting;
 	}
@@ -67,7 +73,7 @@ export class Subscription {
 		if (this.#position !== null) this.resubscribe();
 	}
 
-	/** Resumes on a new connection, to a replica whose last message is at position `end`. */
+	/** Starts or resumes on a new connection. `end` is the position of the chat's last message, as far as is known. */
 	onConnected(end: number): void {
 		if (this.#isReadingRecent) return;
 		if (this.#position === null) {

@@ -385,7 +385,15 @@ export class ClientEndpoint {
 		// The publisher sends only changes, so it must know even a brief state that a client is welcomed with.
 		this.publisher.setServiceState(serviceState);
 		const profile = role === 'client' && this.#profiles.changedProfileOf(visitor);
-		socket.emit('welcome', {id, proof, serviceState, hasFaultInjection, ...(profile && {profile})});
+		const mayLag = !this.#handlers.isUpToDate();
+		socket.emit('welcome', {
+			id,
+			proof,
+			serviceState,
+			hasFaultInjection,
+			...(profile && {profile}),
+			...(mayLag && {mayLag}),
+		});
 		this.publisher.greet(connection);
 		if (role !== 'client') return;
 		this.#profiles.greet(connection);

@@ -278,6 +278,8 @@ export const serverEvents = {
 		hasFaultInjection: v.boolean(),
 		/** The person that the client's device acts as. Sent to clients only. */
 		profile: v.exactOptional(profile),
+		/** Whether the replica may lack decisions, because it has no quorum or a live peer is ahead of it. */
+		mayLag: v.exactOptional(v.boolean()),
 	}),
 	/** Rejects the connection, with a `Denial` code or a human-readable reason. */
 	refused: reason,
@@ -297,7 +299,7 @@ export const serverEvents = {
 	profile,
 	/** Sent to clients after the welcome, and whenever the list changes. */
 	roster: object({slot: count, people: list(object(personNames)), members: list(checkedName)}),
-	/** The device ids (see `deviceIdOf`) of other users on this connection who have lost access. */
+	/** The device ids (see `deviceIdOf`) of other users on this connection whom the replica does not serve. */
 	peopleDenied: list(hexId),
 	/** The user's read positions, merged across devices. */
 	readMarks,

@@ -127,6 +127,8 @@ export type FakeBehavior = {
 	confirm?: () => number | null;
 	/** Returns the replica's last message position. Defaults to the end of the shared chat. */
 	lastPosition?: () => number;
+	/** See `Welcome.mayLag`. */
+	mayLag?: true;
 };
 
 /** A scripted replica behind a real socket.io server, without consensus. */
@@ -253,6 +255,7 @@ export class FakeReplica {
 				proof: null,
 				serviceState: this.serviceState,
 				hasFaultInjection: true,
+				...(this.behavior.mayLag && {mayLag: true}),
 			});
 			if (hello.role === 'monitor') this.#startStatusReports(socket);
 		});

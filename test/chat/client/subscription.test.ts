@@ -3,8 +3,9 @@ import * as fc from 'fast-check';
 import {Subscription, type SubscriptionStart} from '../../../source/chat/client/subscription.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
-import {type FakeBehavior, startFakeCluster, until} from './fake-replica.ts';
+import {type FakeBehavior, FakeChat, FakeReplica, startFakeCluster, until} from './fake-replica.ts';
 import {createClient, messageAt, messagesFrom} from './fixtures.ts';
 
 const upTo = (last: number): number[] => Array.from({length: last}, (_, index) => index + 1);
@@ -261,5 +262,37 @@ describe('Subscription', () => {
 			}),
 			{numRuns: 500},
 		);
+	});
+});
+
+describe('a subscription that counts from the end of the chat', () => {
+	test.each([
+		['now', 9],
+		[{last: 2}, 7],
+	] as const)('starts from %j at the highest position, without waiting for a quorum', async (from, after) => {
+		const behaviors = [3, 9, 5].map(position => ({lastPosition: () => position}));
+		const {cluster, r0, replicas} = await startWithHistory(3, 9, behaviors);
+		for (const replica of replicas) replica.serviceState = {...replica.serviceState, hasQuorum: false};
+		follow(cluster, from);
+		await until('it has subscribed', () => r0.subscriptions.length > 0);
+		expect(r0.subscriptions[0]).toBe(after);
+	});
+
+	test('leaves a replica that has a quorum, but knows that a peer is ahead', async () => {
+		const {cluster, r0, r1, replicas} = await startWithHistory(3, 9, [{lastPosition: () => 3, mayLag: true}]);
+		follow(cluster, 'now');
+		await until('it has subscribed', () => r0.subscriptions.length + r1.subscriptions.length > 0);
+		expect([r0.subscriptions, r1.subscriptions, replicas[2]!.hellos]).toEqual([[], [9], []]);
+	});
+
+	test("ignores another cluster's position, and settles for the only replica that answers", async () => {
+		const {cluster, r0, r1} = await startWithHistory(3, 3, [{mayLag: true}, {isDown: true}, {isDown: true}]);
+		const foreign = new FakeReplica(1, 3, new FakeChat(), {lastPosition: () => 100}, 'other');
+		foreign.port = r1.port;
+		await foreign.start();
+		onCleanup(() => foreign.stop());
+		follow(cluster, 'now');
+		await until('it has subscribed', () => r0.subscriptions.length + foreign.subscriptions.length > 0);
+		expect(r0.subscriptions).toEqual([3]);
 	});
 });

@@ -31,6 +31,12 @@ import {
 } from './fixtures.ts';
 
 describe('the client handshake', () => {
+	test.each([true, false])('says whether the replica may lag: %s', async mayLag => {
+		const {connect} = await startWithMembers(true, {isUpToDate: () => !mayLag});
+		const {client} = await connect(newCredentials());
+		expect((await client.next('welcome')).mayLag ?? false).toBe(mayLag);
+	});
+
 	test("is refused with another connection's signature or an invalid proof of the secret", async () => {
 		const {port} = await startEndpoint();
 		const first = new TestClient(port);
