@@ -52,7 +52,7 @@ describe.each([
 		['1 line', `${'true; '.repeat(200)}rm`],
 	])('says if part of %s is folded away', (lines, text) => {
 		expect(copyOf(text)).toMatchObject({text, description: `${lines} (partly folded away)`});
-		expect(copyOf(text, 'alt+m')).toMatchObject({text, description: lines});
+		expect(copyOf(text, 'alt+m')!.description).not.toContain('folded');
 	});
 
 	test('copies no message from below the window', () => {
@@ -61,6 +61,17 @@ describe.each([
 		const {state} = press(uiStateOf({view: 'chat'}), 'pageup', input);
 		const copy = press(state, keys, input).effects.find(each => each.type === 'copy');
 		expect(pictureOf(state, input)).toContain(copy!.text);
+	});
+
+	test.each([3, 4, 5, 6])('says if the window cuts off a message of %i lines', count => {
+		const textOf = (index: number) =>
+			Array.from({length: count}, (_, line) => `<${index}.${line}>`).join('\n');
+		const messages = Array.from({length: 30}, (_, index) => chatMessageOf(index + 1, {text: textOf(index)}));
+		const input = screenInputOf({client: {messages}, columns: 80, rows: 24});
+		const {state, effects} = press(uiStateOf({view: 'chat'}), `pageup ${keys}`, input);
+		const {description, text} = effects.find(each => each.type === 'copy')!;
+		const isWhole = text.split('\n').every(line => pictureOf(state, input).includes(line));
+		expect(description).toBe(isWhole ? `${count} lines` : `${count} lines (not all on screen)`);
 	});
 
 	test('leaves the clipboard alone if no text remains', () => {

@@ -47,10 +47,9 @@ export function copyMessage(state: UiState, message: ChatMessage, input: ScreenI
 	const text = linesWithoutFences(shown).join('\n').trimEnd() as SafeText;
 	if (text === '') return showError(state, nothingToCopy, input);
 	const lines = countOf(text.split('\n').length, 'line');
-	const isFolded = new MessageList(state, input, messageArea(state, input)!.width).isFolded(message);
-	return withEffects(state, {
-		type: 'copy',
-		text,
-		description: isFolded ? `${lines} (partly folded away)` : lines,
-	});
+	const {height, width} = messageArea(state, input)!;
+	const list = new MessageList(state, input, width);
+	const copy = (description: string) => withEffects(state, {type: 'copy', text, description});
+	if (list.isFolded(message)) return copy(`${lines} (partly folded away)`);
+	return copy(list.isInView(message, current(state).anchor, height) ? lines : `${lines} (not all on screen)`);
 }
