@@ -65,6 +65,8 @@ export const commands = {
 			'On an address other than loopback, clients need TLS, and send a password with SASL PLAIN or as the',
 			'server password. It is the line in ~/.local/share/paxos-chat/chats/NAME/identity, or else in',
 			'~/.local/share/paxos-chat/identity. Newcomers use the short password that `invite` prints.',
+			'In a closed chat, an operator first becomes a member: write one message, run `paxos-chat link` once,',
+			'and show its line to nobody. After a theft of that key, use `invite NAME --recover` instead.',
 		],
 		run: async (_, flags) => (await import('../commands/irc.ts')).irc(flags),
 	},

@@ -1,3 +1,4 @@
+import {countOf} from './count-of.ts';
 import {networkOf} from './local-address.ts';
 import type {Logger} from './logger.ts';
 
@@ -71,7 +72,8 @@ export class AccessLog {
 
 	#summarize(): void {
 		for (const [line, repetitions] of this.#repetitions)
-			if (repetitions > 0) this.#log(`${line} (${repetitions} more times in the last minute)`, 'warn');
+			if (repetitions > 0)
+				this.#log(`${line} (${countOf(repetitions, 'more time')} in the last minute)`, 'warn');
 		if (this.#others > 0) this.#log(`${this.#others} other lines were suppressed in the last minute`, 'warn');
 		this.#repetitions.clear();
 		this.#lines.clear();

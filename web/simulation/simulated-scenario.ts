@@ -135,7 +135,7 @@ export class SimulatedScenarioCluster extends ScenarioCluster {
 	}
 
 	async setLoss(probability: number, ids = this.alive): Promise<void> {
-		this.log(`replicas ${ids.join(', ')} drop ${probability * 100}% of incoming messages`);
+		this.log(`dropping ${probability * 100}% of incoming messages at ${ids.map(id => `r${id}`).join(' ')}`);
 		await Promise.all(ids.map(id => this.#execute(id, {kind: 'loss', probability})));
 	}
 

@@ -4,6 +4,7 @@ import type {ClusterConfig} from '../../chat/cluster.ts';
 import {testSettings} from '../../chat/config.ts';
 import {AdminClient} from '../../chat/monitor/admin-client.ts';
 import type {FaultCommand, ReplicaEvent, Status} from '../../chat/protocol/events.ts';
+import {countOf} from '../../common/count-of.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';
@@ -108,7 +109,7 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	async start(): Promise<void> {
-		this.log(`starting ${this.replicaCount} replicas`);
+		this.log(`starting ${countOf(this.replicaCount, 'replica')}`);
 		await this.context.presenter?.show(this.cluster, this.#statusMonitor.store, this.title);
 		await Promise.all(this.cluster.replicas.map(({id}) => this.restart(id)));
 		await this.waitForLeader();
@@ -174,7 +175,7 @@ export class TestCluster extends ScenarioCluster {
 			timeoutSeconds: this.context.presenter === undefined ? 120 : maxPresentationSeconds,
 			historyPath: index => join(this.files.directory, `history-${group}-${index}.jsonl`),
 		});
-		this.log(`starting ${loadClients.processCount} client processes`);
+		this.log(`starting ${countOf(loadClients.processCount, 'client process', 'client processes')}`);
 		this.#loadClients.push(loadClients);
 		return loadClients;
 	}
@@ -254,7 +255,7 @@ export class TestCluster extends ScenarioCluster {
 	}
 
 	async setLoss(probability: number, ids = this.alive): Promise<void> {
-		this.log(`replicas ${ids.join(', ')} drop ${probability * 100} % of incoming messages`);
+		this.log(`dropping ${probability * 100}% of incoming messages at ${ids.map(id => `r${id}`).join(' ')}`);
 		await Promise.all(ids.map(id => this.#sendFaultCommand(id, {kind: 'loss', probability})));
 	}
 

@@ -1,3 +1,4 @@
+import {countOf} from '../../common/count-of.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 
 /** Upper bound on the 99th percentile of the time from a kill until a new request is acknowledged. */
@@ -29,6 +30,6 @@ export const failover = singleClusterScenario({
 		const quantile = (share: number) => outagesMs[Math.ceil(kills * share) - 1]!;
 		const p99 = quantile(0.99);
 		cluster.expectInTime(`99 of 100 outages are shorter than ${maxOutageMs} ms`, p99 <= maxOutageMs, p99);
-		return `${kills} leaders were killed; the next answer came after ${quantile(0.5)} ms (p50) and ${quantile(1)} ms at most`;
+		return `${countOf(kills, 'leader was', 'leaders were')} killed; the next answer came after ${quantile(0.5)} ms (p50) and ${quantile(1)} ms at most`;
 	},
 });

@@ -1,3 +1,4 @@
+import {countOf} from '../../common/count-of.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 
@@ -13,7 +14,7 @@ export const killLoop = singleClusterScenario<ScenarioCluster>({
 		cluster.startClients({clients: 2});
 		await cluster.waitForMessages(50);
 		await cluster.explain({
-			now: `A random replica is killed and restarted, ${kills} times.`,
+			now: `A random replica is killed and restarted, ${countOf(kills, 'time')}.`,
 			look: 'A restarted replica reads its disk and soon catches up: its APPLIED matches the others.',
 			proves: 'A replica writes each promise and vote to disk before it replies, so no crash can undo them.',
 		});
@@ -32,6 +33,6 @@ export const killLoop = singleClusterScenario<ScenarioCluster>({
 			await cluster.waitForMessages(20);
 		}
 
-		return `${kills} kills, ${killedLeaders} of them leaders: service resumed within ${longestMs} ms, and nothing was lost`;
+		return `${countOf(kills, 'kill')}, including ${countOf(killedLeaders, 'leader')}: service resumed within ${longestMs} ms, and nothing was lost`;
 	},
 });

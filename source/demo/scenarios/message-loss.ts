@@ -12,7 +12,7 @@ export const messageLoss = singleClusterScenario<ScenarioCluster>({
 	async run(cluster, percent) {
 		cluster.startClients();
 		await cluster.explain({
-			now: `Every replica drops ${percent} % of all packets from the other replicas, at random.`,
+			now: `Every replica drops ${percent}% of all packets from the other replicas, at random.`,
 			look: 'A replica that missed a packet may have a hole (○). The others have that chat message, and send it.',
 			proves: 'Lost packets are resent. Packet loss costs time, but never a chat message.',
 		});

@@ -31,7 +31,7 @@ async function press(screen: TestTerminal, key: string): Promise<void> {
 	const keys: Readonly<
 		Record<string, readonly [bytes: string, response: Parameters<TestTerminal['waitUntil']>[0]]>
 	> = {
-		Enter: ['\r', text => !dialog.test(text) && !/ann> (?:\/batch|one|two|three)/.test(text)],
+		Enter: ['\r', text => !dialog.test(text) && !/ann> (?:\/batch|\/join|one|two|three)/.test(text)],
 		Esc: ['\u001b', prompt],
 		'Shift+Tab': ['\u001b[Z', /▸ r\d +● up|holes +\w/],
 		'→': ['\u001b[C', /\[ Cancel \] +▸\[/],
@@ -67,7 +67,7 @@ describe('the TUI table of docs/assignment.md', () => {
 				for (const text of texts) seen.set(name, await screen.waitUntil(patternOf(text)));
 			}
 
-			expect(seen.size).toBe(14);
+			expect(seen.size).toBe(16);
 			expect(seen.get('4: the primary skips a slot')).toMatch(/skips slot \d+: messages in later slots/);
 			const clientOf = (name: string, text: string) =>
 				new RegExp(`"${text}" +from client (\\w+)`).exec(seen.get(name)!)![1];
