@@ -139,6 +139,30 @@ describe('a device that logs in', () => {
 	);
 });
 
+test("scripts that queue up during an outage count against their person's limit, but displace no client", async () => {
+	const {chat, dial, logIn} = await start();
+	const ann = await logIn();
+	await chat.cluster.stop(0);
+	const scripts = numbered(25, 'PRIVMSG #main :line').map(line => {
+		const script = dial('batch', 'ci');
+		script.socket.end(`${line}\r\n`.repeat(10));
+		return script;
+	});
+	await Promise.all(scripts.map(script => script.waitFor(/NOTICE \* /)));
+	await chat.cluster.start(0);
+	await Promise.all(scripts.map(untilClosed));
+	expect(scripts.some(({text}) => text.includes('too many connections'))).toBe(true);
+	expect(ann.text).not.toContain('ERROR');
+});
+
+test('the writer of a NOTICE is told if it is not sent', async () => {
+	const {logIn} = await start();
+	const ann = await logIn();
+	ann.send('NOTICE #ops :hello', 'NOTICE nobody :hello');
+	await synchronize(ann);
+	expect(ann.text.match(/NOTICE ann :not sent/g)).toHaveLength(2);
+});
+
 test('the gateway does not move to a replica that has missed a login', async () => {
 	const {chat, logIn} = await start({}, 1);
 	await chat.cluster.stop(2);
