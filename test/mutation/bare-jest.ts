@@ -1,5 +1,7 @@
+import {readFileSync} from 'node:fs';
 import {registerHooks} from 'node:module';
 import {format} from 'node:util';
+import {transformSync} from 'esbuild';
 import {expect} from 'expect';
 import {ModuleMocker} from 'jest-mock';
 
@@ -62,11 +64,16 @@ export const afterEach = (run: TestFunction) => {
 /** Ignored. Callers release the resources of a file with `endFile`. */
 export const afterAll = (_run: TestFunction) => {};
 
-/** Redirects later imports of `@jest/globals` to this module. */
+/** Redirects later imports of `@jest/globals` to this module, and compiles JSX, which Node cannot strip. */
 export function replaceJest(): void {
 	registerHooks({
 		resolve: (specifier, context, next) =>
 			specifier === '@jest/globals' ? {url: import.meta.url, shortCircuit: true} : next(specifier, context),
+		load(url, context, next) {
+			if (!url.endsWith('.tsx')) return next(url, context);
+			const {code} = transformSync(readFileSync(new URL(url), 'utf8'), {loader: 'tsx', jsx: 'automatic'});
+			return {format: 'module', source: code, shortCircuit: true};
+		},
 	});
 }
 

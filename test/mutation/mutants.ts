@@ -1483,6 +1483,43 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/log/redactions.ts', [
+		'recovery keeps a torn line in the record of deletions',
+		['test simulation/erasure after a torn record', 'test chat/log/redactions torn line'],
+		'content.subarray(0, content.lastIndexOf(newline) + 1)',
+		'content',
+	]),
+	...mutantsOf('source/chat/endpoint/client-connection.ts', [
+		"a denied user's session passes to the gateway's owner",
+		'test chat/endpoint/admission after losing access',
+		'return this.#owners.get(client) ?? this.visitor!;',
+		'const owner = this.#owners.get(client);\nreturn owner?.denial ? owner : (owner && this.others.get(owner.device)) ?? this.visitor!;',
+	]),
+	...mutantsOf('source/screen/slash-commands/requests.ts', [
+		'/resend sends a message for #main to the open conversation',
+		'test screen/slash-commands resend a message for #main',
+		'import {withEffects,',
+		'import {say, withEffects,',
+		"{type: 'say', text, target},",
+		'say(context.state, text, target),',
+	]),
+	...mutantsOf('source/replication/replica/running-replica.ts', [
+		'a lagging node keeps resending its large commands (seed 798713504)',
+		'test simulation/directed-runs at most twice while it catches up',
+		'() => this.voters.isBehind',
+		'() => false',
+	]),
+	...mutantsOf('test/simulation/obsolete-requests.ts', [
+		'the simulator allows no time to drop an obsolete request (seed 798620682)',
+		'directed a request becomes obsolete without being decided, n=3',
+		'.now + 200',
+		'.now',
+	]),
+	...mutantsOf('test/simulation/invariant-checker.ts', [
+		'the simulator expects a fetched log to have a topic that is redacted later (seed 798708455)',
+		'test simulation/erasure may lack a topic',
+		'if (withLaterRedactions(this.#states[slot]) === withLaterRedactions(text)) return;',
+	]),
 	...mutantsOf('source/chat/endpoint/request-completion.ts', [
 		"an older session keeps another person's spelling",
 		'test chat/state/devices blocks the messages of an older session',
@@ -1736,7 +1773,7 @@ export class ProjectCopy {
 	readonly #directory = mkdtempSync(join(tmpdir(), 'mutants-'));
 
 	constructor() {
-		for (const name of ['source', 'test'])
+		for (const name of ['source', 'cli', 'test'])
 			cpSync(join(root, name), join(this.#directory, name), {recursive: true});
 		symlinkSync(join(root, 'node_modules'), join(this.#directory, 'node_modules'));
 		writeFileSync(join(this.#directory, 'package.json'), '{"type": "module"}');

@@ -242,6 +242,16 @@ describe('/resend and /cancel by id', () => {
 		expect(effects('/cancel 4')).toEqual([{type: 'withdraw', key: 4}]);
 	});
 
+	test.each(['/join #ops', '/query bob'])('resend a message for #main there, also after %s', line => {
+		const {state} = enterAsTyped(line, input);
+		expect(state.conversation).not.toBe('#main');
+		const typed = press(state, "'/resend 3'", input).state;
+		expect(press({...typed, mode: normalMode}, 'enter', input).effects).toContainEqual({
+			type: 'say',
+			text: 'three',
+		});
+	});
+
 	test('complete ids with Tab, and show the texts', () => {
 		const resend = pictureOf(press(uiStateOf(), "'/resend '", input).state, input);
 		expect(resend).toMatch(/3 +failed: three[\s\S]*6 +failed: six/);

@@ -5,6 +5,8 @@ import {
 	runLateRequestOfLeaver,
 	runMissedHandOver,
 } from './reconfiguration/directed-hand-overs.ts';
+import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simulation.ts';
+import {defaultSettings} from './simulation.ts';
 
 // The runs with twenty clients need over half a minute of CPU time, which a busy machine multiplies.
 jest.setTimeout(600_000);
@@ -22,6 +24,12 @@ describe('directed runs', () => {
 
 	test("a request that is repeated between its node's removal and release is applied once", async () => {
 		for (const seed of seeds) expect(await runLateRequestOfLeaver(3, seed)).toBeUndefined();
+	});
+
+	test('a node that is far behind sends its large command at most twice while it catches up', async () => {
+		const options = {application: 'node', settings: defaultSettings, replicas: 3, moves: []} as const;
+		for (const seed of seeds)
+			expect([1, 2]).toContain(await new ReconfigurationSimulation(seed, options).runLaggingWriter());
 	});
 
 	test('a node that was cut off while all members were replaced learns that it is removed', async () => {

@@ -1,8 +1,9 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
+import {obsoleteRequestOf, requireObsoleteDropped} from './obsolete-requests.ts';
 import {SimulatedClient} from './simulated-client.ts';
-import {type Settings, Simulation} from './simulation.ts';
+import {Simulation, type SimulationOptions} from './simulation.ts';
 
 /**
  * A short simulation of one specific fault. It fails if a client waits too long for a result, or if the view
@@ -13,7 +14,7 @@ export type DirectedRun = {
 	readonly n: number;
 	/** For each client, the replica that it connects to. */
 	readonly at?: readonly ReplicaId[];
-	readonly options?: Partial<Settings>;
+	readonly options?: SimulationOptions;
 	readonly faults?: Partial<FaultProfile>;
 	/** Slots that replica 0 skips. */
 	readonly skip?: readonly number[];
@@ -66,6 +67,7 @@ export const directedRuns: readonly DirectedRun[] = [
 	...brokenLinks(3),
 	...[...weakFollower(5, 4), ...brokenLinks(5)].map(run => ({...run, isVariation: true})),
 	...partiallyConnected(),
+	obsoleteRequest(),
 ];
 
 function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['run']): DirectedRun {
@@ -263,6 +265,19 @@ function pendingWork(n: number): DirectedRun[] {
 			expectThat(!simulation.clients.some(({answeredCount}) => answeredCount < 5), 'no recovery');
 		}),
 	];
+}
+
+/** A run in which a session expires while a replica that cannot send holds its request. */
+function obsoleteRequest(): DirectedRun {
+	const bounds = {at: [2], options: {sessions: 1}};
+	return directedRun('a request becomes obsolete without being decided', 3, bounds, async simulation => {
+		simulation.links.cut([2], simulation.ids);
+		simulation.clients[0]!.submit();
+		await simulation.until(() => simulation.machines[2]!.core!.requests.size > 0);
+		new SimulatedClient(simulation, 'next', [0]).openSession();
+		await simulation.until(() => obsoleteRequestOf(simulation, 2) !== undefined);
+		await requireObsoleteDropped(simulation, simulation.ids);
+	});
 }
 
 /**

@@ -1,6 +1,9 @@
 import {describe, expect, jest, test} from '@jest/globals';
+import {Client} from '../../source/chat/client/client.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {noFaults} from './fault-kinds.ts';
+import {clusterSecret} from './founding.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation} from './simulation.ts';
 import {msPerUnit} from './time-units.ts';
@@ -107,6 +110,53 @@ test('a log stays valid when the texts of one slot are erased one after the othe
 	await simulation.advance(10 * second);
 	expect(simulation.machines[0]!.currentRun!.log).toBe(simulation.machines[1]!.currentRun!.log);
 	expect(replicasWithPassword(simulation)).toEqual([]);
+});
+
+test('a replica that fetches the log may lack a topic before it has reached its redaction', async () => {
+	const {simulation, clients, author} = await startChat(2);
+	const {ids, links, machines} = simulation;
+	const stateOf = (id: ReplicaId) => machines[id]!.currentRun!.state;
+	links.isolate(2);
+	author.submit(password, {room: '#ops', isTopic: true});
+	await until(simulation, () => !author.isWaiting);
+	for (let count = 0; count < 100; count++) {
+		clients[0]!.submit(`${count} ${'x'.repeat(2000)}`, {room: '#dev'});
+		await until(simulation, () => !clients[0]!.isWaiting);
+	}
+
+	const credentials = {identity: author.host.newIdentity(), secret: clusterSecret};
+	const operator = new Client({
+		cluster: simulation.cluster,
+		credentials,
+		environment: author.host.environment,
+	});
+	simulation.checker.onErased(1);
+	expect(await simulation.result(operator.administer({type: 'redact', position: 1}, 'root'))).toBeUndefined();
+	await simulation.advance(10 * second);
+	links.narrow(ids, [2], 100);
+	links.rejoin(2);
+	// The checker compares the state after each part of the log.
+	await until(simulation, () => stateOf(2).position > 0);
+	expect(stateOf(2).rooms.state()).toContainEqual(expect.objectContaining({name: '#ops', topic: ''}));
+	expect(stateOf(2).redacted.size).toBe(0);
+	await until(simulation, () => stateOf(2).hash === stateOf(0).hash);
+});
+
+test('a replica starts without its state cache after a torn record of deletions and one more deletion', async () => {
+	const {simulation, author} = await startChat(1);
+	const machine = simulation.machines[2]!;
+	machine.crash();
+	const torn = new Map(machine.disk.contents()).set(machine.paths.redactions, Buffer.from('{"slo'));
+	machine.disk = new SimulatedDisk(simulation.random, torn);
+	machine.start();
+	author.submit(password, {room: '#ops'});
+	await until(simulation, () => !author.isWaiting);
+	await deleteLastMessage(simulation, author);
+	await simulation.advance(10 * second);
+	simulation.faults = {...noFaults, cacheLoss: 1};
+	await restart(simulation, 2);
+	await expect(until(simulation, () => machine.core !== undefined)).resolves.toBeUndefined();
+	expect(machine.currentRun!.state.hash).toBe(simulation.machines[0]!.currentRun!.state.hash);
 });
 
 test('a vote beyond the end of an idle log does not block a linearizable read', async () => {

@@ -7,6 +7,7 @@ import {displaceFiles} from './displaced-files.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
+import {requireObsoleteDropped} from './obsolete-requests.ts';
 import {PeopleSimulation} from './people/people-simulation.ts';
 import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
@@ -371,7 +372,7 @@ class SimulationRun {
 			if (!(await this.#heal())) return;
 			await this.#checkService();
 			await this.#waitForDisks();
-			await this.#waitForQueues();
+			await requireObsoleteDropped(simulation, this.#healthyReplicas);
 			this.#compareLogs();
 			if (this.#config.profile === 'crashes') await this.#checkDisplacedFiles();
 			recovery = this.#measureRecovery();
@@ -580,22 +581,6 @@ class SimulationRun {
 		await simulation.advance(200);
 	}
 
-	/**
-	 * Gives the healthy replicas a few heartbeats to drop obsolete requests, which they do when they next retransmit
-	 * them. A request may have become obsolete just now, because its client no longer waits for it.
-	 */
-	async #waitForQueues() {
-		const simulation = this.#simulation;
-		const end = simulation.eventQueue.now + 200;
-		const holdsAny = () => this.#healthyReplicas.some(id => this.#obsoleteRequestOf(id));
-		while (holdsAny() && simulation.eventQueue.now < end) await simulation.advance(20);
-	}
-
-	#obsoleteRequestOf(id: ReplicaId) {
-		const {state, core} = this.#simulation.machines[id]!.currentRun!;
-		return core.requests.commands.find(request => state.isObsolete(request));
-	}
-
 	#compareLogs() {
 		const {machines, checker} = this.#simulation;
 		for (const {id, currentRun} of machines)
@@ -610,12 +595,6 @@ class SimulationRun {
 			}
 
 			if (!core.voters.isVoting) throw new InvariantViolation('liveness', `r${id} has no vote`);
-			const held = this.#obsoleteRequestOf(id);
-			if (held)
-				throw new InvariantViolation(
-					'liveness',
-					`r${id} still holds ${JSON.stringify(held)}, which is applied`,
-				);
 		}
 
 		const answered = this.#clients.reduce((sum, client) => sum + client.answeredCount, 0);

@@ -32,16 +32,6 @@ describe('simulate', () => {
 		expect(report.ok).toBe(true);
 	}, 2_400_000);
 
-	test('accepts that a request which became obsolete at the very end is dropped a heartbeat later', async () => {
-		const {profiles} = await campaign({seed: 798_620_682, runs: 1});
-		expect(profiles.flatMap(({failures}) => failures)).toEqual([]);
-	});
-
-	test('accepts that a fetched log lacks a topic which a later slot redacts', async () => {
-		const {profiles} = await campaign({seed: 798_708_455, runs: 1});
-		expect(profiles.flatMap(({failures}) => failures)).toEqual([]);
-	});
-
 	test('lists what a small campaign did not cover', async () => {
 		const {ok, missing} = await campaign({seed, runs: 1});
 		expect(ok).toBe(true);

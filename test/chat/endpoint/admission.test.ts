@@ -365,6 +365,20 @@ describe('an additional person on a connection', () => {
 		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 2]);
 	});
 
+	test("submits nothing as the gateway's owner after losing access", async () => {
+		const {connect, phone, removePhone, requests} = await startWithMembers(false);
+		const {bring, client, sign} = await connect({...newCredentials(), secret});
+		const open = () => {
+			client.socket.emit('submit', [{...createOpenRequest('a'), client: 0}]);
+			return client.waitForServer();
+		};
+		bring('a', sign(phone));
+		await open();
+		removePhone();
+		await open();
+		expect(requests).toMatchObject([{opener: {device: deviceOf(phone)}}]);
+	});
+
 	test('is reported at once if the connection has no room for them', async () => {
 		const {connect, phone} = await startWithMembers(true);
 		const {bring, client, read, sign} = await connect(newCredentials());

@@ -25,6 +25,19 @@ describe('recoverRedactions', () => {
 		expect(await slotsIn(new Map([[path, disk.durableContentOf(path)!]]))).toEqual([1, 2]);
 	});
 
+	test('keeps a torn line from spoiling the next record', async () => {
+		const whole = (await diskAfterFailedSync()).contentOf(path);
+		const disk = diskWith(
+			new Map([
+				['/replica/', Buffer.alloc(0)],
+				[path, whole.subarray(0, -10)],
+			]),
+		);
+		await recoverRedactions(path, disk);
+		await appendRedactions(path, [recordOf(3)], disk);
+		expect(await slotsIn(disk.contents())).toEqual([1, 3]);
+	});
+
 	test('never endangers a record that is already durable', async () => {
 		const disk = diskWith(new Map([['/replica/', Buffer.alloc(0)]]));
 		await appendRedactions(path, [recordOf(1)], disk);

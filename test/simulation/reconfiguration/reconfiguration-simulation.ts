@@ -238,6 +238,32 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	/**
+	 * Directed run in which a node submits a large command while it is far behind, and then catches up over narrow
+	 * links. Resolves with the number of copies of that command that it sends to the leader.
+	 */
+	async runLaggingWriter(): Promise<number> {
+		const {history, hosts, ids, links} = this;
+		const writer = hosts.at(-1)!;
+		await this.#startWithoutFaults(hosts, {hasClient: false});
+		await this.result(this.#submit(writer, this.#newCommand(writer)));
+
+		links.cut(ids, [writer.id]);
+		const missed = Array.from({length: backlogCommands}, () => this.#newCommand(hosts[0]!, true));
+		await this.result(Promise.all(missed.map(command => this.#submit(hosts[0]!, command))));
+		const own = this.#newCommand(writer, true);
+		void this.#submit(writer, own);
+		this.#heal();
+		links.narrow(ids, ids, backlogBandwidth);
+		let copies = 0;
+		links.onArrival = (from, to, packet) => {
+			if (from === writer.id && to === 0 && packet.includes(titleOf(own))) copies++;
+		};
+		await this.until(() => history.commands.includes(own));
+		await this.#waitForResults();
+		return copies;
+	}
+
+	/**
 	 * Runs a check where the simulated process would swallow its exception, and fails the simulation if it
 	 * throws.
 	 */
