@@ -2,6 +2,8 @@ import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
 import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
+import {diskFaultActions} from './disk-faults.ts';
+import type {SuddenFault} from './fault-kinds.ts';
 import {storageIdOf} from './founding.ts';
 import {peopleSituations} from './people/situations.ts';
 import type {Reports} from './received-promises.ts';
@@ -44,6 +46,11 @@ export const coveragePoints = [
 	'a client received the status refused',
 	'a message was resent after its session expired',
 	'a client removed a device',
+	'a client deleted a message',
+	'a crash followed a deletion',
+	'a crash followed a change of devices',
+	'a disk fault followed a deletion',
+	'a disk fault followed a change of devices',
 	'the outcome of a message was unknown',
 	'a deleted text was overwritten',
 	'a client restarted with its secret',
@@ -53,6 +60,7 @@ export const coveragePoints = [
 	'a power cut garbled a sector',
 	'a crash tore a line of the chat log',
 	'a replica crashed while syncing the chat log',
+	'a replica crashed while recording deletions',
 	'a replica crashed while adding or removing journal segments',
 	'a replica crashed while writing the state cache',
 	'a replica crashed before the core learned of a fetched log',
@@ -218,6 +226,16 @@ export class CoverageTracker {
 		if (phase) this.#simulation.cover(`a replica crashed ${phase}`);
 		if (core && currentRun!.state.appliedSlot > core.learner.deliveredSlot)
 			this.#simulation.cover('a replica crashed before the core learned of a fetched log');
+	}
+
+	onFault(fault: SuddenFault): void {
+		if (fault !== 'crash' && !(fault in diskFaultActions)) return;
+		const simulation = this.#simulation;
+		const kind = fault === 'crash' ? 'a crash' : 'a disk fault';
+		if (simulation.coverage.has('a client deleted a message'))
+			simulation.cover(`${kind} followed a deletion`);
+		if (simulation.coverage.has('a client removed a device'))
+			simulation.cover(`${kind} followed a change of devices`);
 	}
 
 	onPowerCut(chatLog: Buffer | undefined): void {

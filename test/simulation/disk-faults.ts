@@ -34,6 +34,17 @@ const diskFaults = {
 		},
 	},
 
+	'power cut amid deletions': {
+		description:
+			'power fails while deletions are being recorded, which is too brief for other faults to meet',
+		chances: {crashes: 0.2, all: 0.2},
+		inject(simulation) {
+			const machine = simulation.machines.find(({paths, syncing}) => syncing.includes(paths.redactions));
+			if (machine) cutPower(simulation, machine);
+			return machine !== undefined;
+		},
+	},
+
 	'short write': {
 		description: 'the disk accepts only part of each write, and then power fails',
 		chances: {crashes: 0.0003, all: 0.0002},

@@ -45,6 +45,7 @@ export class FaultInjector {
 		if (faultActions[fault](this.#simulation, random.pick(machines)) === false) return false;
 		this.#simulation.eventCount++;
 		this.#simulation.cover(`fault: ${fault}`);
+		this.#simulation.coverageTracker.onFault(fault);
 		return true;
 	}
 

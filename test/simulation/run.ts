@@ -239,24 +239,36 @@ const maxEvents = (replicas: number) => 500 * (replicas + 1);
 const submissionRounds = 3;
 
 /**
+ * Returns the options that a seed stands for, and the generator for further ones. Only the profile rotates, so that any
+ * range of seeds covers the profiles evenly. Every other option is drawn, or it would be tied to some of them.
+ */
+export function drawOptions(seed: number, profile = profileNames[seed % profileNames.length]!) {
+	const random = new Random(seed * 7919 + 1);
+	// A majority must have three replicas to report three different views for one slot.
+	const sizes = profile === 'elections' ? [5, 7] : [1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7];
+	const options = {
+		profile,
+		variant: random.pick(variantNames),
+		replicas: random.pick(sizes),
+		checkpointBytes: random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]),
+		hasOneFounder: random.chance(0.15),
+		changesDevices: random.chance(0.5),
+		deletesMessages: random.chance(0.5),
+		displacesFiles: random.chance(0.15),
+	};
+	return {options, random};
+}
+
+/**
  * Runs one simulation: a phase with faults, then a healed majority that must serve clients, while the other
  * replicas keep permanent faults.
  */
 export function simulate(config: RunConfig): Promise<RunReport> {
-	const {seed} = config;
-	// Rotate through the profiles, so that any range of seeds covers them evenly.
-	const profile = config.profile ?? profileNames[seed % profileNames.length]!;
-	const random = new Random(seed * 7919 + 1);
-	const variant = random.pick(variantNames);
-	// A majority must have three replicas to report three different views for one slot.
-	const hasElections = profile === 'elections';
-	const replicas = random.pick(hasElections ? [5, 7] : [1, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 7, 7]);
-	const checkpointBytes = random.pick([Number.POSITIVE_INFINITY, 600, 2000, 5000]);
-	const hasOneFounder = random.chance(0.15) && !hasElections;
-	const resolved = {...config, variant: config.variant ?? variant, replicas: config.replicas ?? replicas};
+	const {options, random} = drawOptions(config.seed, config.profile);
+	const {profile, ...resolved} = {...options, ...config};
 	if (profile === 'people') return simulatePeople({...resolved, profile}, random);
 	if (isReconfigurationProfile(profile)) return simulateReconfiguration({...resolved, profile}, random);
-	return new SimulationRun({...resolved, profile}, checkpointBytes, hasOneFounder).report();
+	return new SimulationRun({...resolved, profile}).report();
 }
 
 async function simulateReconfiguration(
@@ -328,9 +340,8 @@ async function observe(world: World, config: ResolvedRunConfig<ProfileName>, run
 	};
 }
 
-type ObserverOption = 'reader' | 'isHashed';
-type ResolvedRunConfig<Profile = ChatProfile> = Required<Omit<RunConfig, ObserverOption | 'profile'>> &
-	Pick<RunConfig, ObserverOption> & {readonly profile: Profile};
+type ResolvedRunConfig<Profile = ChatProfile> = RunConfig &
+	ReturnType<typeof drawOptions>['options'] & {readonly profile: Profile};
 
 class SimulationRun {
 	readonly #config: ResolvedRunConfig;
@@ -341,7 +352,8 @@ class SimulationRun {
 	#viewAtRecoveryStart = -1;
 	#viewAfterRecovery = -1;
 
-	constructor(config: ResolvedRunConfig, checkpointBytes: number, hasOneFounder: boolean) {
+	constructor(config: ResolvedRunConfig) {
+		const {checkpointBytes, hasOneFounder} = config;
 		this.#config = config;
 		const faults = {...profiles[config.profile], checkpointBytes};
 		const options = {...variants[config.variant], founders: hasOneFounder ? 1 : config.replicas};
@@ -357,9 +369,9 @@ class SimulationRun {
 			client.roams = random.chance(0.7);
 			client.burstChance = 0.5;
 			client.host.delay = [1, random.pick([3, 10])];
-			client.plainCount = 0;
-			client.changesDevices = config.seed % 2 === 0;
-			client.deletesMessages = config.seed % 3 === 0;
+			client.drawsTargets = true;
+			client.changesDevices = config.changesDevices;
+			client.deletesMessages = config.deletesMessages;
 		}
 	}
 
@@ -374,7 +386,7 @@ class SimulationRun {
 			await this.#waitForDisks();
 			await requireObsoleteDropped(simulation, this.#healthyReplicas);
 			this.#compareLogs();
-			if (this.#config.profile === 'crashes') await this.#checkDisplacedFiles();
+			if (this.#config.displacesFiles) await this.#checkDisplacedFiles();
 			recovery = this.#measureRecovery();
 			await this.#checkVoidDecisions();
 		});

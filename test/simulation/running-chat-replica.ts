@@ -99,6 +99,7 @@ export class RunningChatReplica {
 	get checkpointPhase(): string | undefined {
 		const {paths, syncing} = this.#machine;
 		if (syncing.includes(paths.chatLog)) return 'while syncing the chat log';
+		if (syncing.includes(paths.redactions)) return 'while recording deletions';
 		if (syncing.includes(paths.journal)) return 'while adding or removing journal segments';
 		return syncing.some(path => path.startsWith(paths.snapshot))
 			? 'while writing the state cache'

@@ -28,8 +28,11 @@ export class SimulatedClient {
 	submittedCount = 0;
 	answeredCount = 0;
 	unknownCount = 0;
-	/** The number of this client's first messages that have no references. */
-	plainCount = 8;
+	/**
+	 * Whether this client draws each target at random. Otherwise it follows a fixed cycle, which keeps recorded traces
+	 * stable, and its first eight messages have no references.
+	 */
+	drawsTargets = false;
 	/**
 	 * Whether this client also deletes messages. Each deletion forces checkpoints, which keep the journal
 	 * short.
@@ -223,6 +226,7 @@ export class SimulatedClient {
 		if (result.status === 'ok') {
 			simulation.checker.acknowledgedIsInLog(text, result.position, result.slot);
 			if (!isAmendment({target})) this.#positions.push(result.position);
+			if (target?.reference?.kind === 'delete') simulation.cover('a client deleted a message');
 			this.answeredCount++;
 		} else if (result.status === 'unknown') {
 			simulation.cover('the outcome of a message was unknown');
@@ -293,7 +297,14 @@ export class SimulatedClient {
 			{room: `@${this.competesForName ? contestedName : this.name}`},
 			{isNotice: true},
 		];
-		return targets[this.submittedCount % 8] ?? this.#referringTarget();
+		const choice = this.#choose(8);
+		const mayRefer = this.drawsTargets || this.submittedCount >= 8;
+		return mayRefer && choice > targets.length ? this.#referringTarget() : targets[choice];
+	}
+
+	/** Returns an integer from 0 to `limit` - 1 for the current message. */
+	#choose(limit: number): number {
+		return this.drawsTargets ? this.#simulation.random.below(limit) : this.submittedCount % limit;
 	}
 
 	/**
@@ -301,10 +312,8 @@ export class SimulatedClient {
 	 * may be private, someone else's or not written yet.
 	 */
 	#referringTarget(): Destination | undefined {
-		const count = this.submittedCount;
-		if (count < this.plainCount || count % 8 === 4) return undefined;
-		const own = this.#positions.at(count % 3 === 0 ? count % 4 : -1) ?? 0;
-		const position = own + [0, -1, 0, -2, 0, 3, 0][count % 7]!;
+		const own = this.#positions.at(this.#choose(3) === 0 ? this.#choose(4) : -1) ?? 0;
+		const position = own + [0, -1, 0, -2, 0, 3, 0][this.#choose(7)]!;
 		const references: readonly Reference[] = [
 			{kind: 'edit', position},
 			{kind: 'react', position, emoji: 'tada'},
@@ -312,7 +321,7 @@ export class SimulatedClient {
 			{kind: 'react', position, emoji: 'tada'},
 			{kind: this.deletesMessages ? 'delete' : 'edit', position},
 		];
-		return position < 1 ? undefined : {reference: references[count % 5]!};
+		return position < 1 ? undefined : {reference: references[this.#choose(5)]!};
 	}
 }
 

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {campaign} from './campaign.ts';
 import {coveragePoints} from './coverage.ts';
-import {profileNames, type RunReport, simulate} from './run.ts';
+import {drawOptions, profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 
 /** The seed range of this test. `npm run simulate` runs other seeds. */
@@ -31,6 +31,17 @@ describe('simulate', () => {
 		).toBeGreaterThanOrEqual(elections.runs / 2);
 		expect(report.ok).toBe(true);
 	}, 2_400_000);
+
+	test('combines every value of each option with every value of each other option', () => {
+		const drawn = Array.from({length: 5000}, (_, index) => drawOptions(seed + index).options);
+		const names = Object.keys(drawn[0]!) as Array<keyof (typeof drawn)[number]>;
+		const countOf = (...chosen: typeof names) =>
+			new Set(drawn.map(each => `${chosen.map(name => each[name])}`)).size;
+		const pairs = names.flatMap((one, index) => names.slice(index + 1).map(other => [one, other] as const));
+		const tied = pairs.filter(([one, other]) => countOf(one, other) < countOf(one) * countOf(other));
+		// Election runs need five replicas or more.
+		expect(tied).toEqual([['profile', 'replicas']]);
+	});
 
 	test('lists what a small campaign did not cover', async () => {
 		const {ok, missing} = await campaign({seed, runs: 1});

@@ -180,7 +180,7 @@ export class PeopleSimulation extends Simulation {
 		);
 		const pauseUnits = random.pick([15, 30]);
 		// After an eviction, a request may take effect twice or have no known outcome, which would spoil the count.
-		if (!evictsSessions(this) && random.chance(0.6))
+		if (!evictsSessions(this))
 			community.start(
 				random.pick(excesses)(community, community.seats.find(({device}) => device.credentials.secret)!),
 			);
