@@ -60,7 +60,6 @@ export class Failover {
 	#probedAt = Number.NEGATIVE_INFINITY;
 	#roundTrip = new RoundTrip();
 	#isSilent = false;
-	#wasReached = false;
 	#status: ConnectionStatus | null = null;
 	/**
 	 * When the next round of connection attempts starts, in the ticker's time. `#retryAt` is the same in Unix
@@ -123,7 +122,7 @@ export class Failover {
 	}
 
 	get wasReached(): boolean {
-		return this.#wasReached;
+		return this.#selector.wasReached;
 	}
 
 	/** Whether the replica is healthy, and has answered every probe from before this tick. */
@@ -171,7 +170,6 @@ export class Failover {
 	}
 
 	#onConnected(connection: ReplicaConnection, welcome: Welcome): void {
-		this.#wasReached = true;
 		this.#seenEventCount = 0;
 		this.#seenBytes = 0;
 		this.#lastBacklogMs = 0;

@@ -285,6 +285,13 @@ describe('a subscription that counts from the end of the chat', () => {
 		expect([r0.subscriptions, r1.subscriptions, replicas[2]!.hellos]).toEqual([[], [9], []]);
 	});
 
+	test('counts a lagging replica as reached while it waits for the others', async () => {
+		const {cluster, r1} = await startWithHistory(3, 0, [{mayLag: true}, {sendsChallenge: false}]);
+		const client = createClient({cluster, subscribeFrom: 'now'});
+		await until('it tries the next replica', () => r1.sockets.size > 0);
+		expect(client.wasReached).toBe(true);
+	});
+
 	test("ignores another cluster's position, and settles for the only replica that answers", async () => {
 		const {cluster, r0, r1} = await startWithHistory(3, 3, [{mayLag: true}, {isDown: true}, {isDown: true}]);
 		const foreign = new FakeReplica(1, 3, new FakeChat(), {lastPosition: () => 100}, 'other');
