@@ -325,9 +325,10 @@ export class SteppedReplica implements Observations {
 		if (!isDeepStrictEqual(this.#replay(state.end).state(), state))
 			this.#fail('the state follows from the log', `has another one after slot ${state.end.slot}`);
 		this.#coveredSlot = state.end.slot;
-		const entries = driver.compact(machine.appliedSlot, machine.configuration);
-		this.#writes.push({start: state.end, entries, done: () => {}});
-		this.#deferred = [];
+		driver.compact({slot: machine.appliedSlot, configuration: machine.configuration}, entries => {
+			this.#writes.push({start: state.end, entries, done: () => {}});
+			this.#deferred = [];
+		});
 	}
 
 	/** Returns the state that results from replaying the chat log up to `to`. */

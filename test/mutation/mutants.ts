@@ -755,9 +755,9 @@ const replicaMutants: readonly Mutant[] = [
 			'a new journal omits votes cast during the checkpoint',
 			'test chat/log/chat-machine',
 			'const start = await checkpoint.persist();',
-			'const entries = compact(appliedSlot, configuration);\n\t\tconst start = await checkpoint.persist();',
-			'entries: compact(appliedSlot, configuration, checkpoint.extraRetainBytes)}',
-			'entries}',
+			'const entries = compact(point, all => all);\n\t\tconst start = await checkpoint.persist();',
+			'compact(point, entries => journal.rotate({start, entries}))',
+			'journal.rotate({start, entries})',
 		],
 		[
 			'the old snapshot is deleted while the journal still refers to it',
@@ -1483,6 +1483,12 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/replication/replica/driver.ts', [
+		"a fetched epoch's view is written to the old journal (seed 810000974)",
+		'directed a follower crashes as a fetched log takes it into a new epoch, n=3',
+		"this.#step({type: 'compact',",
+		"this.#handle({type: 'compact',",
+	]),
 	...mutantsOf('source/chat/log/redactions.ts', [
 		'recovery keeps a torn line in the record of deletions',
 		['test simulation/erasure after a torn record', 'test chat/log/redactions torn line'],

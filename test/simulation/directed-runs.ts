@@ -4,6 +4,7 @@ import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {obsoleteRequestOf, requireObsoleteDropped} from './obsolete-requests.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation, type SimulationOptions} from './simulation.ts';
+import {endEpoch} from './void-decisions.ts';
 
 /**
  * A short simulation of one specific fault. It fails if a client waits too long for a result, or if the view
@@ -68,6 +69,7 @@ export const directedRuns: readonly DirectedRun[] = [
 	...[...weakFollower(5, 4), ...brokenLinks(5)].map(run => ({...run, isVariation: true})),
 	...partiallyConnected(),
 	obsoleteRequest(),
+	interruptedEpochChange(),
 ];
 
 function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['run']): DirectedRun {
@@ -265,6 +267,38 @@ function pendingWork(n: number): DirectedRun[] {
 			expectThat(!simulation.clients.some(({answeredCount}) => answeredCount < 5), 'no recovery');
 		}),
 	];
+}
+
+/** A run in which a majority has to do without the only replica that has stored the end of an epoch. */
+function interruptedEpochChange(): DirectedRun {
+	const bounds = {at: [2], faults: {writeDelay: [5, 6]}} as const;
+	return directedRun(
+		'a follower crashes as a fetched log takes it into a new epoch',
+		3,
+		bounds,
+		async simulation => {
+			const {clients, links, machines} = simulation;
+			const [leader, follower] = [machines[0]!, machines[1]!];
+			const hideDecisionsFrom = (...ids: ReplicaId[]) => {
+				links.effectOf = ([type], _from, to) =>
+					ids.includes(to) && ['accepted', 'logEntries', 'compacted'].includes(type) ? 'lost' : undefined;
+			};
+			hideDecisionsFrom(1, 2);
+			endEpoch(leader, leader);
+			await simulation.until(() => leader.core!.voters.epoch === 1);
+			links.isolate(2);
+			leader.currentRun!.handle(replica => replica.requestCheckpoint());
+			await simulation.advance(unitsPerSecond);
+			hideDecisionsFrom(2);
+			await simulation.until(() => follower.core!.voters.epoch === 1);
+			for (const machine of [leader, follower]) machine.crash();
+			links.heal();
+			follower.start();
+			clients[0]!.submit();
+			await simulation.advance(5 * unitsPerSecond);
+			expectThat(answerCount(simulation) === 1, 'the remaining majority does not answer');
+		},
+	);
 }
 
 /** A run in which a session expires while a replica that cannot send holds its request. */

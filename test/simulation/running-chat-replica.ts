@@ -177,6 +177,11 @@ export class RunningChatReplica {
 		this.#clients = clients;
 		this.#interceptSubmissions(chat);
 		checker.statesAreEqual(id, chat.state.state());
+		if (!this.core.voters.isPresent(this.core.view))
+			throw new InvariantViolation(
+				'a journal leads to the epoch of its view',
+				`r${id} cannot vote in any epoch`,
+			);
 		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
 		chat.replica.observe({
 			onEvents: events => this.#onEvents(events),

@@ -67,7 +67,7 @@ export async function leaveVoidDecisions(simulation: Simulation): Promise<void> 
 }
 
 /** Makes a leader propose another epoch with the same voters, in which `successor` leads first. */
-function endEpoch({core, currentRun}: ReplicaMachine, successor: ReplicaMachine): void {
+export function endEpoch({core, currentRun}: ReplicaMachine, successor: ReplicaMachine): void {
 	const {id} = successor;
 	const {epoch, voters} = core!.voters.configuration;
 	const ordered = voters.toSorted((one, other) => Number(other.id === id) - Number(one.id === id));

@@ -10,12 +10,15 @@ type CheckpointsOptions<Command> = {
 		'appliedSlot' | 'configuration' | 'checkpoint' | 'isCheckpointDue'
 	>;
 	readonly journal: Pick<Journal<Command>, 'bytesSinceRotation' | 'readyToRotate' | 'rotate'>;
-	/** Lets the core drop the slots up to `slot`, and returns the entries that it still needs. */
+	/** Lets the core drop the slots up to `slot`, and passes `rotate` the entries that it still needs. */
 	compact(
-		slot: Slot,
-		configuration: Configuration,
-		extraRetainBytes?: number,
-	): readonly JournalEntry<Command>[];
+		point: {
+			readonly slot: Slot;
+			readonly configuration: Configuration;
+			readonly extraRetainBytes: number | undefined;
+		},
+		rotate: (entries: readonly JournalEntry<Command>[]) => Promise<void>,
+	): Promise<void>;
 	readonly files: Pick<FileKeeper, 'check'>;
 	readonly lifecycle: Pick<Lifecycle, 'isStopped' | 'fail'>;
 };
@@ -69,6 +72,7 @@ export class Checkpoints<Command> {
 
 	async #take(checkpoint: Checkpoint, appliedSlot: Slot, configuration: Configuration): Promise<void> {
 		const {compact, files, journal, lifecycle} = this.#options;
+		const point = {slot: appliedSlot, configuration, extraRetainBytes: checkpoint.extraRetainBytes};
 		const start = await checkpoint.persist();
 		// Wait for the next segment first, or votes would queue up behind the rotation.
 		await journal.readyToRotate();
@@ -76,7 +80,7 @@ export class Checkpoints<Command> {
 		await files.check();
 		if (lifecycle.isStopped) return;
 		// The entries are collected last, so that they include the votes cast in the meantime.
-		await journal.rotate({start, entries: compact(appliedSlot, configuration, checkpoint.extraRetainBytes)});
+		await compact(point, entries => journal.rotate({start, entries}));
 		await checkpoint.release(start);
 	}
 }

@@ -126,16 +126,20 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	}
 
 	/**
-	 * Tells the core that the state is durable up to `slot`, with `configuration` in effect after it. Returns
-	 * the entries with which the next journal must start.
+	 * Tells the core that the state is durable up to `slot`, with `configuration` in effect after it. Passes
+	 * `rotate` the entries with which the next journal must start, and returns its result.
+	 *
+	 * The step's own writes follow the rotation. A fetched state may begin a new epoch, and the old journal does not
+	 * lead there: with that epoch's view in it, a crash would leave a replica that can vote in neither epoch.
 	 */
-	compact(
-		slot: Slot,
-		configuration: Configuration,
-		extraRetainBytes?: number,
-	): readonly JournalEntry<Command>[] {
-		this.#handle({type: 'compact', slot, configuration, extraRetainBytes});
-		return this.replica.toEntries();
+	compact<Result>(
+		point: Omit<Extract<Input<Command>, {type: 'compact'}>, 'type'>,
+		rotate: (entries: readonly JournalEntry<Command>[]) => Result,
+	): Result {
+		this.#step({type: 'compact', ...point});
+		const result = rotate(this.replica.toEntries());
+		if (!this.#isWriting) this.#flush();
+		return result;
 	}
 
 	/** Tells the core that a page of a state transfer has arrived. */

@@ -246,7 +246,7 @@ export class RunningReplica<
 			journal,
 			lifecycle,
 			files: this.#files,
-			compact: (...point) => this.#input(() => this.#driver.compact(...point)),
+			compact: (point, rotate) => this.#input(() => this.#driver.compact(point, rotate)),
 		});
 		this.#results =
 			setup.replayDiffers &&

@@ -24,9 +24,9 @@ async function takeCheckpoint(stopsAt?: string): Promise<readonly string[]> {
 		},
 		journal: {bytesSinceRotation: 0, readyToRotate: () => step('prepare'), rotate: () => step('rotate')},
 		files: {check: () => step('check')},
-		compact() {
+		compact(_point, rotate) {
 			steps.push('collect votes');
-			return [];
+			return rotate([]);
 		},
 		lifecycle,
 	});

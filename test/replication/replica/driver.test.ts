@@ -243,7 +243,7 @@ describe('ReplicaDriver', () => {
 		finishWrite();
 		driver.receive(2, [{type: 'compacted', compactedThrough: 5}]);
 		expect(fetched).toEqual([2]);
-		expect(driver.compact(5, firstVoters(3))).toEqual([
+		expect(driver.compact({slot: 5, configuration: firstVoters(3)}, entries => entries)).toEqual([
 			{type: 'view', view: 0},
 			{type: 'accepted', view: 0, slot: 6, value: two},
 		]);
