@@ -1483,9 +1483,19 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/log/log-fetcher.ts', [
+		'a fetch never ends at a peer with a shorter log',
+		'directed a follower has fetched more of the log than its surviving peer has, n=3',
+		'if (nextByte >= logBytes) {',
+		'if (hash !== null && nextByte >= logBytes) {',
+	]),
 	...mutantsOf('source/replication/replica/driver.ts', [
 		"a fetched epoch's view is written to the old journal (seed 810000974)",
-		'directed a follower crashes as a fetched log takes it into a new epoch, n=3',
+		[
+			'directed a follower crashes as a fetched log takes it into a new epoch, n=3',
+			'test simulation/crash-some-steps node, hidden',
+			'test simulation/crash-some-steps chat, hidden',
+		],
 		"this.#step({type: 'compact',",
 		"this.#handle({type: 'compact',",
 	]),

@@ -70,6 +70,7 @@ export const directedRuns: readonly DirectedRun[] = [
 	...partiallyConnected(),
 	obsoleteRequest(),
 	interruptedEpochChange(),
+	fetchAheadOfSurvivor(),
 ];
 
 function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['run']): DirectedRun {
@@ -299,6 +300,37 @@ function interruptedEpochChange(): DirectedRun {
 			expectThat(answerCount(simulation) === 1, 'the remaining majority does not answer');
 		},
 	);
+}
+
+/** A run in which the source of a fetch dies for good, after it has sent bytes that the other peer lacks. */
+function fetchAheadOfSurvivor(): DirectedRun {
+	const name = 'a follower has fetched more of the log than its surviving peer has';
+	return directedRun(name, 3, {at: [0, 2]}, async simulation => {
+		const {clients, links, machines, transfers} = simulation;
+		const [source, laggard, survivor] = [machines[0]!, machines[1]!, machines[2]!];
+		const [early, late] = [clients[0]!, clients[1]!];
+		laggard.crash();
+		endEpoch(source, source);
+		early.submit('missed', {room: '#ops'});
+		await simulation.until(() => !early.isWaiting);
+		for (const {currentRun} of [source, survivor]) currentRun!.handle(replica => replica.requestCheckpoint());
+		await simulation.advance(unitsPerSecond);
+
+		// The survivor votes for a long message, and crashes before it has stored the decision.
+		early.submit('x'.repeat(3000), {room: '#ops'});
+		await simulation.until(() => source.currentRun!.state.position === 2);
+		survivor.crash();
+		const hasPart = () => transfers.underWay.has(laggard.id);
+		links.effectOf = ([type]) => (hasPart() && type === 'logBytesRequest' ? 'lost' : undefined);
+		laggard.start();
+		await simulation.until(hasPart);
+		source.crash();
+		links.heal();
+		survivor.start();
+		late.submit('anybody?', {room: '#ops'});
+		await simulation.advance(5 * unitsPerSecond);
+		expectThat(late.answeredCount === 1, 'the remaining majority does not answer');
+	});
 }
 
 /** A run in which a session expires while a replica that cannot send holds its request. */

@@ -26,7 +26,7 @@ type Link = {
 };
 
 /** A message on the wire: its type, followed by its fields. */
-type Row = readonly [type: string, ...fields: unknown[]];
+export type Row = readonly [type: string, ...fields: unknown[]];
 
 /** A narrow link delivers a packet in TCP segments of this size. */
 const segmentBytes = 1448;

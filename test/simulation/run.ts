@@ -2,6 +2,8 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {majorityOf, viewsBetween} from '../../source/consensus/views.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
+import {bareMajorityMoments} from './bare-majority.ts';
+import {canDecide, requireBareMajority} from './chat-majority.ts';
 import {diskFaultChances} from './disk-faults.ts';
 import {displaceFiles} from './displaced-files.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
@@ -255,13 +257,14 @@ export function drawOptions(seed: number, profile = profileNames[seed % profileN
 		changesDevices: random.chance(0.5),
 		deletesMessages: random.chance(0.5),
 		displacesFiles: random.chance(0.15),
+		bareMajority: random.pick(bareMajorityMoments),
 	};
 	return {options, random};
 }
 
 /**
- * Runs one simulation: a phase with faults, then a healed majority that must serve clients, while the other
- * replicas keep permanent faults.
+ * Runs one simulation: a phase with faults, in most runs a bare majority that must serve clients on its own, and
+ * then a healed majority that must do so while the other replicas keep permanent faults.
  */
 export function simulate(config: RunConfig): Promise<RunReport> {
 	const {options, random} = drawOptions(config.seed, config.profile);
@@ -275,13 +278,19 @@ async function simulateReconfiguration(
 	config: ResolvedRunConfig<ReconfigurationProfile>,
 	random: Random,
 ): Promise<RunReport> {
-	const {seed, profile, variant} = config;
+	const {seed, profile, variant, bareMajority} = config;
 	const {application, hasMoves} = reconfigurationProfiles[profile];
 	// A move may double the number of machines, and the message count grows quadratically.
 	const replicas = hasMoves ? Math.min(config.replicas, 5) : config.replicas;
 	const moves = hasMoves ? [random.pick([1, majorityOf(replicas), replicas]), 1] : [];
 	const settings = {...defaultSettings, ...variants[variant]};
-	const simulation = new ReconfigurationSimulation(seed, {application, settings, replicas, moves});
+	const simulation = new ReconfigurationSimulation(seed, {
+		application,
+		settings,
+		replicas,
+		moves,
+		bareMajority,
+	});
 	const events = maxEvents(simulation.hosts.length);
 	const outcome = await observe(simulation, {...config, replicas}, () => simulation.run(events));
 	return {
@@ -300,7 +309,7 @@ async function simulatePeople(config: ResolvedRunConfig<'people'>, random: Rando
 	// More replicas would add little but traffic between them.
 	const replicas = config.replicas > 5 ? 5 : 3;
 	const simulation = new PeopleSimulation(config.seed, replicas, variants[config.variant], random);
-	const outcome = await observe(simulation, {...config, replicas}, () => simulation.run());
+	const outcome = await observe(simulation, {...config, replicas}, () => simulation.run(config.bareMajority));
 	const {lostReplica} = simulation;
 	return {
 		...outcome,
@@ -381,6 +390,7 @@ class SimulationRun {
 		const outcome = await observe(simulation, this.#config, async () => {
 			await this.#start();
 			await this.#injectFaults();
+			await this.#checkBareMajority();
 			if (!(await this.#heal())) return;
 			await this.#checkService();
 			await this.#waitForDisks();
@@ -432,6 +442,40 @@ class SimulationRun {
 		while (simulation.eventCount < events) await simulation.advance(100, faultInjector);
 	}
 
+	#checkBareMajority(): Promise<void> {
+		const simulation = this.#simulation;
+		const {checker, machines} = simulation;
+		const write = (padding: string) => {
+			const client = this.#clients.find(({isWaiting}) => !isWaiting);
+			client?.submit(`${client.name} ${client.submittedCount + 1} ${padding}`, {room: '#ops'});
+		};
+		const requireService = async (ids: readonly ReplicaId[]) => {
+			const position = checker.messageTexts.length;
+			for (const client of this.#clients) {
+				client.roams = false;
+				client.host.heal();
+				client.restrictTo(ids);
+			}
+
+			const answerCount = () => this.#clients.reduce((sum, {answeredCount}) => sum + answeredCount, 0);
+			// Each client may be waiting for a message that is already decided.
+			const wantedAnswers = answerCount() + this.#clients.length + 1;
+			const isServed = () =>
+				answerCount() >= wantedAnswers &&
+				ids.every(id => machines[id]!.currentRun!.state.position >= position);
+			const end = simulation.eventQueue.now + this.#recoveryUnits;
+			while (!isServed() && simulation.eventQueue.now < end) await simulation.advance(20);
+			if (!isServed())
+				throw new InvariantViolation('liveness', `the bare majority r${ids.join(' r')} does not serve`);
+		};
+		return requireBareMajority(simulation, this.#config.bareMajority, {write, requireService});
+	}
+
+	/** Timeouts may have grown sixteenfold in the fault phase, and two faulty leaders may follow each other. */
+	get #recoveryUnits(): number {
+		return 40 * this.#simulation.options.suspicionTimeoutTicks * unitsPerTick + 4000;
+	}
+
 	/**
 	 * Heals a majority and requires it to make progress, whatever the other replicas do. Returns false if no
 	 * majority exists, because storage was lost just as a leader gave it a vote.
@@ -448,7 +492,7 @@ class SimulationRun {
 			const machine = simulation.machines[id]!;
 			return machine.hasStorage(machine.storageId);
 		});
-		if (!this.#canDecide(ids)) {
+		if (!canDecide(simulation, ids)) {
 			simulation.cover('a majority of the voters lost its storage');
 			return false;
 		}
@@ -456,7 +500,7 @@ class SimulationRun {
 		const mayMiss = isComplete ? random.next() : 0;
 		for (const id of [...ids]) {
 			const others = ids.filter(other => other !== id);
-			if (random.chance(mayMiss) && this.#canDecide(others)) ids.splice(ids.indexOf(id), 1);
+			if (random.chance(mayMiss) && canDecide(simulation, others)) ids.splice(ids.indexOf(id), 1);
 		}
 
 		// Let only healthy replicas become voters, because a faulty one could be unavailable when it is needed.
@@ -495,17 +539,6 @@ class SimulationRun {
 		}
 
 		await this.#simulation.settle();
-	}
-
-	/** Returns true if these replicas form a majority in every epoch that may still decide a slot. */
-	#canDecide(ids: readonly ReplicaId[]): boolean {
-		const {checker, machines} = this.#simulation;
-		return checker.openConfigurations.every(({voters}) => {
-			const present = voters.filter(
-				({id, storageId}) => ids.includes(id) && machines[id]!.hasStorage(storageId),
-			);
-			return 2 * present.length > voters.length;
-		});
 	}
 
 	/**
@@ -564,9 +597,7 @@ class SimulationRun {
 	/** Waits until all clients have results and all healthy replicas have caught up. */
 	async #waitForResults(when: string) {
 		const simulation = this.#simulation;
-		// Timeouts may have grown sixteenfold in the fault phase, and two faulty leaders may follow each other.
-		const end =
-			simulation.eventQueue.now + 40 * simulation.options.suspicionTimeoutTicks * unitsPerTick + 4000;
+		const end = simulation.eventQueue.now + this.#recoveryUnits;
 		const isBehind = (id: ReplicaId) =>
 			simulation.machines[id]!.currentRun!.state.position < simulation.checker.messageTexts.length - 1 ||
 			!simulation.machines[id]!.core!.voters.isVoting;

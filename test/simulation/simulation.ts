@@ -167,7 +167,9 @@ export class Simulation extends World {
 		const receives = (one: ReplicaMachine, other: ReplicaMachine) =>
 			one.core !== undefined && one.currentRun!.replica.peers.senderOf(other.id) !== undefined;
 		if (to.isOlderCopy && receives(to, from)) this.checker.noOlderCopyIsAccepted(to.id, from.id);
-		this.coverageTracker.onReceived(to, decodePacket(JSON.parse(packet)));
+		const rows = JSON.parse(packet);
+		this.transfers.onRows(from.id, to.id, rows);
+		this.coverageTracker.onReceived(to, decodePacket(rows));
 	}
 }
 

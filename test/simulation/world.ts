@@ -7,6 +7,7 @@ import type {FaultProfile} from './fault-kinds.ts';
 import {FaultyLinks} from './faulty-links.ts';
 import {msPerUnit} from './time-units.ts';
 import {Trace} from './trace.ts';
+import {TransferTracker} from './transfer-tracker.ts';
 
 /** Wall-clock time at the start of a simulation, in Unix milliseconds. */
 const startTimeMs = 1_790_000_000_000;
@@ -21,6 +22,7 @@ export class World {
 	readonly links: FaultyLinks;
 	readonly network: SimulatedNetwork;
 	readonly clientNetwork = new SimulatedClientNetwork(this);
+	readonly transfers = new TransferTracker();
 	faults: FaultProfile;
 	/** The number of packets and requests that have reached a process, plus the number of sudden faults. */
 	eventCount = 0;

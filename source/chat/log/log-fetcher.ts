@@ -111,7 +111,9 @@ export class LogFetcher {
 		} else if (this.#received.length > maxPartBytes) return this.#discard();
 
 		this.#progressAtMs = clock.now();
-		if (hash !== null && nextByte >= logBytes) {
+		if (nextByte >= logBytes) {
+			// Bytes beyond the end of this peer's log cannot be verified, and the peer that sent them may be gone.
+			this.#clearBuffer();
 			this.#retryAtMs = Number.NEGATIVE_INFINITY;
 			transfers.onComplete();
 		} else if (data !== '') this.#continue(from, receivedAtMs);
@@ -180,11 +182,15 @@ export class LogFetcher {
 		return {slots, redacted};
 	}
 
+	#clearBuffer(): void {
+		this.#received = Buffer.alloc(0);
+		this.#redacted.clear();
+	}
+
 	/** Discards bytes that failed verification. If they all came from one peer, bans that peer for a while. */
 	#discard(): void {
 		const now = this.#options.clock.now();
-		this.#received = Buffer.alloc(0);
-		this.#redacted.clear();
+		this.#clearBuffer();
 		this.#retryAtMs = now;
 		if (this.#sender === undefined) return;
 		this.#notBeforeMs.set(this.#sender, now + banMs);

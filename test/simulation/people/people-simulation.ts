@@ -5,6 +5,8 @@ import type {ChatValue} from '../../../source/chat/state/types.ts';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import type {Random} from '../../../source/simulation/random.ts';
+import type {BareMajorityMoment} from '../bare-majority.ts';
+import {requireBareMajority} from '../chat-majority.ts';
 import {FaultInjector, heal} from '../fault-injector.ts';
 import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {Simulation, type SimulationOptions} from '../simulation.ts';
@@ -91,11 +93,12 @@ export class PeopleSimulation extends Simulation {
 		this.onApplied = (...applied) => this.#onApplied(...applied);
 	}
 
-	async run(): Promise<void> {
+	async run(bareMajority: BareMajorityMoment): Promise<void> {
 		const {community} = this;
 		this.cover(this.cluster.open ? 'people met in an open chat' : 'people met in a closed chat');
 		await this.start().perform(community.gather());
 		await this.#chatAmidFaults();
+		await this.#checkBareMajority(bareMajority);
 		await this.#heal();
 		await this.#requireSettled();
 		// A terminal that has opened since the healing may have a slow link, for which `quietUnits` is too short.
@@ -193,6 +196,21 @@ export class PeopleSimulation extends Simulation {
 			await this.advance(random.below(pauseUnits), faultInjector);
 			if (random.chance(0.1)) seat.terminal.checker.checkStore(seat.terminal.client.store.getSnapshot());
 		}
+	}
+
+	#checkBareMajority(moment: BareMajorityMoment): Promise<void> {
+		const {community, random} = this;
+		return requireBareMajority(this, moment, {
+			write: padding => {
+				const seat = random.pick(community.seats);
+				community.start(seat.terminal.say(seat, {kind: 'public', room: '#main'}, padding));
+			},
+			requireService: async () => {
+				for (const {host} of community.terminals) host.heal();
+				await this.#requireSettled();
+				await this.#requireService();
+			},
+		});
 	}
 
 	async #heal(): Promise<void> {

@@ -1,3 +1,4 @@
+import type {Row} from '../faulty-links.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 
 /**
@@ -7,9 +8,6 @@ import {InvariantViolation} from '../invariant-checker.ts';
 const firstPageBytes = 12_000;
 /** Allowance per value for message overhead, because a page may hold just one small value. */
 const headerBytes = 40;
-
-/** A message on the wire: its type, followed by its fields. */
-type Row = readonly [type: string, ...fields: unknown[]];
 
 type Receiver = {
 	/** The first slot that the machine has requested. */
@@ -30,8 +28,8 @@ export class CatchUpTraffic {
 		this.#receivers = new Map();
 	}
 
-	onPacket(from: number, to: number, packet: string): void {
-		for (const row of JSON.parse(packet) as readonly Row[]) {
+	onRows(from: number, to: number, rows: readonly Row[]): void {
+		for (const row of rows) {
 			const [type, first, second, third, fourth] = row;
 			if (type === 'accept') this.#valueBytes.set(second as number, Buffer.byteLength(JSON.stringify(third)));
 			if (type === 'logEntries')

@@ -50,6 +50,14 @@ export class ChatHost extends ReplicaHost {
 		this.learnsOfRelease = shared !== undefined;
 	}
 
+	get replicaId(): number {
+		return this.id;
+	}
+
+	get voterIds(): readonly number[] {
+		return this.#chat!.state.configuration.voters.map(({id}) => id);
+	}
+
 	get status(): HostStatus | undefined {
 		if (!this.#chat) return undefined;
 		const {state, replica} = this.#chat;

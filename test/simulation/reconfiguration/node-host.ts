@@ -1,4 +1,6 @@
+import {attempt} from '../../../source/common/system-errors.ts';
 import {CommandError, NodeError} from '../../../source/node/index.ts';
+import {storagePath} from '../../../source/node/node-directory.ts';
 import {openNode} from '../../../source/node/open-node.ts';
 import type {NodeOptions} from '../../../source/node/options.ts';
 import type {RunningNode} from '../../../source/node/running-node.ts';
@@ -12,6 +14,7 @@ import {type HostStatus, type Move, ReplicaHost} from './replica-host.ts';
 const upgradeChance = 0.5;
 const rollbackChance = 0.2;
 
+const directory = '/node';
 const addressOfMachine = (machine: number): string => `${hostOf(machine)}:1`;
 
 const isTooOldError = ({message}: Error): boolean =>
@@ -62,6 +65,16 @@ export class NodeHost extends ReplicaHost {
 	/** True while a fetched snapshot waits for the sync of an earlier one. */
 	get hasUnstoredSnapshot(): boolean {
 		return this.#syncingAtFetch !== undefined && this.#syncingAtFetch === this.syncingSnapshot;
+	}
+
+	/** Nodes get their ids in the order in which they join. */
+	get replicaId(): number | undefined {
+		return attempt(() => JSON.parse(this.disk.contentOf(`${storagePath(directory)}/meta`).toString()).id);
+	}
+
+	get voterIds(): readonly number[] {
+		const {members} = this.#node!.status();
+		return this.#node!.description.members.flatMap(({id}, index) => (members[index]!.isVoting ? id : []));
 	}
 
 	get status(): HostStatus | undefined {
@@ -192,7 +205,7 @@ export class NodeHost extends ReplicaHost {
 		// The version of the state, according to `restore` and `upgrade`.
 		let stateVersion = 1;
 		return {
-			directory: '/node',
+			directory,
 			address: addressOfMachine(this.id),
 			// Machine 0 creates the cluster on its first start. Later it uses `join`, so it can discover new
 			// members.

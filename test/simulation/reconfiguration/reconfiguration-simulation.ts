@@ -3,6 +3,7 @@ import {NodeError} from '../../../source/node/index.ts';
 import type {Settings as LibrarySettings} from '../../../source/replication/settings.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
+import {type BareMajorityMoment, beginTransfer, withBareMajority} from '../bare-majority.ts';
 import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Settings, toLibrarySettings} from '../simulation.ts';
@@ -12,6 +13,7 @@ import {ChatHost, createKnownReplicasFile} from './chat-host.ts';
 import {History, titleOf} from './history.ts';
 import {JoinNetwork} from './join-channel.ts';
 import {NodeHost} from './node-host.ts';
+import {OpenEpochs} from './open-epochs.ts';
 import {overtakeFetchedSnapshot} from './overtaken-snapshot.ts';
 import {nextConfigurationIn, ReconfigurationFaults} from './reconfiguration-faults.ts';
 import type {Move, ReplicaHost} from './replica-host.ts';
@@ -29,6 +31,11 @@ const faults: FaultProfile = {
  * retries.
  */
 const healingUnits = 12_000;
+/**
+ * The same bound while links are narrowed to `backlogBandwidth` (three minutes). Each new view forwards all pending
+ * commands again, and one copy of a node's backlog occupies such a link for 2,400 units.
+ */
+const narrowHealingUnits = 36_000;
 /** The number of large commands that one replica misses before the cluster is healed. */
 const backlogCommands = 24;
 /** The bandwidth over which the lagging replica must catch up, in bytes per time unit (20 KB/s). */
@@ -47,6 +54,8 @@ export type ReconfigurationOptions = {
 	readonly replicas: number;
 	/** For each move, the number of replicas that new machines replace. */
 	readonly moves: readonly number[];
+	/** Default: never. If there are moves, a transfer is preceded by one more, which its receiver misses. */
+	readonly bareMajority?: BareMajorityMoment;
 };
 
 /** A call of `submit` whose outcome is not known. */
@@ -63,9 +72,9 @@ const isInProgress = ({host, process, isAborted}: Call) => host.process === proc
 
 /**
  * A deterministic simulation of a cluster whose replicas are replaced under faults. Like TigerBeetle's
- * simulator, it then checks liveness: it heals the network and starts every machine that was not released.
- * Within a time limit, every request must be answered, every move must complete, and all states must
- * converge.
+ * simulator, it then checks liveness: it heals the network, may require answers from a bare majority, and starts
+ * every machine that was not released. Within a time limit, every request must be answered, every move must
+ * complete, and all states must converge.
  */
 export class ReconfigurationSimulation extends World {
 	readonly history = new History();
@@ -79,6 +88,7 @@ export class ReconfigurationSimulation extends World {
 	 */
 	readonly startsEmpty: boolean;
 	readonly hosts: readonly ReplicaHost[];
+	readonly epochs = new OpenEpochs();
 	isHealed = false;
 	/** The longest wait for a result after recovery, in ticks. */
 	slowestTicks = 0;
@@ -95,6 +105,8 @@ export class ReconfigurationSimulation extends World {
 	 */
 	readonly #pendingMoves: Array<{readonly firstId: number; readonly count: number; move?: Move}> = [];
 	#commandCount = 0;
+	/** True while the operator makes no moves, because they would start and stop machines. */
+	#isOperatorAway = false;
 	/**
 	 * True once a command has been decided while all founders were voters. From then on, the cluster can
 	 * survive losing one of them permanently.
@@ -102,19 +114,18 @@ export class ReconfigurationSimulation extends World {
 	#isRedundant = false;
 
 	constructor(seed: number, options: ReconfigurationOptions) {
-		const {application, replicas, moves, settings} = options;
+		const {application, replicas, moves, settings, bareMajority} = options;
+		const spares = moves.length > 0 && bareMajority === 'during a transfer' ? 1 : 0;
 		super(
 			seed,
-			moves.reduce((sum, count) => sum + count, replicas),
+			moves.reduce((sum, count) => sum + count, replicas + spares),
 			faults,
 		);
 		const {random} = this;
 		this.#options = options;
 		// A replica that is behind catches up either from the log of its peers or from a snapshot.
-		this.settings = toLibrarySettings({
-			...settings,
-			retainBytes: random.pick([settings.retainBytes, wholeLogBytes]),
-		});
+		const keepsWholeLog = !random.chance(bareMajority === 'during a transfer' ? 0.85 : 0.5);
+		this.settings = toLibrarySettings({...settings, ...(keepsWholeLog && {retainBytes: wholeLogBytes})});
 		this.checkpointBytes = random.pick([600, 2000, 5000]);
 		this.founders = replicas;
 		this.startsEmpty = application === 'chat' && random.chance(0.3);
@@ -125,7 +136,9 @@ export class ReconfigurationSimulation extends World {
 		this.#faults = new ReconfigurationFaults(this);
 		this.links.onArrival = (from, to, packet) => {
 			this.#faults.onPacket(packet);
-			this.#traffic.onPacket(from, to, packet);
+			const rows = JSON.parse(packet);
+			this.#traffic.onRows(from, to, rows);
+			this.transfers.onRows(from, to, rows);
 		};
 	}
 
@@ -135,19 +148,23 @@ export class ReconfigurationSimulation extends World {
 
 	/** Runs a phase with faults until `events` have happened, heals everything, and requires progress. */
 	async run(events: number): Promise<void> {
-		const {replicas, moves} = this.#options;
+		const {replicas, moves, bareMajority = 'never'} = this.#options;
 		for (const host of this.hosts.slice(0, replicas)) host.install();
 		for (let client = 0; client < 3; client++) this.#callForever();
 		this.#operateForever();
 		const phaseEvents = events / (moves.length + 1);
 		await this.#injectFaults(phaseEvents);
 		let firstId = replicas;
-		for (const count of moves) {
+		for (const [index, count] of moves.entries()) {
 			this.#pendingMoves.push({firstId, count});
 			firstId += count;
-			await this.#injectFaults(phaseEvents);
+			// A short last phase leaves a bare majority with a move that is under way.
+			const isShort = bareMajority === 'after the faults' && index === moves.length - 1;
+			await this.#injectFaults(isShort ? this.random.below(phaseEvents) : phaseEvents);
 		}
 
+		if (bareMajority === 'during a transfer' && replicas > 1) await this.#fallBehindAndFetch(firstId);
+		if (bareMajority !== 'never') await this.#requireBareMajority();
 		const laggard = this.random.chance(0.5) ? await this.#buildBacklog() : undefined;
 		this.#heal();
 		if (laggard) this.links.narrowAtRandom(laggard.id, backlogBandwidth);
@@ -299,7 +316,7 @@ export class ReconfigurationSimulation extends World {
 		this.eventQueue.schedule(100, () => this.#operateForever());
 		if (this.startsEmpty) this.#onAnyHost(host => host instanceof ChatHost && host.found());
 		const [pending] = this.#pendingMoves;
-		if (!pending) return;
+		if (!pending || this.#isOperatorAway) return;
 		pending.move ??= this.#planMove(pending.firstId, pending.count);
 		const {move} = pending;
 		const onAttempt = (isDone: boolean) =>
@@ -495,6 +512,74 @@ export class ReconfigurationSimulation extends World {
 		return laggard;
 	}
 
+	/**
+	 * Lets a replica miss some commands, and the replacement of a peer by the machine `spareId` if that exists. Returns
+	 * while the replica catches up.
+	 */
+	async #fallBehindAndFetch(spareId: number): Promise<void> {
+		const {hosts, random} = this;
+		this.#endFaults();
+		await this.#waitForMoves();
+		const candidates = [...this.replicas];
+		const draw = () => candidates.splice(random.below(candidates.length), 1)[0]!;
+		const [laggard, leaver, writer] = [draw(), draw(), draw()];
+		laggard.crash();
+		const newcomer = hosts[spareId];
+		if (newcomer) {
+			leaver.role = 'leaver';
+			this.#pendingMoves.push({firstId: spareId, count: 1, move: {newcomers: [newcomer], leavers: [leaver]}});
+			await this.reaches(() => leaver.role === 'off');
+		}
+
+		for (let count = random.between(1, 4); count > 0 && writer.status; count--) {
+			const command = this.#newCommand(writer, true);
+			void this.#submit(writer, command);
+			await this.reaches(() => !this.#calls.has(command));
+		}
+
+		await beginTransfer(this, hosts, laggard);
+	}
+
+	async #requireBareMajority(): Promise<void> {
+		const {epochs, founders, hosts} = this;
+		// A leaver may refuse commands, so leavers serve only until the first of their successors is installed.
+		const role = this.replicas.length > 0 ? 'stayer' : 'leaver';
+		const serversAmong = (ids: readonly number[]) =>
+			ids.map(id => hosts[id]!).filter(host => host.role === role);
+		// A new chat accepts messages only once it has 2f voters.
+		const minVoters = this.#options.application === 'chat' ? founders - 1 : 1;
+		const cluster = {
+			machines: hosts,
+			isUsable: (id: number) => hosts[id]!.role !== 'off',
+			suffices: (ids: readonly number[]) =>
+				serversAmong(ids).length > 0 &&
+				epochs.canDecide(
+					ids.flatMap(id => hosts[id]!.replicaId ?? []),
+					minVoters,
+				),
+		};
+		this.#endFaults();
+		this.#isOperatorAway = true;
+		await withBareMajority(this, cluster, async ids => {
+			const servers = serversAmong(ids);
+			const unserved = new Set(servers);
+			const asked = new Set<unknown>();
+			// A node whose code is too old restarts, and its next process must be asked again.
+			const findUnserved = () => {
+				for (const host of unserved) {
+					if (!host.status || asked.has(host.process)) continue;
+					asked.add(host.process);
+					const command = this.#newCommand(host);
+					void this.#submit(host, command).then(() => unserved.delete(host));
+				}
+
+				return servers.find(host => unserved.has(host));
+			};
+			await this.#waitUntilNone('has no result from a bare majority', findUnserved);
+		});
+		this.#isOperatorAway = false;
+	}
+
 	#endFaults(): void {
 		this.isHealed = true;
 		this.faults = noFaults;
@@ -509,14 +594,18 @@ export class ReconfigurationSimulation extends World {
 		this.trace.add('replica', () => 'healed');
 	}
 
-	async #requireProgress(): Promise<void> {
-		const {founders, hosts} = this;
+	/** Waits until every move is in the log, and the replicas that stay have started. */
+	async #waitForMoves(): Promise<void> {
 		await this.#waitUntilNone(
 			'cannot be replaced',
-			() => this.#pendingMoves[0] && hosts[this.#pendingMoves[0].firstId],
+			() => this.#pendingMoves[0] && this.hosts[this.#pendingMoves[0].firstId],
 		);
-		const {replicas} = this;
-		await this.#waitUntilNone('does not start', () => replicas.find(({status}) => !status));
+		await this.#waitUntilNone('does not start', () => this.replicas.find(({status}) => !status));
+	}
+
+	async #requireProgress(): Promise<void> {
+		await this.#waitForMoves();
+		const {founders, hosts, replicas} = this;
 		const startedAt = this.eventQueue.now;
 		for (const host of replicas) void this.#submit(host, this.#newCommand(host));
 		await this.#waitForResults();
@@ -567,7 +656,7 @@ export class ReconfigurationSimulation extends World {
 	}
 
 	async #waitUntilNone(problem: string, find: () => ReplicaHost | undefined): Promise<void> {
-		const end = this.eventQueue.now + healingUnits;
+		const end = this.eventQueue.now + (this.links.bandwidths.size > 0 ? narrowHealingUnits : healingUnits);
 		while (find() && this.eventQueue.now < end) await this.advance(20);
 		const host = find();
 		if (host)

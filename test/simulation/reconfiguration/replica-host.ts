@@ -1,4 +1,5 @@
 import type {Image} from '../../../source/simulation/simulated-disk.ts';
+import type {Row} from '../faulty-links.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
 import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
@@ -37,6 +38,10 @@ export abstract class ReplicaHost extends SimulatedMachine {
 
 	/** The status of the application; undefined until it has started. */
 	abstract get status(): HostStatus | undefined;
+	/** The id under which this machine votes; undefined until it has one. */
+	abstract get replicaId(): number | undefined;
+	/** The ids of the voters, according to the running application. */
+	abstract get voterIds(): readonly number[];
 	/** The size of a large command's padding. */
 	abstract readonly largeCommandBytes: number;
 	/**
@@ -72,6 +77,9 @@ export abstract class ReplicaHost extends SimulatedMachine {
 		const process = this.spawn();
 		const log = (line: string) => trace.add('replica', () => `n${this.id} ${line}`);
 		const onStop = (error: Error) => process.dispatch(() => this.#onStop(error));
+		process.environment.network.onPublished = (_room, event, rows) => {
+			if (event === 'message') this.simulation.epochs.onSent(this, rows as readonly Row[]);
+		};
 		this.slowDownSyncs();
 		log('starts');
 		this.launch(log, onStop).catch(onStop);
