@@ -1,5 +1,5 @@
 import {generateKeyPairSync} from 'node:crypto';
-import {mkdirSync, readdirSync, writeFileSync} from 'node:fs';
+import {mkdirSync, readdirSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
@@ -52,6 +52,14 @@ test('the newest replica list is kept until a cluster is founded or restored', (
 	);
 });
 
+test('an unchanged replica list is not written again', () => {
+	const path = knownReplicasPath(temporaryDirectory());
+	writeKnownReplicas(path, known(0, 1));
+	const {ino} = statSync(path);
+	writeKnownReplicas(path, known(0, 1));
+	expect(statSync(path).ino).toBe(ino);
+});
+
 test('a new chat ignores the replica list of an earlier chat at the same addresses', async () => {
 	rememberReplicas(await loadContext(flagsFor('earlier')), known(8, 4));
 	expect(await idsOf(flagsFor('new'))).toEqual([0]);
@@ -99,7 +107,7 @@ test('a replica that has left the cluster is told so when it is started again', 
 	const flags = flagsFor('released');
 	mkdirSync(join(flags.data, 'replica-1'), {recursive: true});
 	await expect(findOwnReplicas('replica', ['1'], await loadContext(flags))).rejects.toThrow(
-		'must be the id of a replica',
+		`${knownReplicasPath(flags.data)}, which lists the added ones, is missing or damaged`,
 	);
 	writeFileSync(join(flags.data, 'replica-1', 'released'), '');
 	await expect(findOwnReplicas('replica', ['1'], await loadContext(flags))).rejects.toThrow(

@@ -1,4 +1,5 @@
 import {join} from 'node:path';
+import {isDeepStrictEqual} from 'node:util';
 import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/regular-file.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {type ClusterConfig, withReplicas} from '../cluster.ts';
@@ -11,15 +12,19 @@ import type {KnownReplicas} from '../protocol/events.ts';
 export const knownReplicasPath = (data: string): string => join(data, 'replicas');
 
 /**
- * Saves the replicas' addresses for the next start. Never overwrites a newer list, since a replica that is
- * catching up replays old changes. Errors are ignored; the next change rewrites the file.
+ * Durably saves the replicas' addresses for the next start, where an added replica needs them to find its own.
+ * Never overwrites a newer list, since a replica that is catching up replays old changes. Errors are ignored; the
+ * next change rewrites the file.
  */
 export function writeKnownReplicas(path: string, replicas: KnownReplicas): void {
 	try {
-		const known = replicas.slot > 0 ? readKnownReplicas(path) : undefined;
-		if (known && known.cluster === replicas.cluster && replicas.slot < known.slot) return;
+		const known = readKnownReplicas(path);
+		if (known && known.cluster === replicas.cluster && replicas.slot > 0 && replicas.slot < known.slot)
+			return;
+		// Clients get the list on every connection, and must not wait for their disk each time.
+		if (known && isDeepStrictEqual(known, serverDecoders.replicas(replicas))) return;
 		// A link in DATA must not redirect the write.
-		writeUserFile(path, `${JSON.stringify(replicas)}\n`, {flush: false, replaceLink: true});
+		writeUserFile(path, `${JSON.stringify(replicas)}\n`, {replaceLink: true});
 	} catch {}
 }
 
