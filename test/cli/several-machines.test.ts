@@ -168,7 +168,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
 	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
 	expect(await run('eve', 'monitor --once')).toMatchObject(
-		failure('stop the old ones on every machine; otherwise pass their directory with --data'),
+		failure('stop them on every machine, which discards all their messages since the backup'),
 	);
 	const path = pathOn('bob', 'paxos-chat/chats/ant/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));

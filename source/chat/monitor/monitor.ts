@@ -151,6 +151,7 @@ export class Monitor {
 	#watch(address: ReplicaAddress): ReplicaMonitor {
 		return new ReplicaMonitor(address, this.#credentials, this.store, {
 			onStatus: () => {
+				this.#followNewestList();
 				if (steadyTime() - this.#scannedAt >= scanMs) this.#scan();
 			},
 			onChallenge: ({cluster}) => this.#onClusterId(address.id, cluster),
@@ -158,7 +159,7 @@ export class Monitor {
 				this.#scanIn(scanMs);
 				return this.#checkPause();
 			},
-			onReplicas: replicas => this.#setReplicas(replicas),
+			onListChanged: () => this.#followNewestList(),
 		});
 	}
 
@@ -181,10 +182,24 @@ export class Monitor {
 		return [...groups.values()].toSorted((one, other) => other.length - one.length);
 	}
 
-	/** Applies a replica list, unless it is outdated because its sender is lagging. */
+	/**
+	 * Applies the newest replica list of the cluster that has a quorum. If none has, all replicas get their chance to
+	 * answer first, because the list of a stale or stray replica may omit the others.
+	 */
+	#followNewestList(): void {
+		const withQuorum = this.#replicas.filter(({state, status}) => state !== 'down' && status?.hasQuorum);
+		if (withQuorum.length === 0 && this.#replicas.some(({state}) => state === 'unknown')) return;
+		const clusters = this.#clusters();
+		const own = clusters.find(ids => withQuorum.some(({id}) => ids.includes(id))) ?? clusters[0] ?? [];
+		const lists = own.flatMap(id => this.#replicaMonitors.get(id)?.list ?? []);
+		const [newest] = lists.toSorted((one, other) => other.slot - one.slot);
+		if (!newest) return;
+		// Slots can be compared only within one cluster, and the initial configuration may predate a restore.
+		const isComparable = this.known.places.length > 0 && newest.cluster === this.known.cluster;
+		if (!isComparable || newest.slot > this.known.slot) this.#setReplicas(newest);
+	}
+
 	#setReplicas(known: KnownReplicas): void {
-		// Always accept the first list, because the monitor's initial configuration may predate a restore.
-		if (known.slot <= this.known.slot && this.known.places.length > 0) return;
 		this.known = known;
 		this.#cluster = withReplicas(this.#cluster, known);
 		const {replicas} = this.#cluster;
@@ -193,6 +208,7 @@ export class Monitor {
 			if (address && formatAddress(address) === formatAddress(monitor.address)) continue;
 			monitor.close();
 			this.#replicaMonitors.delete(id);
+			this.#clusterIds.delete(id);
 		}
 
 		this.store.setReplicas(replicas, steadyTime());
@@ -228,6 +244,7 @@ export class Monitor {
 		const nowMs = this.#checkPause();
 		for (const monitor of this.#replicaMonitors.values()) monitor.tick(nowMs);
 		this.store.refresh(nowMs);
+		this.#followNewestList();
 		const isQuiet = this.#replicas.every(
 			({state, lastSeenAt}) => state === 'up' && nowMs - lastSeenAt! <= quietScanMs,
 		);
@@ -299,13 +316,16 @@ type ReplicaMonitorCallbacks = {
 	readonly onChallenge: (challenge: Challenge) => string | undefined;
 	/** Called when the connection ends. Returns the current time. */
 	readonly onClosed: () => number;
-	readonly onReplicas: (replicas: KnownReplicas) => void;
+	/** Called when `list` has been received or dropped. */
+	readonly onListChanged: () => void;
 };
 
 class ReplicaMonitor {
 	readonly id: ReplicaId;
 	/** The latest response to `requestConfirmation`. */
 	confirmed: ConfirmResponse | null = null;
+	/** The replica list that arrived last on the current connection. */
+	list: KnownReplicas | undefined;
 	/** Set if the last attempt reached the replica, but access was denied. */
 	refusal: ConnectionFailure | undefined;
 	readonly address: ReplicaAddress;
@@ -431,7 +451,8 @@ class ReplicaMonitor {
 				this.confirmed = event.data;
 				break;
 			case 'replicas':
-				this.#callbacks.onReplicas(event.data);
+				this.list = event.data;
+				this.#callbacks.onListChanged();
 				break;
 			default:
 		}
@@ -450,6 +471,8 @@ class ReplicaMonitor {
 		this.#dialAt = nowMs + pauseMs * (1 - Math.random() / 2);
 		this.#store.onDisconnected(this.id, failure, nowMs);
 		this.#cancelPendingHashes();
+		this.list = undefined;
+		this.#callbacks.onListChanged();
 	}
 
 	#cancelPendingHashes(): void {

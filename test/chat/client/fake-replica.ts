@@ -6,6 +6,7 @@ import {
 	type Challenge,
 	type ClientToServer,
 	type Hello,
+	type KnownReplicas,
 	type NumberedRead,
 	paths,
 	protocolVersion,
@@ -129,6 +130,8 @@ export type FakeBehavior = {
 	lastPosition?: () => number;
 	/** See `Welcome.mayLag`. */
 	mayLag?: true;
+	/** The replica list that follows the welcome. */
+	list?: KnownReplicas;
 };
 
 /** A scripted replica behind a real socket.io server, without consensus. */
@@ -257,6 +260,7 @@ export class FakeReplica {
 				hasFaultInjection: true,
 				...(this.behavior.mayLag && {mayLag: true}),
 			});
+			if (this.behavior.list) socket.emit('replicas', this.behavior.list);
 			if (hello.role === 'monitor') this.#startStatusReports(socket);
 		});
 		const clients: string[] = [];

@@ -303,3 +303,20 @@ describe('a subscription that counts from the end of the chat', () => {
 		expect(r0.subscriptions).toEqual([3]);
 	});
 });
+
+describe('a client whose first replica belongs to another cluster, and has no quorum', () => {
+	test.each([
+		['now', 3],
+		[{after: 1}, 1],
+	] as const)('subscribes from %j at the majority', async (from, after) => {
+		const {cluster, r0, r1} = await startWithHistory(3, 3, [{isDown: true}]);
+		const stray = new FakeReplica(0, 3, new FakeChat(), {lastPosition: () => 100}, 'other');
+		stray.port = r0.port;
+		stray.setServiceState({hasQuorum: false});
+		await stray.start();
+		onCleanup(() => stray.stop());
+		follow(cluster, from);
+		await until('it has subscribed', () => r1.subscriptions.length + stray.subscriptions.length > 0);
+		expect([stray.subscriptions, r1.subscriptions]).toEqual([[], [after]]);
+	});
+});
