@@ -49,6 +49,12 @@ test('the package contains every file that its documents link to', () => {
 	expect(links.filter(link => !paths.includes(link))).toEqual([]);
 });
 
+test('the package lists its examples by name, because operators keep secrets and backups beside them', () => {
+	const {files} = JSON.parse(textOf('package.json')) as {files: readonly string[]};
+	const examples = files.filter(pattern => pattern.includes('examples'));
+	expect(examples.filter(pattern => !/^examples\/\w+\/\{[\w.,-]+\}$/.test(pattern))).toEqual([]);
+});
+
 test('the core has no dependencies, and the node only those for transport and serialization', () => {
 	const core = loadedWith('./consensus');
 	expect(core.packages).toEqual([]);

@@ -1,8 +1,8 @@
-import {accessSync, closeSync, constants, existsSync, openSync} from 'node:fs';
+import {accessSync, closeSync, constants, existsSync, openSync, statSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import type {DatabaseSync} from 'node:sqlite';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {StorageError, UserError} from '../../common/errors.ts';
+import {StorageError, UsageError, UserError} from '../../common/errors.ts';
 import {refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {Unlock} from './disk.ts';
@@ -11,6 +11,8 @@ import type {Unlock} from './disk.ts';
 export const lockName = 'lock';
 /** Takes SQLite's write lock, without creating a journal file. */
 const lockStatement = 'PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE';
+/** A lock file is empty, except that SQLite writes one byte on FAT under macOS. */
+const maxLockBytes = 1;
 const sqliteBusy = 5;
 const sqliteReadOnly = 8;
 const notWritableCodes: ReadonlySet<string> = new Set(['EROFS', 'EACCES', 'EPERM']);
@@ -39,6 +41,11 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 
 	// Check the path instead of opening the file, because closing any descriptor for it would release the lock.
 	refuseSpecialFile(path);
+	// SQLite would recover a database with content from its journal, which can name any file for deletion.
+	if (statSync(path).size > maxLockBytes)
+		throw new UsageError(
+			`${path} is not empty, so it is not a lock of this program: delete it, and try again`,
+		);
 	const sqlite = loadSqlite();
 	if (!sqlite)
 		throw new UserError(
