@@ -87,11 +87,12 @@ const describeCertificate = ({cert}: ServerCertificate): string =>
 function devicesFileOf({folder}: Context, port: number): DevicesFile {
 	const path = join(folder.path, `irc-${port}.json`);
 	return {
+		path,
 		read() {
 			try {
 				return readFileSync(path, 'utf8');
 			} catch (error) {
-				if (isMissing(error)) return '';
+				if (isMissing(error)) return undefined;
 				throw toUserError(path, error);
 			}
 		},

@@ -2,6 +2,8 @@ import * as v from 'valibot';
 import {count, createDecoder} from '../chat/protocol/schema-parts.ts';
 import {privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
+import {messageOf} from '../common/errors.ts';
+import type {Logger} from '../common/logger.ts';
 import {Progress, progressStates} from './progress.ts';
 
 /** A notice that lines may be lost, none of which arrived before `since`, in Unix milliseconds. */
@@ -27,8 +29,9 @@ export type Device = {
 
 /** Persistent storage for device state. Any of its operations may throw. */
 export type DevicesFile = {
-	/** Returns an empty text if there is no file yet. */
-	readonly read: () => string;
+	readonly path: string;
+	/** Returns undefined if there is no file yet. */
+	readonly read: () => string | undefined;
 	readonly write: (text: string) => void;
 	readonly append: (text: string) => void;
 };
@@ -94,8 +97,8 @@ const maxAppendedLength = 1_048_576;
 /**
  * Tracks what each device has received, in a file that survives a crash of the gateway. Messages are recorded
  * as sent just before sending and as confirmed once acknowledged, so a crash causes no duplicates and any
- * possible gap is known. Later records supersede earlier ones. Failed writes are ignored; at worst, recent
- * messages are replayed.
+ * possible gap is known. Later records supersede earlier ones. Damage and failed writes are only logged; at
+ * worst, recent messages are replayed.
  */
 export class Devices {
 	readonly #file: DevicesFile | undefined;
@@ -110,9 +113,12 @@ export class Devices {
 	/** Characters appended since the last rewrite; Infinity forces a rewrite. */
 	#appendedLength = Number.POSITIVE_INFINITY;
 	#writtenLength = 0;
+	#hasWriteFailed = false;
+	readonly #log: Logger;
 
-	constructor(file?: DevicesFile) {
+	constructor(file?: DevicesFile, log: Logger = () => {}) {
 		this.#file = file;
+		this.#log = log;
 	}
 
 	/**
@@ -152,11 +158,14 @@ export class Devices {
 	async load(chat: CurrentChat): Promise<void> {
 		const lines = new Map<string, DeviceLine>();
 		let last: SentLine | undefined;
+		const content = this.#file?.read();
+		let isDamaged = content?.endsWith('\n') === false;
 		// Drop the text after the last newline, which is either empty or a torn write.
-		for (const text of this.#file?.read().split('\n').slice(0, -1) ?? []) {
+		for (const text of content?.split('\n').slice(0, -1) ?? []) {
 			const line = decodeLine(text);
 			if (line && 'sent' in line) last = line;
 			else if (line) lines.set(line[0], line);
+			else isDamaged = true;
 		}
 
 		const valid = last && (await contains(chat, last.knownMessage)) ? last : undefined;
@@ -171,6 +180,11 @@ export class Devices {
 			});
 		}
 
+		if (isDamaged)
+			this.#log(
+				`${this.#file!.path} is damaged, and will be rewritten: devices may get some messages again`,
+				'warn',
+			);
 		if (valid) this.#knownMessage = valid.knownMessage;
 		this.#cluster = chat.cluster;
 	}
@@ -219,7 +233,13 @@ export class Devices {
 			this.#file.write(all);
 			this.#writtenLength = all.length;
 			this.#appendedLength = 0;
-		} catch {
+		} catch (error) {
+			if (!this.#hasWriteFailed)
+				this.#log(
+					`cannot write ${this.#file.path} (${messageOf(error)}): repair that before the gateway restarts, or devices will get messages again`,
+					'warn',
+				);
+			this.#hasWriteFailed = true;
 			// The failed write may have left a partial line, so rewrite the file next time.
 			this.#appendedLength = Number.POSITIVE_INFINITY;
 		}

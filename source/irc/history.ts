@@ -1,5 +1,5 @@
 import type {ClientStore} from '../chat/client/client-store.ts';
-import {readAll} from '../chat/client/log-reads.ts';
+import {emptyRange, readAll, readParts} from '../chat/client/log-reads.ts';
 import {maxMentions, readMentions} from '../chat/client/mentions.ts';
 import {isUnloaded} from '../chat/client/message-history.ts';
 import type {MessageRange, ReadRequest} from '../chat/protocol/events.ts';
@@ -64,12 +64,13 @@ export class History {
 	}
 
 	/**
-	 * Reads the next page of private messages in (`after`, `end`] that the gateway may currently read. Not
-	 * cached.
+	 * Reads the next page of private messages in (`after`, `end`] that the gateway may currently read. It takes
+	 * one request and may be empty, so that the caller can stop as soon as its client has left. Not cached.
 	 */
-	privatePage(after: number, end: number): Promise<MessageRange> {
-		const before = end + 1;
-		return readAll(this.#store.read, {after, before, by: 1, limit: pageMessages, room: privately, text: ''});
+	async privatePage(after: number, end: number): Promise<MessageRange> {
+		const wanted = {after, before: end + 1, by: 1, limit: pageMessages, room: privately, text: ''} as const;
+		const {value: page} = await readParts(this.#store.read, wanted).next();
+		return page ?? emptyRange(after);
 	}
 
 	/**

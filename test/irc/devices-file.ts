@@ -1,8 +1,9 @@
 /** Creates an in-memory `DevicesFile`. */
 export function createDevicesFile(text = '') {
 	const file = {
+		path: 'irc-6667.json',
 		text,
-		read: () => file.text,
+		read: () => file.text || undefined,
 		write(text: string) {
 			file.text = text;
 		},

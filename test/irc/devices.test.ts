@@ -208,3 +208,30 @@ test('a damaged line in the devices file costs only that line', async () => {
 	const damaged = createDevicesFile(`{"se\n["tablet 1",7]\nnull\n${text}`);
 	expect(await loadFrom(damaged)).toEqual(await loadFrom(createDevicesFile(text)));
 });
+
+describe("the operator's log", () => {
+	async function linesLoggedWith(change: Partial<DevicesFile>): Promise<readonly string[]> {
+		const lines: string[] = [];
+		const devices = new Devices({...(await createSavedFile()), ...change}, line => lines.push(line));
+		await devices.load(chat);
+		for (const sent of [9, 10]) devices.setSent(sent);
+		return lines;
+	}
+
+	test('says nothing about an intact or missing file', async () => {
+		expect([await linesLoggedWith({}), await linesLoggedWith({read: () => undefined})]).toEqual([[], []]);
+	});
+
+	test.each(['', 'x\ny\n', '{"se'])('reports the damaged file %j once', async text => {
+		expect(await linesLoggedWith({read: () => text})).toEqual([
+			expect.stringMatching(/^irc-6667.json is damaged/),
+		]);
+	});
+
+	test('reports failed writes once', async () => {
+		const write = () => {
+			throw new Error('EROFS');
+		};
+		expect(await linesLoggedWith({write})).toEqual([expect.stringMatching(/^cannot write irc-6667.json/)]);
+	});
+});

@@ -33,3 +33,17 @@ test('a replay gets only the mentions of its nick, and only the part of a shared
 	expect((await history.page('#ops', 598)).messages).toEqual([]);
 	expect(await history.startOfLast(3, '#main')).toBe(599);
 });
+
+test('a page of private messages takes one request, even if that finds nothing', async () => {
+	const store = new ClientStore(async ({after}) => ({after, end: Math.min(after + 10, 100), messages: []}));
+	expect(await new History(store).privatePage(0, 100)).toEqual({after: 0, end: 10, messages: []});
+});
+
+test('a load session mentions nobody', async () => {
+	const store = new ClientStore();
+	const messages = ['#load', '#ops'].map((room, index) =>
+		messageAt(index + 1, {text: '@bob hi', target: {room}}),
+	);
+	store.append({after: 0, end: 2, messages});
+	expect(await new History(store).mentions(['bob'], 0, () => true)).toMatchObject([{position: 2}]);
+});

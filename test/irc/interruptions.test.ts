@@ -64,7 +64,9 @@ describe('a device that logs in', () => {
 		devicesFile.read = () => {
 			throw new UserError('too many open files');
 		};
-		await chat.restartGateway({devicesFile});
+		const logged: string[] = [];
+		await chat.restartGateway({devicesFile, log: line => logged.push(line)});
+		expect(logged).toContainEqual(expect.stringMatching(/^logins wait/));
 		const again = dial();
 		await again.waitFor(/NOTICE \* :waiting: the gateway| 001 /);
 		devicesFile.read = read;
@@ -132,9 +134,10 @@ describe('a device that logs in', () => {
 			if (route === 'CHATHISTORY') ann.send('CHATHISTORY LATEST zoe * 10');
 			await ann.waitFor(/:question[\s\S]*:well/);
 			ann.send('PRIVMSG zoe :answer');
+			await ann.waitFor(/not sent: .*"!new": answer/);
+			ann.send('PRIVMSG zoe :second line', 'PRIVMSG zoe :!new', 'PRIVMSG zoe :welcome');
 			await synchronize(ann);
-			expect(texts()).toEqual(['question', 'well?']);
-			expect(ann.text).toMatch(/not sent: .*: answer/);
+			expect(texts()).toEqual(['question', 'well?', '!new', 'welcome']);
 		},
 	);
 });

@@ -46,8 +46,6 @@ class Run {
 	/** For each marker: how it was entered, and in which conversation, followed by any that /msg has named. */
 	readonly #origins = new Map<string, {readonly via: string; readonly meantFor: string[]}>();
 	readonly #replaced = new Set<Friend>();
-	/** For each conversation: the length of the log when the user was told that its nick has a new owner. */
-	readonly #warnedAt = new Map<string, number>();
 	readonly #cover: (situation: string) => void;
 	/** Whether the event in progress has found /msg in the input line. */
 	#namesRecipient = false;
@@ -97,9 +95,12 @@ class Run {
 		for (const friend of friends) {
 			if (readers.includes(personOf(friend))) return `@${friend}`;
 			if (!readers.includes(personOf(successorOf(friend)))) continue;
-			const wasWarned = message.position > (this.#warnedAt.get(`@${friend}`) ?? message.position);
+			const wasChosen = this.#chat.log
+				.slice(0, message.position)
+				.some(({target, text}) => text === '!new' && `${target?.readers}` === `${readers}`);
+			if (wasChosen) this.#cover('sent to a chosen new owner');
 			// A reply goes to the author of the message that the user has picked.
-			return wasWarned || reference ? `@${friend}` : `the ${successorOf(friend)}`;
+			return wasChosen || reference ? `@${friend}` : `the ${successorOf(friend)}`;
 		}
 
 		return '@alice';
@@ -213,12 +214,8 @@ class Run {
 	}
 
 	#noteWarnings(): void {
-		for (const {reason, target} of this.#chat.store.getSnapshot().pending) {
-			const name = firstNameOf(target?.room ?? '');
-			if (reason !== describeDenial('recipientChanged') || this.#warnedAt.has(name)) continue;
-			this.#warnedAt.set(name, this.#chat.log.length);
-			this.#cover('declined for a new owner');
-		}
+		for (const {reason} of this.#chat.store.getSnapshot().pending)
+			if (reason === describeDenial('recipientChanged')) this.#cover('declined for a new owner');
 	}
 }
 
@@ -286,6 +283,8 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	["'/goto 1' enter", {type: 'hold', answer: 'right enter', meanwhile: [{type: 'answerReads'}]}],
 	["'/goto 1' enter ctrl+g 'me %'", {type: 'answerReads'}, 'enter'],
 	[{type: 'rename', friend: 'bob'}, {type: 'tick'}, {type: 'replace', friend: 'bob'}, "'%' enter"],
+	[{type: 'replace', friend: 'bob'}, "'%' enter", {type: 'apply'}, "'/resend' enter '%' enter"],
+	[{type: 'replace', friend: 'bob'}, "'%' enter", {type: 'apply'}, "'!new' enter '/resend' enter"],
 ];
 
 test('text typed in a private conversation reaches nobody else', async () => {
@@ -306,6 +305,7 @@ test('text typed in a private conversation reaches nobody else', async () => {
 		'resent',
 		'sent to a new nick',
 		'declined for a new owner',
+		'sent to a chosen new owner',
 		'waited for an original',
 		'reached the conversation limit',
 	];

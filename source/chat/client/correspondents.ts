@@ -12,11 +12,14 @@ type SavedCorrespondents = {
 
 /**
  * The person behind a name. The binding with the highest rank wins, so the order in which messages are read does not
- * matter. A new message from the user has its position as its rank, and any other the negated position.
+ * matter. The user's `!new` has its position as its rank, and any other message the negated position.
  */
 type Binding = {readonly person: string; readonly rank: number};
-/** The rank of a binding from an earlier run, which only the user's own messages replace. */
+/** The rank of a binding from an earlier run, which only `!new` replaces. */
 const restoredRank = 0;
+
+/** Whether a private message says that its sender means the present owner of the name from now on. */
+export const choosesNewOwner = (text: string): boolean => text.trim() === '!new';
 
 const keyOf = (user: string, room: string): string => `${user} ${toRoomName(room)}`;
 
@@ -59,13 +62,14 @@ export class Correspondents {
 	}
 
 	/**
-	 * Learns from a message. A name stands for the person whom the user has last addressed by it, or else for the first
-	 * who wrote under it: a new owner cannot take a conversation over by writing to it.
+	 * Learns from a message. A name stands for the person to whom the user has last sent `!new`, or else for the first
+	 * person in the conversation: a new owner cannot take it over by writing to it, nor by getting a bot to answer.
 	 */
-	add({author, nick, position, target}: ChatMessage): void {
+	add({author, nick, position, target, text}: ChatMessage): void {
 		if (!target?.readers || target.room === undefined) return;
 		const recipient = target.readers.at(-1)!;
-		this.#set(keyOf(author, target.room), {person: recipient, rank: target.reference ? -position : position});
+		const isChosen = choosesNewOwner(text) && !target.reference;
+		this.#set(keyOf(author, target.room), {person: recipient, rank: isChosen ? position : -position});
 		this.#set(keyOf(recipient, `@${nick}`), {person: author, rank: -position});
 	}
 
@@ -82,7 +86,7 @@ export class Correspondents {
 		}
 	}
 
-	/** Lets the next message go to the name's new owner. Call it once the user has been told of the change. */
+	/** Lets the next message go to the name's new owner. Call it only at the user's request. */
 	forget(user: string, room: string): void {
 		for (const key of this.#keysOf(user, room)) this.#people.delete(key);
 	}

@@ -18,15 +18,16 @@ const renamed = (person: string) =>
 
 describe('Correspondents', () => {
 	test.each(['forward', 'backward'])(
-		'keeps a name with its person until the user writes a new message to its next owner, reading %s',
+		'keeps a name with its person until the user sends !new to its next owner, reading %s',
 		direction => {
 			const messages = [
 				messageAt(1, {target: {room: '#ops'}}),
 				whisper('first/bob', 'ann/ann', 2),
 				whisper('next/bob', 'ann/ann', 3),
-				whisper('ann/ann', 'next/bob', 4, {reference: {kind: 'reply', position: 3}}),
+				{...whisper('ann/ann', 'next/bob', 4, {reference: {kind: 'reply', position: 3}}), text: '!new'},
 				whisper('ann/ann', 'next/bob', 5),
-				whisper('ann/ann', 'third/bob', 6),
+				{...whisper('ann/ann', 'next/bob', 6), text: '!new'},
+				{...whisper('ann/ann', 'third/bob', 7), text: '!new'},
 			];
 			const personAfter = (count: number, user = 'ann') => {
 				const people = new Correspondents(() => new Renames());
@@ -34,7 +35,7 @@ describe('Correspondents', () => {
 				for (const message of direction === 'forward' ? read : read.reverse()) people.add(message);
 				return people.get(user, '@Bob');
 			};
-			expect([3, 4, 5, 6].map(count => personAfter(count))).toEqual(['first', 'first', 'next', 'third']);
+			expect([3, 5, 6, 7].map(count => personAfter(count))).toEqual(['first', 'first', 'next', 'third']);
 			expect(personAfter(6, 'eve')).toBeUndefined();
 		},
 	);

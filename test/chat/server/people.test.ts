@@ -123,9 +123,12 @@ describe('a nick', () => {
 		await until(() => ann.texts.includes('go on'), 'the message of the new owner');
 		const parts = await Promise.all(['one', 'two'].map(text => ann.session.submit(text, targetOf('@dan'))));
 		expect(parts).toMatchObject(Array(2).fill({status: 'failed', denial: 'recipientChanged'}));
-		await ann.session.submit('welcome', targetOf('@dan'));
+		expect(await ann.session.submit('three', targetOf('@dan'))).toMatchObject({
+			reason: expect.stringContaining('"!new"'),
+		});
+		await Promise.all(['!new', 'welcome'].map(text => ann.session.submit(text, targetOf('@dan'))));
 		await until(() => successor.texts.includes('welcome'), 'the message for the new owner');
-		expect(successor.texts).toEqual(['go on', 'welcome']);
+		expect(successor.texts).toEqual(['go on', '!new', 'welcome']);
 	});
 
 	test('that has changed hands does not take a conversation along to the next nick of its new owner', async () => {
@@ -138,8 +141,9 @@ describe('a nick', () => {
 		await successor.session.submit('go on', targetOf('@ann'));
 		const conversation = () => ann.client.store.renames.conversationOf('@dan');
 		await until(() => ann.texts.includes('go on') && conversation() === '@dan_', 'the new nick');
-		const send = () => ann.session.submit('text', targetOf(conversation()));
+		const send = (text = 'text') => ann.session.submit(text, targetOf(conversation()));
 		expect(await send()).toMatchObject({status: 'failed', denial: 'recipientChanged'});
+		await send('!new');
 		expect(await send()).toMatchObject({status: 'ok'});
 	});
 
@@ -170,6 +174,8 @@ describe('a nick', () => {
 			const {client, session} = connect(ann.credentials, 'ann');
 			new ConversationFile(path, client.store.correspondents).read();
 			expect(await session.submit('draft', targetOf(room))).toMatchObject({denial: 'recipientChanged'});
+			expect(await session.submit('draft', targetOf(room))).toMatchObject({denial: 'recipientChanged'});
+			await session.submit('!new', targetOf(room));
 			expect(await session.submit('welcome', targetOf(room))).toMatchObject({status: 'ok'});
 		},
 	);
