@@ -64,6 +64,30 @@ describe('an incident', () => {
 		]);
 	});
 
+	test('ends with a new leader, so that the next fault reads after it', () => {
+		const steps = [
+			[3, cluster(1)],
+			[4, cluster(1, killed(1))],
+			[5, cluster(2, killed(1))],
+		] as const;
+		const state = stateAfter([...failover, ...steps, [6, cluster(2, killed(0), killed(1))]]);
+		const lines = [
+			'r0 killed by ta, up again; r1 leads view 1',
+			'r1 killed by ta; r2 leads view 2',
+			'r0 killed by ta',
+		];
+		expect(linesOf(state)).toEqual(lines);
+		expect(paneText('chat', state, screenInputOf({columns: 80, rows: 24}))).toMatch(
+			new RegExp(lines.join('.*'), 's'),
+		);
+	});
+
+	test('does not join two faults that another one separates', () => {
+		const faults = [killed(1), downReplica(2), killed(0)];
+		const state = stateAfter([1, 2, 3].map(count => [count, cluster(0, ...faults.slice(0, count))]));
+		expect(linesOf(state)).toEqual(['r1 killed by ta; r2 down', 'r0 killed by ta']);
+	});
+
 	test('lasts for as long as a skipped slot holds up the chat', () => {
 		const skipping = cluster(
 			0,
@@ -189,6 +213,20 @@ test('a loss of access is explained once, also where Events is visible', () => {
 	const input = screenInputOf({connection});
 	const {state} = applyEvents(uiStateOf(), [news, news], input);
 	expect(paneText('chat', state, input).match(/this invitation was revoked/g)).toHaveLength(1);
+});
+
+test('a monitor whose chat was replaced says to restart it, instead of reporting an outage', () => {
+	const description = 'the chat was restored from a backup, or replaced by another one: restart this program';
+	const connection = {state: 'offline', isDenied: true, description} as const;
+	const input = screenInputOf({
+		...cluster(0, ...[0, 1, 2].map(id => downReplica(id))),
+		connection,
+		columns: 80,
+		rows: 24,
+	});
+	const picture = pictureOf(uiStateOf({view: 'monitor'}), input);
+	expect(picture).toMatch(/restart[\s│]+this[\s│]+program/);
+	expect(picture).not.toContain('NO QUORUM');
 });
 
 test('Events names a view or a slot once in each entry', () => {

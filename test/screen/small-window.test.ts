@@ -32,7 +32,9 @@ describe('a window of 80x24', () => {
 		const input = small({
 			client: {messages: Array.from({length: 40}, (_, index) => chatMessageOf(index + 1))},
 		});
-		const notices = ['one', 'two', 'three'].map((text): UiEvent => ({type: 'notice', text: safeLine(text)}));
+		const notices = ['one', 'two', 'three', 'four', 'five', 'six'].map(
+			(text): UiEvent => ({type: 'notice', text: safeLine(text)}),
+		);
 		const warning = {type: 'notice', text: safeLine('using another chat'), isPinned: true} as const;
 		const {state} = applyEvents(uiStateOf(), [warning, ...notices], input);
 		expect(pictureOf(press(state, "'/join ops' enter", input).state, input)).toContain(warning.text);
