@@ -19,7 +19,7 @@ import {
 } from '../state.ts';
 import {showChat} from './display.ts';
 import {andThen, showError, stopSearch, withEffects, withToast} from './results.ts';
-import {mentionedByEdit, withUnread} from './unread.ts';
+import {mentionedByEdit, withMissedPage, withUnread} from './unread.ts';
 
 /**
  * Returns the conversation list as it would be after leaving the current conversation, with its visible
@@ -199,7 +199,7 @@ export function onMissed(
 	const isMarked = state.conversation === mainRoom && current(state).firstUnread === null;
 	const isCounted = (each: ChatMessage) =>
 		!isInMain(each) || (state.conversation === mainRoom && isUnreadInMain(each));
-	const counted = withUnread(state, {messages: messages.filter(isCounted)}, input);
+	const counted = withMissedPage(state, messages.filter(isCounted), input);
 	const marked = isMarked && first ? withCurrent(counted, {firstUnread: first.position}) : counted;
 	return withEffects({...marked, countedPosition: isLast ? null : position});
 }

@@ -62,7 +62,8 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 			: known;
 		if (isByUser(message, state, input)) {
 			const isJoined = before.isJoined || isPrivate(message);
-			if (name === state.conversation) open.set(name, {...before, mentions: []});
+			if (name === state.conversation)
+				open.set(name, {...before, mentions: before.mentions.filter(each => each.since > since)});
 			else if (message.position >= (before.firstUnread ?? 0))
 				open.set(name, {...before, unreadCount: 0, mentions: [], firstUnread: null, isJoined});
 		} else if (!unread.has(message)) open.set(name, before);
@@ -73,6 +74,24 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 	for (const message of edited) count(message, message.lastEdit!);
 	for (const message of messages) count(message, message.position);
 	return {...state, conversations: withoutSurplus([...open.values()])};
+}
+
+/** Like `withUnread`, for a page of missed messages, which are older than the live ones that are already counted. */
+export function withMissedPage(state: UiState, page: readonly ChatMessage[], input: ScreenInput): UiState {
+	const {lastPosition} = state;
+	const missedThrough = state.missedThrough ?? lastPosition;
+	const nameOf = (message: ChatMessage) => conversationOf(message, state);
+	const live = input.client.messages.filter(
+		({position}) => position > missedThrough && position <= lastPosition,
+	);
+	const answered = new Set(live.filter(each => isByUser(each, state, input)).map(nameOf));
+	const next = withUnread(state, {messages: page.filter(each => !answered.has(nameOf(each)))}, input);
+	// An answer in this page clears the whole count of its conversation, so the live messages are counted again.
+	const firstUnreadIn = ({conversations}: UiState, name: string | null) =>
+		conversations.find(each => each.name === name)?.firstUnread ?? Number.POSITIVE_INFINITY;
+	const wasCleared = (name: string | null) =>
+		firstUnreadIn(state, name) <= missedThrough && firstUnreadIn(next, name) > firstUnreadIn(state, name);
+	return withUnread(next, {messages: live.filter(each => wasCleared(nameOf(each)))}, input);
 }
 
 /** Counts a message as unread, unless it has only been edited (at `since`) and is still unread anyway. */
