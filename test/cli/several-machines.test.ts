@@ -137,7 +137,10 @@ test('a wrong address is refused, and a forced one can be cancelled', async () =
 		failure('paxos-chat cancel'),
 	);
 	await succeed('ant', 'roll');
+	const waiting = start('bee', 'replace 2=dgo:7100 --force');
+	await waiting.waitForLog(/not responding/);
 	expect(await succeed('ant', 'cancel')).toMatch(/^the replicas are r0 r1 r2; r3: no longer in the cluster/);
+	expect(await waiting.exited).toMatchObject(failure('another command has cancelled'));
 	await untilHealthy();
 	copyFromAnt('dog');
 	expect(await run('dog', 'cluster 3')).toMatchObject(failure('the next new replica is r4'));

@@ -1483,6 +1483,30 @@ const delayMutants: readonly Mutant[] = mutantsOf(
  * bug out, because any change to the code or the simulator gives it a different run.
  */
 const regressionMutants: readonly Mutant[] = [
+	...mutantsOf('source/chat/log/chat-log.ts', [
+		'erasure assumes that messages are deleted in the order of the log',
+		'simulation noFaults',
+		'added.sort((one, other) => one - other)',
+		'added',
+	]),
+	...mutantsOf('source/screen/update/unread.ts', [
+		"an old message of the user's clears later unread ones",
+		'test screen/unread-order interleave',
+		'else if (message.position >= (before.firstUnread ?? 0))',
+		'else',
+	]),
+	...mutantsOf('source/irc/delivery.ts', [
+		'the acknowledgement of one chunk covers the rest of its replay',
+		'test irc/model/gateway-model a break within a replay',
+		'progress.becomePaused(backlog.next);',
+		'progress.becomePaused(messages.at(-1)!.position);',
+	]),
+	...mutantsOf('cli/line-mode/line-mode.ts', [
+		'an unknown outcome is reported as a failure',
+		'test cli/line-mode/statuses',
+		'fail(number, result.reason, result.status);',
+		'fail(number, result.reason);',
+	]),
 	...mutantsOf('source/chat/log/log-fetcher.ts', [
 		'a fetch never ends at a peer with a shorter log',
 		'directed a follower has fetched more of the log than its surviving peer has, n=3',

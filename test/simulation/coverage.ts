@@ -56,6 +56,7 @@ export const coveragePoints = [
 	'a disk fault followed a change of devices',
 	'the outcome of a message was unknown',
 	'a deleted text was overwritten',
+	'texts were deleted in several sections of the log',
 	'a client restarted with its secret',
 	'a request was rejected as busy',
 	'a replica crashed with an unsynced journal record',

@@ -159,6 +159,11 @@ export class InvariantChecker {
 		];
 	}
 
+	/** The texts of the deleted and redacted messages, and of their edits. */
+	get erasedTexts(): readonly string[] {
+		return [...this.#erased].flatMap(position => this.messageTexts[position] || []);
+	}
+
 	/** Records that a leader has proposed these voters, or has been asked to. */
 	onVotersOrdered(next: Configuration) {
 		this.#proposedConfigurations.set(JSON.stringify(next), next);
@@ -797,7 +802,7 @@ export class InvariantChecker {
 	 * Checks that `log`, the whole chat log of a replica that has applied `slot`, matches the applied slots.
 	 */
 	logIsComplete(id: ReplicaId, slot: Slot, log: string) {
-		// Replicas overwrite deleted texts at different times.
+		// Replicas overwrite deleted texts at different times; see `requireErased`.
 		const withoutErased = (lines: string) =>
 			lines.replace(/^(\{"position":(\d+),.*"text":")(.*)(?=","at":)/gm, (line, head, position, text) =>
 				this.#erased.has(Number(position)) ? head + ' '.repeat(Buffer.byteLength(text)) : line,

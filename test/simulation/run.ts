@@ -6,6 +6,7 @@ import {bareMajorityMoments} from './bare-majority.ts';
 import {canDecide, requireBareMajority} from './chat-majority.ts';
 import {diskFaultChances} from './disk-faults.ts';
 import {displaceFiles} from './displaced-files.ts';
+import {deleteAcrossSections, requireErased} from './erased-texts.ts';
 import {FaultInjector, heal} from './fault-injector.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {InvariantViolation} from './invariant-checker.ts';
@@ -398,6 +399,9 @@ class SimulationRun {
 			this.#compareLogs();
 			if (this.#config.displacesFiles) await this.#checkDisplacedFiles();
 			recovery = this.#measureRecovery();
+			if (this.#config.deletesMessages && simulation.random.chance(0.15))
+				await deleteAcrossSections(simulation, this.#healthyReplicas);
+			await requireErased(simulation, this.#healthyReplicas);
 			await this.#checkVoidDecisions();
 		});
 		return {

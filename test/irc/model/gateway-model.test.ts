@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {GatewayRun, type GatewayStep} from './gateway-run.ts';
+import {GatewayRun, type GatewayStep, missedMessages} from './gateway-run.ts';
 import {type DeviceName, devices, people, rooms} from './model.ts';
 
 const runs = Number(process.env.GATEWAY_RUNS ?? 60);
@@ -19,6 +19,7 @@ const step = weighted<GatewayStep>(
 	[16, fc.tuple(oneOf('login'), device, oneOf('own', 'first'))],
 	[5, fc.tuple(oneOf('login'), oneOf(...devices), oneOf(...people))],
 	[10, fc.tuple(oneOf('leave'), device, oneOf('quit', 'reset', 'outage'))],
+	[1, fc.tuple(oneOf('break'), device, oneOf(...devices), fc.nat(missedMessages - 1))],
 	[6, fc.tuple(oneOf('join', 'part'), device, oneOf(...rooms))],
 	[20, fc.tuple(oneOf('write'), oneOf(...devices), addressee)],
 	[6, fc.tuple(oneOf('history'), device, addressee, oneOf(100, 1, 3))],
@@ -86,6 +87,14 @@ test('a login right after many private messages, which the gateway could not rea
 		[['login', 'owner@laptop', 'own'], ...writes, ['login', 'ann@laptop', 'own']],
 		patienceMs.searching,
 	);
+});
+
+test.each([55, 80, 149])('a break within a replay, at message %d, loses none', async lostIndex => {
+	const transcript = await GatewayRun.run(
+		[['break', 'ann@laptop', 'bob@laptop', lostIndex]],
+		patienceMs.searching,
+	);
+	expect(transcript).toContain('private messages may be repeated');
 });
 
 test('a kill does not repeat a private message that the gateway could not read until its replay', async () => {

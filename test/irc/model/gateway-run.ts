@@ -22,6 +22,8 @@ export type GatewayStep =
 	| readonly ['login', DeviceName, 'own' | 'first' | PersonName]
 	/** In an `outage`, the connection stays open and loses everything, until the device returns. */
 	| readonly ['leave', DeviceName, 'quit' | 'reset' | 'outage']
+	/** Misses many private messages from another device, and loses the connection at one of them in the replay. */
+	| readonly ['break', DeviceName, writer: DeviceName, lostIndex: number]
 	| readonly ['join' | 'part', DeviceName, RoomName]
 	/** A device that is not logged in writes and renames itself without the gateway. */
 	| readonly ['write', DeviceName, Addressee]
@@ -40,6 +42,8 @@ type Connection = {
 };
 
 const maxNicks = 8;
+/** The number of messages that a device misses before a `break`: three times as many as a chunk of a replay holds. */
+export const missedMessages = 150;
 const hasEcho = (device: DeviceName) => device.endsWith('phone');
 /** Without message tags, as with irssi, the gateway pings rarely and relies on TCP's acknowledgements. */
 const hasTags = (device: DeviceName) => device !== 'cat@laptop';
@@ -121,6 +125,8 @@ export class GatewayRun {
 				return this.#login(step[1], step[2]);
 			case 'leave':
 				return this.#leave(step[1], step[2]);
+			case 'break':
+				return this.#breakReplay(step[1], step[2], step[3]);
 			case 'join':
 			case 'part':
 				return this.#changeRooms(...step);
@@ -152,6 +158,14 @@ export class GatewayRun {
 
 	/** Tries to log in. A client that `fetchesHistory` counts as another device of the same key, and gets no replay. */
 	async #connect(device: DeviceName, nick: string, fetchesHistory: boolean): Promise<Connection | undefined> {
+		const connection = this.#dial(device, nick, fetchesHistory);
+		await connection.client.waitFor(/ (?:001|433) |^ERROR/m);
+		const isWelcomed = connection.client.text.includes(' 001 ');
+		this.#model.onLogin(device, nick, isWelcomed);
+		return isWelcomed ? connection : undefined;
+	}
+
+	#dial(device: DeviceName, nick: string, fetchesHistory: boolean): Connection {
 		const client = new TestIrcClient(this.#chat.port);
 		client.socket.setNoDelay();
 		const connection = {device, client, rooms: new Set<RoomName>(), isReceiving: !fetchesHistory, checked: 0};
@@ -160,11 +174,39 @@ export class GatewayRun {
 			: [device, capabilitiesOf(device)];
 		client.send(`CAP REQ :${capabilities}`, `PASS ${this.#chat.passwordOf(device)}`);
 		client.send(`NICK ${nick}`, `USER ${user} 0 * :-`, 'CAP END');
-		await client.waitFor(/ (?:001|433) |^ERROR/m);
-		const isWelcomed = client.text.includes(' 001 ');
 		this.#connections.push(connection);
-		this.#model.onLogin(device, nick, isWelcomed);
-		return isWelcomed ? connection : undefined;
+		return connection;
+	}
+
+	async #breakReplay(device: DeviceName, writer: DeviceName, lostIndex: number): Promise<void> {
+		const model = this.#model;
+		const [from, to] = [personOfDevice(writer), personOfDevice(device)];
+		const isPossible =
+			hasTags(device) && model.hasAccess(device) && model.hasAccess(writer) && this.#mayUseReplica(writer);
+		// A second such step would make the history slow to check.
+		if (!isPossible || model.messages.length >= missedMessages) return;
+		await this.#takeAndCheck(['login', device, 'own']);
+		await this.#leave(device, 'quit');
+		const texts = Array.from({length: missedMessages}, () => model.write(from, to));
+		await this.#chat.withClient(writer, client => {
+			const session = client.session(model.nickOf(from));
+			return Promise.all(texts.map(text => session.submit(text, targetOf(`@${model.nickOf(to)}`))));
+		});
+
+		const connection = this.#dial(device, model.nickOf(to), false);
+		const {client} = connection;
+		const lostText = `:${texts[lostIndex]}\r`;
+		let arrivedLength: number | undefined;
+		client.socket.prependListener('data', data => {
+			if (!data.includes(lostText)) return;
+			arrivedLength = client.text.length;
+			client.answersPings = false;
+		});
+		await client.waitFor(new RegExp(lostText));
+		// The chunk with that message is lost with the connection.
+		client.socket.removeAllListeners('data');
+		client.text = client.text.slice(0, arrivedLength);
+		this.#reset(connection);
 	}
 
 	async #leave(device: DeviceName, how: 'quit' | 'reset' | 'outage'): Promise<void> {

@@ -7,6 +7,7 @@ import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import type {BareMajorityMoment} from '../bare-majority.ts';
 import {requireBareMajority} from '../chat-majority.ts';
+import {requireErased} from '../erased-texts.ts';
 import {FaultInjector, heal} from '../fault-injector.ts';
 import {type FaultProfile, noFaults} from '../fault-kinds.ts';
 import {Simulation, type SimulationOptions} from '../simulation.ts';
@@ -108,6 +109,10 @@ export class PeopleSimulation extends Simulation {
 		await this.#requireService();
 		await this.#requireUpToDate();
 		for (const terminal of community.terminals) terminal.checkOutbox();
+		await requireErased(
+			this,
+			this.ids.filter(id => id !== this.lostReplica),
+		);
 		if (this.cluster.open && this.random.chance(0.5)) await this.closeChat();
 		// Only an open chat lets a crowd reach the limit on people, and few runs draw both.
 		if (this.cluster.open) await this.perform(bringTooManyPeople(community));
