@@ -1419,7 +1419,7 @@ const clientMutants: readonly Mutant[] = [
 const gatewayModel = 'test irc/model/gateway-model over random histories';
 const gatewayMutants: readonly Mutant[] = [
 	...mutantsOf(
-		'source/irc/irc-gateway.ts',
+		'source/irc/logins.ts',
 		[
 			"a stranger's password falls back to the gateway's own credentials",
 			gatewayModel,
@@ -1427,13 +1427,13 @@ const gatewayMutants: readonly Mutant[] = [
 			'if (own && own.identity.word !== identity.word) return [own, undefined];\nif (own) return [',
 		],
 		["the owner's password borrows the secret", gatewayModel, '[!secret && own.identity', '[own.identity'],
-		[
-			'a connection outlasts the removal of its device',
-			gatewayModel,
-			"this.#disconnect(({person}) => person === '')",
-			'{}',
-		],
 	),
+	...mutantsOf('source/irc/irc-gateway.ts', [
+		'a connection outlasts the removal of its device',
+		gatewayModel,
+		"this.#disconnect(({person}) => person === '')",
+		'{}',
+	]),
 	...mutantsOf(
 		'source/irc/delivery.ts',
 		[

@@ -67,7 +67,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	'source/chat/monitor/recording.ts': ['chat/monitor/recording'],
 	...share(
 		'source/irc',
-		['delivery', 'irc-gateway', 'irc-connection', 'chat-history', 'history', 'login'],
+		['delivery', 'irc-gateway', 'irc-connection', 'chat-history', 'history', 'login', 'logins'],
 		'irc/{history,irc-gateway,login}',
 	),
 
