@@ -9,7 +9,8 @@ import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
 import {conversationBar} from './conversation-list.ts';
 import {connectionProblemSpans} from './header.ts';
 import {unreadKey} from './hints.ts';
-import {MessageList, unreadCount} from './messages.ts';
+import {MessageList} from './message-list.ts';
+import {unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 
 /**

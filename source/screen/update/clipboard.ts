@@ -6,7 +6,7 @@ import {type SafeText, safeLine, safeText} from '../../common/safe-text.ts';
 import {replicaOf, type ScreenInput} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
-import {MessageList} from '../panes/messages.ts';
+import {MessageList} from '../panes/message-list.ts';
 import {transcript} from '../panes/participants.ts';
 import {showsChat} from '../screen-size.ts';
 import {current, type UiState, type UpdateResult} from '../state.ts';

@@ -5,7 +5,8 @@ import {isMentionOf} from '../../chat/text/addressing.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, messagesIn} from '../conversations.ts';
 import {isCovered, messageArea} from '../layout.ts';
-import {MessageList, unreadCount} from '../panes/messages.ts';
+import {MessageList} from '../panes/message-list.ts';
+import {unreadCount} from '../panes/messages.ts';
 import {isTiny, showsChat} from '../screen-size.ts';
 import {
 	type Conversation,

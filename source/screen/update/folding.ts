@@ -1,6 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {messageArea} from '../layout.ts';
-import {MessageList} from '../panes/messages.ts';
+import {MessageList} from '../panes/message-list.ts';
 import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 

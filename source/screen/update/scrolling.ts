@@ -4,7 +4,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
 import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
-import {MessageList} from '../panes/messages.ts';
+import {MessageList} from '../panes/message-list.ts';
 import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showConversation} from './conversations.ts';
 import {showError, withEffects, withToast} from './results.ts';

@@ -10,7 +10,7 @@ import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/typ
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn, isAuthor, isRemovedDevice} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
-import {MessageList} from '../panes/messages.ts';
+import {MessageList} from '../panes/message-list.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {isOffered, type SlashName} from '../slash-commands.ts';
 import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
