@@ -212,6 +212,9 @@ export class PeopleSimulation extends Simulation {
 			},
 			requireService: async () => {
 				for (const {host} of community.terminals) host.heal();
+				// Write first, because a read may use up its short timeouts during the election.
+				for (const seat of community.seats)
+					community.start(seat.terminal.say(seat, {kind: 'public', room: '#main'}, 'anybody?'));
 				await this.#requireSettled();
 				await this.#requireService();
 			},
