@@ -3,7 +3,7 @@
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {IrcUser, TypedLine} from './irc-user.ts';
 
-/** The limits that docs/irc.md states for a new device's private messages, and for missed mentions. */
+/** The limits that the documents state for a new device's private messages, and for missed mentions. */
 const recentPositions = 1000;
 const maxMentions = 20;
 

@@ -1,0 +1,63 @@
+import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {expect, test} from '@jest/globals';
+import {Client} from '../../source/chat/client/client.ts';
+import {newCredentials} from '../../source/chat/client/credentials.ts';
+import {decodeInvitation} from '../../source/chat/client/invitation.ts';
+import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
+import {targetOf} from '../../source/chat/state/rooms.ts';
+import {root, textOf} from '../source-files.ts';
+import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {runCommand, TestDirectory, TestProcess, waitUntil} from './test-process.ts';
+
+const [, recipe = ''] = /```js\n(.*?)```/s.exec(textOf('docs/chatting.md'))!;
+
+function newMachine() {
+	const cwd = temporaryDirectory();
+	return {cwd, environment: {XDG_CONFIG_HOME: cwd, XDG_DATA_HOME: cwd}};
+}
+
+test('the recipe in docs/chatting.md says who wrote and where, for private messages and mentions only', async () => {
+	const directory = await TestDirectory.create(0, {open: false});
+	await directory.run(['secret']);
+	await directory.start(['cluster']).waitForLog(/leads from slot 2/);
+	const invite = async (nick: string) => (await directory.run(['invite', '--', nick])).stdout.trim();
+	const [laptop, server] = [newMachine(), newMachine()];
+	await runCommand(['join'], {...laptop, input: await invite('ann')});
+	const {stdout: link} = await runCommand(['link'], laptop);
+	expect(await runCommand(['join', '--chat', 'notify'], {...server, input: link})).toMatchObject({code: 0});
+
+	mkdirSync(join(server.cwd, 'node_modules'));
+	symlinkSync(root, join(server.cwd, 'node_modules/paxos-chat'));
+	writeFileSync(join(server.cwd, 'notify.mjs'), recipe);
+	writeFileSync(join(server.cwd, 'calls'), '');
+	const command = ['sh', '-c', 'echo "$# $1" >> calls', 'sh'];
+	const notifier = new TestProcess(command, {...server, script: 'notify.mjs'});
+	onCleanup(() => notifier.stop('SIGKILL'));
+	const calls = () => readFileSync(join(server.cwd, 'calls'), 'utf8').split('\n').slice(0, -1);
+
+	const {cluster, invitation} = decodeInvitation(await invite('-o'));
+	const credentials = {...newCredentials(), invitation: invitation.word};
+	const writer = closeAfterTest(new Client({cluster, credentials})).session('-o');
+	await waitUntil(async () => {
+		await writer.submit('@ann', targetOf('#ready'));
+		return calls().length > 0;
+	}, 'the first notification');
+
+	await runCommand([], {...laptop, input: 'a note for @ann\n'});
+	for (const text of ['ann', '@anna', '@ann-marie']) await writer.submit(text);
+	await writer.submit('@Ann, $(reboot)', targetOf('#ops'));
+	await writer.submit('"; reboot #', targetOf('@ann'));
+	const later = () => calls().filter(line => !line.endsWith('#ready'));
+	await waitUntil(() => later().length >= 2, 'two more notifications');
+
+	const identity = await readStoredIdentity(join(laptop.cwd, 'paxos-chat/chats/local'));
+	const observer = closeAfterTest(new Client({cluster, credentials: {identity}, subscribeFrom: 'now'}));
+	observer.setPresence([{nick: 'ann', rooms: ['#observer'], away: null}]);
+	await waitUntil(() => Boolean(observer.store.getSnapshot().people?.length), 'the list of people');
+	expect(observer.store.getSnapshot()).toMatchObject({people: [{rooms: ['#observer']}], readMarks: []});
+	expect(later().sort()).toEqual(['1 Message from -o in #ops', '1 Message from -o in private']);
+	expect(notifier.stderr).toBe('');
+	expect(recipe.trimEnd().split('\n').length).toBeLessThanOrEqual(15);
+});
