@@ -86,9 +86,10 @@ export class Correspondents {
 		}
 	}
 
-	/** Lets the next message go to the name's new owner. Call it only at the user's request. */
-	forget(user: string, room: string): void {
-		for (const key of this.#keysOf(user, room)) this.#people.delete(key);
+	/** Forgets whom a name stood for before the user's `!new` at `position`. */
+	forget(user: string, room: string, position: number): void {
+		for (const key of this.#keysOf(user, room))
+			if ((this.#people.get(key)?.rank ?? 0) < position) this.#people.delete(key);
 	}
 
 	/** A conversation follows the renames of its name's present owner, so it may have begun under any of their nicks. */

@@ -48,7 +48,7 @@ describe('Correspondents', () => {
 		renames = new Renames();
 		people.onRenamesChanged(renamed('first'));
 		expect(people.get('ann', '@robert')).toBe('first');
-		people.forget('ann', '@robert');
+		people.forget('ann', '@robert', 2);
 		expect(people.get('ann', '@robert')).toBeUndefined();
 	});
 

@@ -118,6 +118,8 @@ describe('a nick', () => {
 		const [ann] = [await invite('ann'), await invite('dan')];
 		await ann.session.submit('hello', targetOf('@dan'));
 		await operator.administer({type: 'revoke'}, 'dan');
+		// A `!new` that fails chooses nobody.
+		expect(await ann.session.submit('!new', targetOf('@dan'))).toMatchObject({denial: 'nameUnknown'});
 		const successor = await invite('dan');
 		await successor.session.submit('go on', targetOf('@ann'));
 		await until(() => ann.texts.includes('go on'), 'the message of the new owner');
