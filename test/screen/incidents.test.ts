@@ -85,7 +85,7 @@ describe('an incident', () => {
 	test('does not join two faults that another one separates', () => {
 		const faults = [killed(1), downReplica(2), killed(0)];
 		const state = stateAfter([1, 2, 3].map(count => [count, cluster(0, ...faults.slice(0, count))]));
-		expect(linesOf(state)).toEqual(['r1 killed by ta; r2 down', 'r0 killed by ta']);
+		expect(linesOf(state)).toEqual(['r1 killed by ta; r2 down; r0 killed by ta']);
 	});
 
 	test('lasts for as long as a skipped slot holds up the chat', () => {
