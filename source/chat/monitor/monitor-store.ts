@@ -214,6 +214,17 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		this.refresh(now);
 	}
 
+	/** Discards what a replica has reported, because it has turned out to belong to another cluster. */
+	discardStatus(id: ReplicaId): void {
+		const replica = this.#find(id);
+		if (!replica?.status) return;
+		replica.status = null;
+		// The next reports of the other replicas set these again.
+		this.#appliedMarks.length = 0;
+		this.#messageCount = null;
+		this.#countedAt = 0;
+	}
+
 	/** Counts arriving data as a sign of life, for as long as it takes at the minimum rate. */
 	onBytes(id: ReplicaId, count: number, now: number): void {
 		const replica = this.#find(id);

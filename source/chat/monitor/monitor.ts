@@ -172,7 +172,11 @@ export class Monitor {
 		const [own, ...others] = this.#clusters();
 		const foreign = others.filter(({length}) => length < own!.length).flat();
 		const reason = 'belongs to another cluster';
-		for (const each of foreign) if (each !== id) this.#replicaMonitors.get(each)?.disconnect(reason);
+		for (const each of foreign) {
+			this.store.discardStatus(each);
+			if (each !== id) this.#replicaMonitors.get(each)?.disconnect(reason);
+		}
+
 		return foreign.includes(id) ? reason : undefined;
 	}
 

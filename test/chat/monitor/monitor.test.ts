@@ -216,19 +216,22 @@ describe('Monitor.once', () => {
 	test.each([
 		['stale', 'fake', '1', 2],
 		['stray', 'other', '2', 9],
-	])('ignores the list of a %s replica that answers first', async (_, identity, digit, slot) => {
-		const majority = await startAt(7, 3, [{}, {challengeDelayMs: 100}, {challengeDelayMs: 100}]);
-		const lone = await startAt(7, 3, [], identity);
-		const replicas = majority.cluster.replicas.with(0, lone.cluster.replicas[0]!);
-		const places = replicas.map(({id, host, port}) => ({id, host, port}));
-		const list = {slot: 5, places, nextId: 3, cluster: '1'.repeat(32)};
-		for (const {behavior} of majority.replicas) behavior.list = list;
-		lone.r0.behavior.list = {slot, places: places.slice(0, 1), nextId: 1, cluster: digit.repeat(32)};
-		lone.r0.setStatus({hasQuorum: false});
-		const monitor = createMonitor({cluster: {...majority.cluster, replicas}});
-		expect((await monitor.once()).replicas.slice(1)).toMatchObject([{state: 'up'}, {state: 'up'}]);
-		expect(monitor.known).toEqual(list);
-	});
+	])(
+		'ignores the list and the slots of a %s replica that answers first',
+		async (_, identity, digit, slot) => {
+			const majority = await startAt(7, 3, [{}, {challengeDelayMs: 100}, {challengeDelayMs: 100}]);
+			const lone = await startAt(slot, 3, [], identity);
+			const replicas = majority.cluster.replicas.with(0, lone.cluster.replicas[0]!);
+			const places = replicas.map(({id, host, port}) => ({id, host, port}));
+			const list = {slot: 5, places, nextId: 3, cluster: '1'.repeat(32)};
+			for (const {behavior} of majority.replicas) behavior.list = list;
+			lone.r0.behavior.list = {slot, places: places.slice(0, 1), nextId: 1, cluster: digit.repeat(32)};
+			lone.r0.setStatus({hasQuorum: false});
+			const monitor = createMonitor({cluster: {...majority.cluster, replicas}});
+			expect((await monitor.once()).replicas.slice(1)).toMatchObject([{state: 'up'}, {state: 'up'}]);
+			expect(monitor.known).toEqual(list);
+		},
+	);
 
 	test('does not count a replica of another cluster toward the majority', async () => {
 		const report = await reportWithForeigner({}, {isDown: true});
