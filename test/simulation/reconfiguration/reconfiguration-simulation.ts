@@ -560,6 +560,8 @@ export class ReconfigurationSimulation extends World {
 		};
 		this.#endFaults();
 		this.#isOperatorAway = true;
+		// The promises of a process that has just been resumed would otherwise see the state of its successor.
+		await this.settle();
 		await withBareMajority(this, cluster, async ids => {
 			const servers = serversAmong(ids);
 			const unserved = new Set(servers);
@@ -573,7 +575,8 @@ export class ReconfigurationSimulation extends World {
 					void this.#submit(host, command).then(() => unserved.delete(host));
 				}
 
-				return servers.find(host => unserved.has(host));
+				// A leaver that has no vote yet is released at once (rule R13).
+				return servers.find(host => unserved.has(host) && host.role !== 'off');
 			};
 			await this.#waitUntilNone('has no result from a bare majority', findUnserved);
 		});
