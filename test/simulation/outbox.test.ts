@@ -259,7 +259,7 @@ describe('the outbox', () => {
 		},
 	);
 
-	test('keeps a private message from the next owner of its name until the user has been told', async () => {
+	test('keeps a private message from the next owner of its name, however often it is resent', async () => {
 		const {simulation, log, open, closeWhileSending, sayHello} = await startChat();
 		await closeWhileSending(false, {room: '@bob'});
 		const window = open();
@@ -279,10 +279,12 @@ describe('the outbox', () => {
 		);
 		await simulation.advance(100);
 		await sayHello('bob', undefined, undefined, {invitation});
-		window.resend();
-		expect(await window.settled()).toMatchObject([{text: 'second'}]);
-		window.resend();
-		expect(await window.settled()).toEqual([]);
+		for (let attempt = 0; attempt < 2; attempt++) {
+			window.resend();
+			expect(await window.settled()).toMatchObject([
+				{text: 'second', reason: expect.stringContaining('"!new"')},
+			]);
+		}
 	});
 
 	test('offers any number of messages, without a connection', async () => {

@@ -21,7 +21,8 @@ async function editTooOften({transcript}: Community, seat: Seat): Promise<void> 
 	if (result.status !== 'ok') return;
 	const original = transcript.entries[result.position - 1]!;
 	const edit = () => seat.terminal.say(seat, {kind: 'edit', original}, '草稿 📝');
-	await Promise.all(Array.from({length: maxEditsPerMessage + 1}, edit));
+	// Other activities withdraw a few of these edits.
+	await Promise.all(Array.from({length: maxEditsPerMessage + 10}, edit));
 }
 
 async function renameTooOften({simulation}: Community, {device, session, terminal}: Seat): Promise<void> {
