@@ -1456,7 +1456,7 @@ const gatewayMutants: readonly Mutant[] = [
 	),
 	...mutantsOf('source/chat/endpoint/client-endpoint.ts', [
 		'a page without private messages follows the login of their recipient',
-		'test irc/model/gateway-model right after many private messages',
+		'test chat/endpoint/admission is introduced only after',
 		'this.#subscriptions.flush(connection);',
 	]),
 ];

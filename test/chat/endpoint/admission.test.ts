@@ -365,6 +365,26 @@ describe('an additional person on a connection', () => {
 		expect([await read(), client.unreadCount('peopleDenied')]).toEqual([0, 2]);
 	});
 
+	test('is introduced only after the pages that lack their private messages', async () => {
+		const {connect, endpoint, laptop, log, phone} = await startWithMembers(true);
+		const {bring, client, sign} = await connect(newCredentials());
+		client.socket.emit('subscribe', {after: 1, bytes: 4096});
+		await client.next('messages');
+		const target = {room: '@bob', readers: [deviceOf(laptop)]};
+		for (let position = 2; position <= 20; position++) {
+			log.messages.push(messageAt(position, {target}));
+			endpoint.publishMessages(log.messages.slice(-1));
+		}
+
+		// The first few empty pages arrive now, and the replica withholds the others.
+		await client.waitForServer();
+		const events: string[] = [];
+		client.socket.onAny(event => events.push(event));
+		bring('a', sign(phone));
+		await client.next('profile');
+		expect(events).toEqual(['messages', 'profile']);
+	});
+
 	test("submits nothing as the gateway's owner after losing access", async () => {
 		const {connect, phone, removePhone, requests} = await startWithMembers(false);
 		const {bring, client, sign} = await connect({...newCredentials(), secret});
