@@ -72,6 +72,15 @@ test('handles typed keys, a chunk with Enter, and a paste, and moves the cursor'
 	expect(effects).toContainEqual({type: 'say', text: 'second pasted\ntext'});
 });
 
+test("shows no trace of Ink's erase sequences after a redraw", async () => {
+	const {terminal} = start(80, 24);
+	await terminal.waitFor(text => text.includes('alice>'));
+	terminal.keys.write('x');
+	await terminal.waitFor(text => text.includes('alice> x'));
+	// A sequence that `screenOutput` does not recognize would appear as text before the header.
+	expect(terminal.lines[0]).toMatch(/^ Chat +Monitor/);
+});
+
 test('enables the kitty keyboard protocol with alternate keys if the terminal supports it', async () => {
 	const {terminal} = start(80, 24);
 	await terminal.waitFor(() => terminal.rawOutput.includes('\u001b[?u'));
