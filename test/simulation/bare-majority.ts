@@ -7,7 +7,7 @@ export type BareMajorityMoment = (typeof bareMajorityMoments)[number];
 
 type Machine = SimulatedMachine & {start(): void};
 
-/** What `withBareMajority` needs to know about an application. */
+/** The interface through which `withBareMajority` controls an application's cluster. */
 type Cluster = {
 	readonly machines: readonly Machine[];
 	/** Whether a machine is in service, and has not lost its storage. */

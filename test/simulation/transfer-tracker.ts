@@ -17,7 +17,7 @@ export type Transfer = {
 export class TransferTracker {
 	/** The transfer to each machine that has received a part, and has not caught up yet. */
 	readonly underWay = new Map<number, Transfer>();
-	/** What each machine has said in its latest heartbeat. */
+	/** The epoch and slot in each machine's latest heartbeat. */
 	readonly #progress = new Map<number, {readonly epoch: number; readonly slot: number}>();
 
 	onRows(from: number, to: number, rows: readonly Row[]): void {
