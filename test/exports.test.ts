@@ -79,8 +79,8 @@ describe('at run time, only the listed members can be reached', () => {
 
 /** Creates a client whose replicas are not running. */
 async function connectToNothing(): Promise<chat.Client> {
-	const ports = await freePorts(3);
 	const cluster = chat.readConfig(`${root}/cluster.json`);
+	const ports = await freePorts(cluster.replicas.length);
 	const replicas = cluster.replicas.map((replica, index) => ({...replica, port: ports[index]!}));
 	return chat.connect({cluster: {...cluster, replicas}, credentials: {identity: chat.createIdentity()}});
 }

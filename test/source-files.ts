@@ -4,11 +4,14 @@ import {dirname, join, resolve} from 'node:path';
 /** The repository root, for tests that read the sources as text instead of running them. */
 export const root = resolve(import.meta.dirname, '..');
 
-/** Returns all files under these folders, as `/`-separated paths relative to the repository root. */
+/**
+ * Returns the files under these folders, as `/`-separated paths relative to the repository root. Hidden files, which
+ * editors and file managers leave behind, are omitted.
+ */
 export function filesIn(...folders: readonly string[]): readonly string[] {
 	return folders.flatMap(folder =>
 		readdirSync(join(root, folder), {recursive: true, withFileTypes: true})
-			.filter(entry => entry.isFile())
+			.filter(entry => entry.isFile() && !entry.name.startsWith('.'))
 			.map(({parentPath, name}) => resolve(parentPath, name).slice(root.length + 1))
 			.sort(),
 	);

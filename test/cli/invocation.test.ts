@@ -2,6 +2,7 @@ import {spawnSync} from 'node:child_process';
 import {mkdirSync, symlinkSync} from 'node:fs';
 import {dirname, join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import {shellQuote} from '../../source/common/platform.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 describe('a hint names the command as it was started', () => {
@@ -25,10 +26,20 @@ describe('a hint names the command as it was started', () => {
 		['with npm in the checkout', 'npm start --', checkout, 'npm start --'],
 		['from the PATH', `PATH="${bin}:$PATH" pc`, elsewhere, 'pc'],
 		['through a link', '"my bin/pc"', elsewhere, `node '${bin}/pc'`],
-		['with node', `node ${script}`, elsewhere, `node ${script}`],
+		['with node', `node ${shellQuote(script)}`, elsewhere, `node ${shellQuote(script)}`],
 		// Outside the checkout, `npx paxos-chat` would download a package of that name.
-		['with npx elsewhere', `npx --prefix ${checkout} paxos-chat`, elsewhere, `node ${script}`],
-		['with npm elsewhere', `npm --prefix ${checkout} start --`, elsewhere, `node ${script}`],
+		[
+			'with npx elsewhere',
+			`npx --prefix ${shellQuote(checkout)} paxos-chat`,
+			elsewhere,
+			`node ${shellQuote(script)}`,
+		],
+		[
+			'with npm elsewhere',
+			`npm --prefix ${shellQuote(checkout)} start --`,
+			elsewhere,
+			`node ${shellQuote(script)}`,
+		],
 	])('%s', (_, command, cwd, name) => {
 		expect(nameInHint(command, cwd)).toBe(name);
 	});

@@ -1,9 +1,10 @@
 import {spawnSync} from 'node:child_process';
-import {copyFileSync, existsSync, openSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {copyFileSync, openSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {scenarios} from '../../source/demo/index.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {testOnLinux} from '../support/tools.ts';
 import {packagesOf} from './imports.ts';
 import {failure} from './results.ts';
 import {mainScript, runCommand, TestDirectory} from './test-process.ts';
@@ -78,8 +79,7 @@ describe('paxos-chat', () => {
 		await gateway.stop('SIGTERM');
 	});
 
-	test('reports a full disk when writing to standard output', () => {
-		if (!existsSync('/dev/full')) return;
+	testOnLinux('/dev/full')('reports a full disk when writing to standard output', async () => {
 		const {NODE_OPTIONS: _, ...env} = process.env;
 		const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
 		const {status, stderr} = spawnSync(process.execPath, ['cli/bin.js', '--help'], {stdio: [...stdio], env});

@@ -1,4 +1,4 @@
-import {readdirSync, readFileSync} from 'node:fs';
+import {globSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {checkModel} from '../model-checking/model-checker.ts';
 import {type ScopeName, scopes} from '../model-checking/scopes.ts';
@@ -76,7 +76,9 @@ const checks: Record<string, (name: string) => Promise<string | undefined>> = {
 };
 
 const allChecks = (): readonly string[] => [
-	...readdirSync(scriptDirectory).map(file => `script ${file.replace('.txt', '')}`),
+	...globSync('*.txt', {cwd: scriptDirectory})
+		.sort()
+		.map(file => `script ${file.replace('.txt', '')}`),
 	'simulation',
 	...directedRuns.map(({name, n}) => `directed ${name}, n=${n}`),
 	'hand-over 3',

@@ -25,13 +25,16 @@ export class Tmux {
 
 	/** Runs a tmux command and returns its output. */
 	run(...words: readonly string[]): string {
-		const {PATH = '', HOME = ''} = process.env;
+		const {PATH = '', HOME = '', USER = ''} = process.env;
 		return execFileSync('tmux', ['-S', join(this.#directory, this.#socket), '-f', '/dev/null', ...words], {
 			encoding: 'utf8',
 			cwd: this.#directory,
 			env: {
 				PATH,
 				HOME,
+				USER,
+				// Otherwise tmux runs commands in the user's login shell, which may be fish or nologin.
+				SHELL: '/bin/sh',
 				LANG: 'C.UTF-8',
 				XDG_STATE_HOME: this.#directory,
 			},

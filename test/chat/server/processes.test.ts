@@ -17,6 +17,7 @@ import {systemDisk} from '../../../source/replication/index.ts';
 import {createStorage} from '../../../source/replication/journal/create-storage.ts';
 import {logStart} from '../../../source/replication/journal/log-point.ts';
 import type {TestProcess} from '../../cli/test-process.ts';
+import {testOnLinux} from '../../support/tools.ts';
 import {frequentSnapshots, InProcessCluster, until} from './test-cluster.ts';
 
 /** Resolves when a matching file is created, renamed or removed in the directory. */
@@ -124,27 +125,24 @@ describe('idle replicas', () => {
 		return running;
 	}
 
-	(process.platform === 'linux' ? test.concurrent : test.skip)(
-		'wake up about ten times per second',
-		async () => {
-			const running = await startIdle();
-			const wakes = () =>
-				running.map(({process: {pid}}) => {
-					const status = readFileSync(`/proc/${pid}/task/${pid}/status`, 'utf8');
-					return Number(/^voluntary_ctxt_switches:\s*(\d+)$/m.exec(status)![1]);
-				});
-			// Allow several attempts: at first, a busy machine adds waits for the JIT compiler and the garbage
-			// collector.
-			let perSecond = Number.POSITIVE_INFINITY;
-			for (let window = 0; window < 5 && perSecond >= 14; window++) {
-				const before = wakes();
-				await pause(5000);
-				perSecond = Math.max(...wakes().map((count, index) => (count - before[index]!) / 5));
-			}
+	testOnLinux('/proc', test.concurrent)('wake up about ten times per second', async () => {
+		const running = await startIdle();
+		const wakes = () =>
+			running.map(({process: {pid}}) => {
+				const status = readFileSync(`/proc/${pid}/task/${pid}/status`, 'utf8');
+				return Number(/^voluntary_ctxt_switches:\s*(\d+)$/m.exec(status)![1]);
+			});
+		// Allow several attempts: at first, a busy machine adds waits for the JIT compiler and the garbage
+		// collector.
+		let perSecond = Number.POSITIVE_INFINITY;
+		for (let window = 0; window < 5 && perSecond >= 14; window++) {
+			const before = wakes();
+			await pause(5000);
+			perSecond = Math.max(...wakes().map((count, index) => (count - before[index]!) / 5));
+		}
 
-			expect(perSecond).toBeLessThan(14);
-		},
-	);
+		expect(perSecond).toBeLessThan(14);
+	});
 
 	test.concurrent('stay in the same view after all were suspended for longer than any timeout', async () => {
 		const running = await startIdle();

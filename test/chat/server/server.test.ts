@@ -25,6 +25,7 @@ import type {LogPoint} from '../../../source/replication/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {testWithProc} from '../../support/tools.ts';
 import {frequentSnapshots, InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 describe('Server in a cluster of three', () => {
@@ -197,7 +198,7 @@ describe('Server with lost storage', () => {
 });
 
 describe('startServer refuses', () => {
-	test('a port that is in use, and closes all files', async () => {
+	testWithProc('a port that is in use, and closes all files', async () => {
 		const cluster = await InProcessCluster.create(0);
 		const otherServer = createServer().listen(cluster.config.replicas[0]!.port, '127.0.0.1');
 		await once(otherServer, 'listening');

@@ -24,7 +24,7 @@ describe('runNotifier', () => {
 	});
 
 	test('says why a program has failed', async () => {
-		expect(await runNotifier('true; true', message)).toBe('was not found');
+		expect(await runNotifier('/usr/bin/true; true', message)).toBe('was not found');
 		expect(await runNotifier(writeScript('', 0o600), message)).toBe('cannot be run (EACCES)');
 		expect(await runNotifier(join(writeScript(''), 'inside'), message)).toBe('cannot be run (ENOTDIR)');
 		expect(await runNotifier(writeScript('exit 3'), message)).toBe('exited with code 3');
