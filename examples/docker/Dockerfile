@@ -8,8 +8,9 @@ COPY .npmrc package.json package-lock.json tsconfig.json cluster.json LICENSE ./
 COPY cli cli
 COPY source source
 COPY web web
+# --include=prod overrides the include=dev of .npmrc.
 RUN npm ci \
-	&& npm ci --omit=dev --omit=optional --ignore-scripts \
+	&& npm ci --include=prod --omit=dev --omit=optional --ignore-scripts \
 	&& mkdir /out \
 	&& cp -a --parents package.json cluster.json LICENSE cli/bin.js dist node_modules /out
 

@@ -24,7 +24,7 @@ describe('the single executable, without Node on the PATH', () => {
 		return running;
 	}
 
-	beforeAll(() => execute(process.execPath, [join(root, 'cli/executable/build.ts'), release]), 180_000);
+	beforeAll(() => execute(process.execPath, [join(root, 'test/tools/executable.ts'), release]), 180_000);
 
 	test('knows its version, and comes with the licences of Node and of every dependency', async () => {
 		expect((await run(temporaryDirectory(), ['--version'])).stdout).toBe(`${manifest.version}\n`);

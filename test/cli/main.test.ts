@@ -40,7 +40,7 @@ describe('paxos-chat', () => {
 		const script = join(cwd, 'bin.mjs');
 		copyFileSync('cli/bin.js', script);
 		expect(await runCommand([], {cwd, script})).toEqual(
-			failure(2, 'parts of the program are missing: run `npm ci` first'),
+			failure(2, 'parts of the program are missing: run `npm ci --ignore-scripts=false` first'),
 		);
 	});
 

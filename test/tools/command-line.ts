@@ -16,6 +16,8 @@ export type Tool<Flags extends Readonly<Record<string, Flag>>> = {
 	readonly description: string;
 	/** The name of the tool's single positional argument, if it takes one. */
 	readonly argument?: string;
+	/** The value of that argument if it is omitted. Without a default, the argument is required. */
+	readonly defaultArgument?: string;
 	readonly flags: Flags;
 };
 
@@ -37,12 +39,14 @@ export function parseCommandLine<const Flags extends Readonly<Record<string, Fla
 			process.exit(0);
 		}
 
-		if (argument !== undefined && positionals.length !== 1) throw new Error(`expects one ${argument}`);
+		const [given = tool.defaultArgument, ...extra] = positionals;
+		if (argument !== undefined && (given === undefined || extra.length > 0))
+			throw new Error(`expects one ${argument}`);
 		const parsed = Object.entries(values).map(([flag, value]) => {
 			const type = flags[flag]?.type;
 			return [flag, type ? parseValue(`--${flag}`, type, String(value)) : value];
 		});
-		return {...Object.fromEntries(parsed), argument: positionals[0]};
+		return {...Object.fromEntries(parsed), argument: given};
 	} catch (error) {
 		// Keep only the first sentence of a parseArgs error. The rest is advice about arguments that start with a
 		// dash.

@@ -2,12 +2,16 @@ import {execFileSync} from 'node:child_process';
 import {cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {dirname, join, relative, resolve} from 'node:path';
+import {parseCommandLine} from './command-line.ts';
 
-/**
- * Packs only `paxos-chat/node` and `paxos-chat/consensus`, under the same names, for programs that do not
- * need the chat. The archive has the files they import and none of the TUI dependencies. Prints the path of
- * the archive.
- */
+const {argument: destination} = parseCommandLine({
+	name: 'pack:node',
+	description: `Packs only paxos-chat/node and paxos-chat/consensus, for programs that do not need the chat.
+Writes the archive to DIRECTORY, by default the checkout, and prints its path.`,
+	argument: 'DIRECTORY',
+	defaultArgument: '.',
+	flags: {},
+});
 const root = resolve(import.meta.dirname, '../..');
 const entries = ['./node', './consensus'];
 const {name, version, description, license, type, exports, engines, dependencies} = JSON.parse(
@@ -85,12 +89,11 @@ try {
 		dependencies: pick(dependencies, [...packages].sort()),
 	};
 	writeFileSync(join(directory, 'package.json'), JSON.stringify(content, null, '\t'));
-	const destination = resolve(process.argv[2] ?? '.');
 	const packed = execFileSync('npm', ['pack', '--silent', '--pack-destination', directory], {
 		cwd: directory,
 		encoding: 'utf8',
 	}).trim();
-	const path = join(destination, `${name}-node-${version}.tgz`);
+	const path = resolve(destination, `${name}-node-${version}.tgz`);
 	cpSync(join(directory, packed), path);
 	process.stdout.write(`${path}\n`);
 } finally {

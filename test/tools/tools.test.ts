@@ -1,4 +1,4 @@
-import {cpSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
+import {cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {runCommand} from '../cli/test-process.ts';
@@ -29,6 +29,21 @@ describe('run-script', () => {
 		expect(result.stdout).toMatch(/> expect leader 2\n\nFAIL line 3, "expect leader 2": leader: 0\n$/);
 	});
 });
+
+test.each(['bench/main.ts', 'test/tools/executable.ts', 'test/tools/pack-node.ts'])(
+	'%s explains its usage, and refuses an unknown flag in one line',
+	async path => {
+		const options = {cwd: temporaryDirectory(), script: resolve(path)};
+		const {code, stdout, stderr} = await runCommand(['--help'], options);
+		expect([code, stdout + stderr]).toEqual([0, expect.stringContaining('npm run ')]);
+		expect(await runCommand(['--hepl'], options)).toEqual({
+			code: 2,
+			stdout: '',
+			stderr: expect.stringMatching(/^.+\n$/),
+		});
+		expect(readdirSync(options.cwd)).toEqual([]);
+	},
+);
 
 test('model-check reports each scope', async () => {
 	const {code, stdout} = await runTool('model-check', '--states', '10', '--json');
