@@ -15,7 +15,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     container:
       # Debian packages every program that the tests drive; on Ubuntu, Chromium is a snap.
       image: node:24-bookworm
@@ -36,3 +36,15 @@ jobs:
         run: .ci/run 2>&1 | tee "$RUNNER_TEMP/ci.log"
       - name: Fail if a test was skipped
         run: if grep '^SKIPPED ' "$RUNNER_TEMP/ci.log"; then exit 1; fi
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      - run: npm ci && npm test
