@@ -72,6 +72,17 @@ function anchorsOf(path: string): readonly string[] {
 	);
 }
 
+test('no command has a comment, which an interactive zsh would pass on as arguments', () => {
+	const pages = new Set([...documents, ...files, ...filesIn('web')].filter(path => path.endsWith('.md')));
+	const text = Array.from(pages, textOf).join('\n');
+	const scripts = matchesOf(/^ *```sh\n(.*?)^ *```$/gms, text).filter(block => !/^ *#!/.test(block));
+	const transcripts = matchesOf(/^ *```console\n(.*?)^ *```$/gms, text);
+	const lines = [...scripts.join('').split('\n'), ...matchesOf(/^ *\w*\$ (.*)/gm, transcripts.join(''))];
+	expect(lines).toEqual(expect.arrayContaining(['npm ci && npm pack', 'paxos-chat secret']));
+	const withoutQuotes = (line: string) => line.replace(/\\.|'[^']*'|"(?:\\.|[^"\\])*"/g, '_');
+	expect(lines.filter(line => /(?:^|[\s;&|)])#/.test(withoutQuotes(line)))).toEqual([]);
+});
+
 test('packages are installed from the registry that the user has configured', () => {
 	expect(textOf('package-lock.json')).not.toMatch(/"resolved"/);
 	expect(textOf('.npmrc')).not.toMatch(/registry\s*=|https?:/);
