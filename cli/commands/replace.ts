@@ -86,7 +86,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 			continue;
 		}
 
-		refuseForeignData(cluster, dataDirectory, id);
+		refuseForeignData(cluster, {data: dataDirectory, secretFile: flags.secretFile}, id);
 		await refuseOtherUser(dataDirectory);
 		const storage = await replaceStorage({dataDirectory, secretFile, id});
 		if (storage === 'inUse') continue;

@@ -12,8 +12,8 @@ test(
 test(
 	'a new cluster with three of five replicas asks for a fourth, and then starts in view 0',
 	async () => {
-		const reader = new Reader(shell => shell);
-		await reader.follow('With plain commands', 'Set up five machines');
+		const reader = new Reader('five machines');
+		await reader.setUp();
 		const advice = 'a new cluster needs 4 of its 5 replicas for the first start: start one more replica';
 		await reader.type(`r0$ paxos-chat replica 0 &
 r1$ paxos-chat replica 1 &
@@ -35,8 +35,8 @@ client$ paxos-chat monitor --once --json
 test(
 	'a slot that founding may need cannot be skipped, but the next one can',
 	async () => {
-		const reader = new Reader(shell => shell);
-		await reader.follow('With plain commands', 'Set up five machines');
+		const reader = new Reader('five machines');
+		await reader.setUp();
 		// Each replica joins on its own, so that founding takes as many slots as it can.
 		await reader.type(`r0$ paxos-chat replica 0 --skip 4; echo "code $?"
 …--skip 4: founding the cluster may need that slot; the lowest that can be skipped is 5

@@ -1,4 +1,4 @@
-import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {expect} from '@jest/globals';
@@ -16,7 +16,7 @@ const shellNames = [...ids.map(id => `r${id}`), 'client'];
 const hostNames = [...ids.map(id => `host${id}`), 'laptop'];
 const machines = createNamespaces(hostNames);
 export const test = testWithTools(
-	['ip', 'bash'],
+	['ip', 'bash', 'zsh'],
 	machines ? undefined : 'this user is not allowed to create network namespaces',
 );
 export const timeoutMs = 360_000;
@@ -29,15 +29,18 @@ function blocksOf(heading: string): ReadonlyArray<{readonly language: string; re
 	return blocks.map(([, language = '', text = '']) => ({language, text}));
 }
 
+/** The rest of a heading that starts with "Set up". */
+type Setup = 'one machine' | 'five machines' | 'a shared home folder';
+
 /** Acts as a reader who follows docs/assignment.md in six shells. */
 export class Reader {
 	readonly #directory = temporaryDirectory();
-	readonly #machineOf: (shell: number) => number;
+	readonly #setup: Setup;
 	readonly #shells: ReadonlyMap<string, Shell>;
 
 	/** Even a single machine gets a network namespace, because the documented commands use fixed ports. */
-	constructor(machineOf: (shell: number) => number) {
-		this.#machineOf = machineOf;
+	constructor(setup: Setup) {
+		this.#setup = setup;
 		// The machines share a file system, so `ssh HOST COMMAND` only has to change to the home directory of
 		// HOST.
 		const bin = join(this.#directory, 'bin');
@@ -45,20 +48,30 @@ export class Reader {
 		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec "$@"\n`, {
 			mode: 0o755,
 		});
+		const checkout = join(this.#directory, 'my checkout');
+		symlinkSync(root, checkout);
 		const open = (shell: number) =>
 			new Shell({
-				cwd: root,
-				prefix: machines!.commandPrefix(machineOf(shell)),
-				environment: {HOME: this.#homeOf(shell), PATH: `${bin}:${process.env.PATH}`},
+				// One of the setups also shows that the commands work in zsh.
+				name: setup === 'a shared home folder' ? 'zsh' : 'bash',
+				cwd: checkout,
+				prefix: machines!.commandPrefix(setup === 'one machine' ? 0 : shell),
+				environment: {PWD: checkout, HOME: this.#homeOf(shell), PATH: `${bin}:${process.env.PATH}`},
 			});
 		this.#shells = new Map(shellNames.map((name, shell) => [name, open(shell)]));
 	}
 
+	/** Follows the page up to the start of the replicas. */
+	async setUp(): Promise<void> {
+		await this.follow('With plain commands');
+		const [config] = blocksOf(this.#setup === 'one machine' ? 'Set up one machine' : 'Set up five machines');
+		writeFileSync(join(this.#homeOf(0), 'assignment/cluster.json'), config!.text);
+		await this.follow(`Set up ${this.#setup}`);
+	}
+
 	async follow(...headings: readonly string[]): Promise<void> {
-		for (const {language, text} of headings.flatMap(blocksOf)) {
-			if (language === 'json') writeFileSync(join(this.#homeOf(0), 'assignment/cluster.json'), text);
-			else if (language === 'console') await this.type(text);
-		}
+		for (const {language, text} of headings.flatMap(blocksOf))
+			if (language === 'console') await this.type(text);
 	}
 
 	/** Replays a transcript in the notation of docs/assignment.md. */
@@ -68,8 +81,9 @@ export class Reader {
 
 	/** Waits until the chat logs of these replicas are byte-identical, and resolves with the parsed lines. */
 	async commonLog(replicas: readonly number[]): Promise<ReadonlyArray<Record<string, unknown>>> {
+		const dataOf = (id: number) => (this.#setup === 'a shared home folder' && id > 0 ? `data-${id}` : 'data');
 		const logOf = (id: number) =>
-			readFileSync(join(this.#homeOf(id), `assignment/data/replica-${id}/chat.jsonl`), 'utf8');
+			readFileSync(join(this.#homeOf(id), `assignment/${dataOf(id)}/replica-${id}/chat.jsonl`), 'utf8');
 		await waitUntil(() => new Set(replicas.map(logOf)).size === 1, 'identical logs');
 		return logOf(replicas[0]!)
 			.trimEnd()
@@ -91,7 +105,7 @@ export class Reader {
 	}
 
 	#homeOf(shell: number): string {
-		return join(this.#directory, hostNames[this.#machineOf(shell)]!);
+		return join(this.#directory, hostNames[this.#setup === 'five machines' ? shell : 0]!);
 	}
 }
 
@@ -102,18 +116,16 @@ const patternOf = (line: string): RegExp =>
 const acceptFaults = 'client$ paxos-chat heal';
 
 /** Follows the whole page, and checks the logs after each case. The hole of case 4 lasts at least `pauseMs`. */
-export async function followPage(where: 'one machine' | 'five machines', pauseMs = 0): Promise<void> {
-	const reader = new Reader(shell => (where === 'one machine' ? 0 : shell));
-	await reader.follow('With plain commands', `Set up ${where}`);
+export async function followPage(where: Setup, pauseMs = 0): Promise<void> {
+	const reader = new Reader(where);
+	await reader.setUp();
 	await reader.follow('Start the replicas', 'Case 1: normal operation');
 	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5000);
 	await reader.type(acceptFaults);
 	await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
 	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5000);
 
-	await reader.follow('Start over');
-	for (const {language, text} of blocksOf(`Set up ${where}`))
-		if (language === 'console') await reader.type(text);
+	await reader.follow('Start over', `Set up ${where}`);
 	const [untilHole, fromKill] = blocksOf('Case 4: the primary skips a slot');
 	await reader.type(untilHole!.text);
 	// Only a client with an explicit timeout gives up while the hole lasts.

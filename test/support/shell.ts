@@ -4,7 +4,14 @@ import {type IPty, spawn} from '@lydell/node-pty';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from './cleanup.ts';
 
+/** The arguments that turn off each shell's startup files and line editor, and a prompt that shows the exit code. */
+const shells = {
+	bash: {flags: ['--norc', '--noprofile', '--noediting'], PS1: '[exit $?]\\n'},
+	zsh: {flags: ['--no-rcs', '--no-zle', '--no-prompt-sp'], PS1: '[exit %?]\n'},
+};
+
 type ShellOptions = {
+	readonly name: keyof typeof shells;
 	readonly cwd: string;
 	/** A command that runs the shell, such as `ip netns exec NAME`. */
 	readonly prefix: readonly string[];
@@ -13,7 +20,7 @@ type ShellOptions = {
 
 const promptPattern = /\[exit (\d+)\]/;
 
-/** An interactive bash in a pseudo terminal. The cleanup kills it together with its jobs. */
+/** An interactive shell in a pseudo terminal. The cleanup kills it together with its jobs. */
 export class Shell {
 	readonly #pty: IPty;
 	/** Everything printed since the last command was typed. */
@@ -21,9 +28,10 @@ export class Shell {
 	/** The index of the first line in `#output` that `waitForLine` may still match. */
 	#matchedLines = 0;
 
-	constructor({cwd, prefix, environment}: ShellOptions) {
-		const [path = '', ...args] = [...prefix, 'bash', '--norc', '--noprofile', '--noediting', '-i'];
-		const env = {PS1: '[exit $?]\\n', LANG: 'C.UTF-8', TERM: 'xterm', HISTFILE: '', ...environment};
+	constructor({name, cwd, prefix, environment}: ShellOptions) {
+		const {flags, PS1} = shells[name];
+		const [path = '', ...args] = [...prefix, name, ...flags, '-i'];
+		const env = {PS1, LANG: 'C.UTF-8', TERM: 'xterm', HISTFILE: '', ...environment};
 		this.#pty = spawn(path, args, {cwd, cols: 250, rows: 50, env});
 		this.#pty.onData(data => {
 			this.#output += data;
