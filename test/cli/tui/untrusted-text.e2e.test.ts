@@ -3,6 +3,7 @@ import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {refusedOf, startFakeCluster, statusOf} from '../../chat/client/fake-replica.ts';
 import {hostile} from '../../common/hostile-text.ts';
 import {TestTerminal} from '../../support/terminal.ts';
+import {testWithProc} from '../../support/tools.ts';
 import {TestDirectory} from '../test-process.ts';
 
 /** Fake replicas are needed because real ones reject hostile nicks and never send hostile events. */
@@ -232,7 +233,7 @@ async function pagingCostOf(length: number, pages: number): Promise<number> {
 	return cost;
 }
 
-test('pages up through 10,000 messages at about the cost per page of a short history', async () => {
+testWithProc('pages up through 10,000 messages at about the cost per page of a short history', async () => {
 	const short = await pagingCostOf(400, 20);
 	expect(await pagingCostOf(10_000, 60)).toBeLessThan(3 * short);
 });
