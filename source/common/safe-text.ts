@@ -87,9 +87,10 @@ const emoji =
 	'(?:[0-9#*]\\ufe0f\\u20e3|\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?' +
 	'(?:\\u200d\\p{Extended_Pictographic}(?:\\ufe0f|\\p{Emoji_Modifier})?){0,3})';
 /**
- * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers and tags.
+ * Invisible characters that can hide or reorder text: bidi marks, zero-width characters, fillers, tags, and the
+ * controls for annotations and hieroglyphs.
  */
-const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb]';
+const invisible = '[\\p{Default_Ignorable_Code_Point}\\ufff9-\\ufffb\\u{13430}-\\u{1343f}]';
 const unprintable = `${invisible}|${controlCharacters.source}|[\\u2028\\u2029\\p{Surrogate}]`;
 
 const joiner = '[\\u200c\\u200d]';

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {escapeUnprintable, safeLine, safeNick, safeText, toSafeJson} from '../../source/common/safe-text.ts';
+import {anyCharacter} from '../support/unicode.ts';
 import {hostile} from './hostile-text.ts';
 
 test.each(hostile)('safeText handles %s', (_, text, shown) => {
@@ -39,7 +40,7 @@ const dangerous = [
 ];
 const unit = fc.oneof(
 	{weight: 4, arbitrary: fc.constantFrom(...dangerous)},
-	fc.string({unit: 'binary', maxLength: 1}),
+	{weight: 2, arbitrary: anyCharacter},
 );
 const codeUnits = fc.array(fc.nat(0xff_ff)).map(units => String.fromCharCode(...units));
 const anyText = fc.oneof(fc.string({unit, maxLength: 60}), fc.string({unit: 'binary'}), codeUnits);

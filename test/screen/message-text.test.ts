@@ -2,6 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {renderScreen} from '../../cli/tui/components/render-screen.tsx';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
+import {findLinks} from '../../source/chat/text/links.ts';
 import {parseInline} from '../../source/chat/text/markdown.ts';
 import {withoutHiddenLinks} from '../../source/screen/message-text/hidden-links.ts';
 import {splitMessage} from '../../source/screen/message-text/outgoing.ts';
@@ -11,6 +12,8 @@ import {type Row, rowWidth, textOf} from '../../source/screen/text-rows.ts';
 import {toggleFold} from '../../source/screen/update/folding.ts';
 import {FakeTerminal} from '../cli/tui/fake-terminal.ts';
 import {onCleanup} from '../support/cleanup.ts';
+import {cpuTimeOf} from '../support/cpu-time.ts';
+import {anyCharacter} from '../support/unicode.ts';
 import {
 	applyEvents,
 	chatMessageOf,
@@ -56,6 +59,7 @@ const hostileText = fc.string({
 	maxLength: 60,
 	size: 'max',
 	unit: fc.oneof(
+		anyCharacter,
 		fc.constantFrom(
 			...'*_`\\[]()<>@./:; \n\ta',
 			'**',
@@ -187,6 +191,21 @@ describe('links', () => {
 		`https://a.example/${'a'.repeat(2000)}`,
 	])('are not made of misleading text %#', text => {
 		expect(targetsOf(render(text, {format: 'expanded'}).flat())).toEqual([]);
+	});
+
+	test('keep a host name in Punycode', () => {
+		const address = 'https://xn--kln-sna.example/XN--a';
+		expect(targetsOf(render(`see ${address}.`).flat())).toEqual([address]);
+	});
+
+	test.each(['xn', 'Xn'])('take no longer to rule out if their labels start with %s--', prefix => {
+		const costOf = (start: string) => {
+			const text = ` http://${`${start}--a.`.repeat(10)}${start}--${'a'.repeat(59)}_`.repeat(30);
+			return cpuTimeOf(() => {
+				for (let round = 0; round < 10; round++) expect(findLinks(text)).toEqual([]);
+			});
+		};
+		expect(costOf(prefix)).toBeLessThan(20 * costOf('xm'));
 	});
 
 	test('percent-encode letters outside ASCII', () => {

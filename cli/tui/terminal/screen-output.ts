@@ -119,5 +119,7 @@ const isAscii = (text: string): boolean => /^[\u0007\u001b -~]*$/.test(text);
 function widthKindOf(cluster: string): WidthKind {
 	if (isAscii(cluster)) return 'ascii';
 	if (hasKnownWidth(cluster)) return 'frame';
-	return /\p{Extended_Pictographic}|\p{Regional_Indicator}|\u20e3/u.test(cluster) ? 'emoji' : 'other';
+	return /\p{Extended_Pictographic}|\p{Emoji_Modifier}|\p{Regional_Indicator}|\u20e3/u.test(cluster)
+		? 'emoji'
+		: 'other';
 }
