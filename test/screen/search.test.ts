@@ -2,7 +2,8 @@ import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {current, type Effect, type UpdateResult} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
-import {chatMessageOf, noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {cpuTimeOf} from '../support/cpu-time.ts';
+import {chatMessageOf, noon, paneText, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const [bob, carol, alice] = ['b'.repeat(32), 'c'.repeat(32), 'a'.repeat(32)];
 const dayMs = 86_400_000;
@@ -101,5 +102,25 @@ describe('the list of search results', () => {
 		const failed = answer(asked, readsOf(asked)[0]!, null);
 		expect(readsOf(failed)).toEqual([]);
 		expect(pictureOf(failed.state, input)).toMatch(/1 of 4\+.*older messages could not be searched/s);
+	});
+});
+
+describe('a long result', () => {
+	const resultsFor = (query: string, texts: readonly string[]) => {
+		const screen = inputOf(texts.map((text, index) => chatMessageOf(index + 1, {text})));
+		const {state} = search(query, screen);
+		return () => paneText('dialog', state, screen);
+	};
+
+	test('shows its match with the words around it, wherever that is', () => {
+		for (let count = 0; count < 150; count++) {
+			const text = `${'é '.repeat(count)}one Needle two${' é'.repeat(150 - count)}`;
+			expect(resultsFor('needle', [text])()).toMatch(/one Needle(?: two| ?t?w?…)/);
+		}
+	});
+
+	test('costs a frame little more than a short one', () => {
+		const costOf = (length: number) => cpuTimeOf(resultsFor('a', Array(15).fill('a'.repeat(length))));
+		expect(costOf(4000)).toBeLessThan(20 * costOf(200));
 	});
 });

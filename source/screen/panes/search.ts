@@ -1,6 +1,7 @@
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {searchable} from '../../common/searchable.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
@@ -102,7 +103,7 @@ function timeOf(at: number, now: number): string {
 
 /** Returns one row of a text that includes its first match, with all matches highlighted. */
 function excerpt(untrusted: string, words: readonly string[], width: number): Row {
-	const text = safeLine(untrusted.trim().replace(/\s+/g, ' '));
+	const text = nearFirstMatch(safeLine(untrusted.trim().replace(/\s+/g, ' ')), words, width);
 	const line = withMatches({text, isCode: false, ranges: []}, words.join(' '));
 	const [match] = line.ranges.toSorted((one, other) => one.start - other.start);
 	const row = sliceLine(line, 0, text.length, 'plain');
@@ -113,6 +114,18 @@ function excerpt(untrusted: string, words: readonly string[], width: number): Ro
 	const more = span(glyphs.more, 'dim');
 	const rest = from > 0 ? [more, ...sliceRow(row, from, total).row] : row;
 	return rowWidth(rest) > width ? [...sliceRow(rest, 0, width - 1).row, more] : rest;
+}
+
+/** Cuts a text to a few rows around its first match. Laying out all of a long result would stall every frame. */
+function nearFirstMatch(text: string, words: readonly string[], width: number): string {
+	const characters = Array.from(text);
+	const step = width + Math.max(0, ...words.map(word => word.length));
+	const partOf = (from: number, to: number) => characters.slice(from, to).join('');
+	const starts = Array.from({length: Math.ceil(characters.length / step)}, (_, index) => index * step);
+	const hasMatch = (part: string) => words.some(word => part.includes(word));
+	const start = starts.find(each => hasMatch(searchable(partOf(each, each + 2 * step)))) ?? 0;
+	const end = start + 3 * step;
+	return (start > 0 ? glyphs.more : '') + partOf(start, end) + (end < characters.length ? glyphs.more : '');
 }
 
 /** Says how much of the chat the results cover. */
