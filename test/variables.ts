@@ -38,7 +38,7 @@ export const fixedVariables = {
 	USER: 'tester',
 	// Keep hints independent of where the checkout is.
 	PAXOS_CHAT_COMMAND: 'npx paxos-chat',
-	// Allow small files and short timeouts, so that tests cover more in less time.
+	// Allow small files and short timeouts, so that tests cover more in less time, and keep errors in drawing fatal.
 	PAXOS_CHAT_TEST_SETTINGS: '1',
 	npm_config_update_notifier: 'false',
 } as const;

@@ -33,6 +33,7 @@ export class Tmux {
 				PATH,
 				HOME,
 				USER,
+				PAXOS_CHAT_TEST_SETTINGS: '1',
 				// Otherwise tmux runs commands in the user's login shell, which may be fish or nologin.
 				SHELL: '/bin/sh',
 				LANG: 'C.UTF-8',

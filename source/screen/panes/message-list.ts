@@ -93,19 +93,19 @@ export class MessageList {
 		const {from, below} = this.visibleRows(anchor, height);
 		return this.#rows.entries
 			.slice(indexOfPosition(this.#rows.entries, from), this.#rows.entries.length - below)
-			.filter(entry => !isOmission(entry) && this.#rows.messageRows(entry).some(isFoldRow))
+			.filter(entry => !isOmission(entry) && this.#rows.messageRows(entry)?.some(isFoldRow))
 			.map(({position}) => position);
 	}
 
 	/** Whether part of a message's text is folded away. */
 	isFolded(message: ChatMessage): boolean {
-		return !this.#expanded.has(message.position) && this.#rows.messageRows(message).some(isFoldRow);
+		return !this.#expanded.has(message.position) && this.#rows.messageRows(message)?.some(isFoldRow) === true;
 	}
 
 	/** Whether a viewport of `height` rows shows all rows of a message. */
 	isInView(message: ChatMessage, anchor: Anchor | null, height: number): boolean {
 		const {rows} = this.visibleRows(anchor, height);
-		return this.#rows.messageRows(message).every(row => rows.includes(row));
+		return this.#rows.messageRows(message)?.every(row => rows.includes(row)) === true;
 	}
 
 	/**

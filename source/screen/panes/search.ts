@@ -22,7 +22,7 @@ import {
 } from '../text-rows.ts';
 import {nickTone} from '../theme.ts';
 import {isComplete} from '../update/search.ts';
-import {createPane, innerSize, type PaneContent} from './pane.ts';
+import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 
 const maxPaneWidth = 140;
 const maxNameWidth = 16;
@@ -36,9 +36,13 @@ const helpLines = [
 	'in:@NICK   only this private conversation',
 ];
 
+export const searchSize = ({columns, rows}: ScreenInput): Size => ({
+	width: Math.min(columns, maxPaneWidth),
+	height: rows - 2,
+});
+
 /** Builds the search dialog: the query, and a list of the results around the selected one. */
-export function searchPane(search: SearchState, state: UiState, input: ScreenInput): PaneContent {
-	const size = {width: Math.min(input.columns, maxPaneWidth), height: input.rows - 2};
+export function searchPane(search: SearchState, state: UiState, input: ScreenInput, size: Size): PaneContent {
 	const {width, height} = innerSize(size);
 	const typed = [span(search.query, 'bold'), span(' ', 'inverse')];
 	const end = Math.max(rowWidth(typed), width - 3);
