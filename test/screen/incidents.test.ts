@@ -172,6 +172,20 @@ describe('an incident', () => {
 			]);
 		});
 
+		test('stands above those that waited for its hole, although they are older', () => {
+			const skipping = reporting(0, {view: 0, leader: 0, skippedSlot: {slot: 3, remainingMs: null}});
+			const messages = [2, 4, 5].map((slot, index) => chatMessageOf(index + 1, {slot}));
+			const events = [{type: 'noOpProposed', slot: 3, view: 1, replica: 1, at: noon + 5000}] as const;
+			const filled = {client: {messages}, monitor: {...cluster(1, killed(0)).monitor, events}};
+			const state = stateAfter([
+				[1, amid(1, cluster(0, skipping))],
+				[5, filled],
+			]);
+			expect(paneText('chat', state, screenInputOf(filled))).toMatch(
+				/message 1\n.*r0 skips slot 3; .*a no-op fills slot 3\n.*message 2\n.*message 3\n/,
+			);
+		});
+
 		test('stays one notice, at the place of its fault, during a failover', () => {
 			const {notices} = stateAfter(failover.map(([second, change]) => [second, amid(second, change)]));
 			expect(notices).toMatchObject([{text: 'r0 killed by ta; r1 leads view 1', afterPosition: 1}]);

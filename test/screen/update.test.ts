@@ -206,6 +206,7 @@ describe('fault commands', () => {
 		['/skip !', skipped],
 		['/SKIP!', skipped],
 		['/kill r1!', killed],
+		['/heal!', {type: 'fault', fault: {kind: 'heal', ids: [0, 1, 2, 3, 4]}}],
 	])('skip the confirmation for %s', (text, effect) => {
 		expect(enterLine(text).effects.at(-1)).toEqual(effect);
 	});
