@@ -52,6 +52,13 @@ describe('Correspondents', () => {
 		expect(people.get('ann', '@robert')).toBeUndefined();
 	});
 
+	test("keeps the person when a conversation has followed the next owner's rename, and that nick is reissued too", () => {
+		const people = new Correspondents(() => new Renames());
+		people.add(whisper('ann/ann', 'first/bob'));
+		people.onRenamesChanged(renamed('next'));
+		expect(people.get('ann', '@robert')).toBe('first');
+	});
+
 	test('names the earlier person if a conversation has two', () => {
 		const people = new Correspondents(() => renamed('next'));
 		people.add(whisper('next/bob', 'ann/ann'));
