@@ -170,6 +170,22 @@ testWithTools(['python3'])('the bot in docs/json.md answers, and exits after a r
 	}, 'the answer');
 	alice.process.stdin!.end();
 	expect((await alice.exited).code).toBe(0);
+	// The bot answers in private, also once the name has passed to somebody else.
+	for (const chat of ['first', 'second']) {
+		await botDirectory.run(
+			['join', '--chat', chat],
+			(await botDirectory.run(['invite', 'sam', '--force'])).stdout,
+		);
+		const sam = botDirectory.start(['--json', '--chat', chat]);
+		sam.process.stdin!.write('{"text":"!time","room":"@clock"}\n');
+		await waitUntil(
+			() => /"nick":"clock".*"private":true/.test(sam.stdout),
+			() => `an answer in:\n${sam.stdout}${sam.stderr}`,
+		);
+		await sam.stop('SIGTERM');
+		await botDirectory.run(['revoke', 'sam']);
+	}
+
 	await botDirectory.run(['stop']);
 	await botDirectory.run(['restore', 'data', '--data', 'restored']);
 	botDirectory.start(['cluster', '--data', 'restored']);
