@@ -63,7 +63,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	'source/chat/state/readable-lines.ts': ['chat/state/readable-lines'],
 	'source/chat/server/reference-lookups.ts': ['chat/server/reference-lookups'],
 	'source/chat/server/monitoring/slot-summary.ts': ['chat/server/monitoring/slot-summary'],
-	'source/chat/client/correspondents.ts': ['chat/client/correspondents'],
+	'source/chat/client/correspondents.ts': ['chat/client/correspondents', 'chat/client/reissued-names'],
 	'source/chat/monitor/recording.ts': ['chat/monitor/recording'],
 	...share(
 		'source/irc',

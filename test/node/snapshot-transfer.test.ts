@@ -7,6 +7,7 @@ import {SnapshotFiles} from '../../source/node/snapshot-files.ts';
 import {systemDisk} from '../../source/replication/index.ts';
 import {ManualClock} from '../replication/manual-clock.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {SimulatedNodes} from './simulated-nodes.ts';
 
 const partBytes = 10;
 
@@ -138,4 +139,31 @@ test('a node never starts from a snapshot that is damaged or missing', async () 
 	await expect(read()).rejects.toThrow('is damaged');
 	rmSync(path);
 	await expect(read()).rejects.toThrow('is missing');
+});
+
+test('every overlapping call returns on a node that catches up by a snapshot', async () => {
+	const world = new SimulatedNodes(3);
+	const applied: unknown[] = [];
+	const nodes = await world.startCluster(3, id => ({
+		snapshotBytes: 1000,
+		apply(command) {
+			if (id === 2) applied.push(command);
+			return command;
+		},
+	}));
+	// The node's requests still reach the leader, but it learns of no decision.
+	world.links.cut([0, 1], [2]);
+	const calls = ['first', 'second', 'third'];
+	const results: unknown[] = [];
+	for (const command of calls) {
+		void nodes[2]!.submit(command).then(result => results.push(result));
+		await world.runFor(10);
+	}
+
+	for (let count = 0; count < 100; count++) await world.result(nodes[0]!.submit('x'.repeat(200)));
+	world.machines[2]!.resetConnections();
+	world.links.restoreAll();
+	await world.result(nodes[2]!.submit('afterwards'));
+	expect(calls.filter(command => applied.includes(command))).toEqual([]);
+	expect(results).toEqual(calls);
 });

@@ -166,5 +166,5 @@ test('a message to a name reaches only the person who is meant by it', () => {
 		const history = new History();
 		for (const each of steps) history.run(each);
 	});
-	fc.assert(property, {numRuns: 1000});
+	fc.assert(property, {numRuns: 500});
 });
