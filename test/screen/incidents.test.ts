@@ -102,6 +102,16 @@ describe('an incident', () => {
 		expect(linesOf(state)).toEqual(['r0 skips slot 21; r0 killed by ta; r1 leads view 1']);
 	});
 
+	test('ends with a healed hole, so that the next fault does not move it', () => {
+		const skipping = reporting(0, {view: 0, leader: 0, skippedSlot: {slot: 21, remainingMs: null}});
+		const state = stateAfter([
+			[1, cluster(0, skipping)],
+			[2, cluster(0)],
+			[3, cluster(0, killed(2))],
+		]);
+		expect(linesOf(state)).toEqual(['r0 skips slot 21', 'r2 killed by ta']);
+	});
+
 	test('gives advice during an outage, and its duration afterwards', () => {
 		const down = {...cluster(0, killed(0), killed(1), killed(2)), connection: offline};
 		expect(stateAfter([[1, down]]).notices).toMatchObject([

@@ -21,13 +21,15 @@ const share: SlashArgument = {
 
 const faultCommand = (
 	key: string,
-	command: Pick<SlashCommand, 'description' | 'arguments' | 'example' | 'hint' | 'asksUnless'>,
+	command: Pick<
+		SlashCommand,
+		'description' | 'arguments' | 'example' | 'hint' | 'needsConfirmation' | 'asksUnless'
+	>,
 	faultOf: (context: CommandContext) => Fault,
 ): SlashCommand => ({
 	arguments: [replicas],
 	...command,
 	keys: {panes: [key]},
-	needsConfirmation: true,
 	isWrite: true,
 	isForOperators: true,
 	refusal: context => refusalOf(faultOf(context), context.input),
@@ -63,6 +65,7 @@ export const faultCommands = {
 			description: 'kill replicas, or the leader',
 			example: '/kill r0 r1',
 			hint: 'kill',
+			needsConfirmation: true,
 		},
 		context => ({kind: 'kill', ids: idsOf(context, selected(context))}),
 	),
@@ -73,6 +76,7 @@ export const faultCommands = {
 			arguments: [{name: 'slot', number: wholeNumber, isOptional: true}],
 			example: '/skip',
 			hint: 'skip',
+			needsConfirmation: true,
 		},
 		({numbers: {slot = null}}) => ({kind: 'skip', slot}),
 	),
@@ -82,6 +86,7 @@ export const faultCommands = {
 			description: 'start replicas, or all that are down',
 			example: '/restart r1',
 			hint: 'restart',
+			needsConfirmation: true,
 			asksUnless: 'it only starts replicas that are down',
 		},
 		context => {
@@ -97,7 +102,7 @@ export const faultCommands = {
 export const networkCommands = {
 	isolate: faultCommand(
 		'I',
-		{description: 'cut replicas off, or the leader', example: '/isolate r1'},
+		{description: 'cut replicas off, or the leader', example: '/isolate r1', needsConfirmation: true},
 		context => ({kind: 'isolate', ids: idsOf(context, selected(context))}),
 	),
 	loss: faultCommand(
@@ -106,6 +111,7 @@ export const networkCommands = {
 			description: 'drop a fraction of the messages between replicas',
 			arguments: [share, replicas],
 			example: '/loss 10%',
+			needsConfirmation: true,
 		},
 		context => ({
 			kind: 'loss',
@@ -113,12 +119,8 @@ export const networkCommands = {
 			ids: idsOf(context, context.isTyped ? running(context) : selected(context)),
 		}),
 	),
-	heal: faultCommand(
-		'H',
-		{description: 'clear isolation, loss and skips', example: '/heal', asksUnless: 'it is typed'},
-		context => ({
-			kind: 'heal',
-			ids: idsOf(context, running(context)),
-		}),
-	),
+	heal: faultCommand('H', {description: 'clear isolation, loss and skips', example: '/heal'}, context => ({
+		kind: 'heal',
+		ids: idsOf(context, running(context)),
+	})),
 } as const satisfies Readonly<Record<string, SlashCommand>>;
