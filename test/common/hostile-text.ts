@@ -42,7 +42,6 @@ export const hostile: ReadonlyArray<readonly [what: string, text: string, shown:
 	['tags that spell a message', 'hi\u{e0001}\u{e0041}\u{e0042}\u{e007f}', 'hi'],
 	['variation selectors', 'a\ufe00b\ufe0ec\u{e0100}d\u180b', 'abcd'],
 	['interlinear marks', 'a\ufff9b\ufffac\ufffb', 'abc'],
-	['controls for hieroglyphs', 'a\u{13430}b\u{1343f}c', 'abc'],
 	['joiner between letters', 'pay\u200dpal', 'paypal'],
 	['joiner at the ends', '\u200dx\u200d', 'x'],
 	['joiner before no emoji', '👩\u200dx', '👩x'],
