@@ -274,7 +274,9 @@ describe('chat log verification', () => {
 });
 
 test('a replica whose state has diverged stops when the hashes differ, and the others continue', async () => {
-	const cluster = await startCluster(1, frequentSnapshots);
+	// The peers must retain their slots. If replica 2 fetched their chat log instead, it would copy the correct
+	// lines without applying the requests, and would not diverge.
+	const cluster = await startCluster(1, {...frequentSnapshots, retainBytes: 4_194_304});
 	const client = cluster.connect();
 	const session = client.session('ada');
 	await session.submit('0');
@@ -286,7 +288,9 @@ test('a replica whose state has diverged stops when the hashes differ, and the o
 	const path = cluster.filePath(2, 'snapshot');
 	const {state, marks} = (await readStateCache(path, systemDisk))!;
 	// Corrupt the snapshot's state while keeping its checksum and the chat log valid.
-	const sessions = state.sessions.map(session => ({...session, sequence: session.sequence + 1}));
+	const sessions = state.sessions.map(each =>
+		each.nick === 'ada' ? {...each, sequence: each.sequence + 1} : each,
+	);
 	await writeStateCache(path, {state: {...state, sessions}, marks}, systemDisk);
 
 	await cluster.start(2);
