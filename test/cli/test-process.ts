@@ -4,6 +4,7 @@ import {createConnection} from 'node:net';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {shellQuote} from '../../source/common/platform.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';
@@ -11,6 +12,8 @@ import {pollUntil} from '../support/wait.ts';
 
 /** The executable. It runs the code in dist, which `npm test` builds first. */
 const binScript = resolve('cli/bin.js');
+/** The shell command that runs the executable. */
+export const binCommand = `${shellQuote(process.execPath)} ${shellQuote(binScript)}`;
 export const mainScript = resolve('cli/main.ts');
 
 export type ExitResult = {readonly code: number | null; readonly stdout: string; readonly stderr: string};

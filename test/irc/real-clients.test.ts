@@ -1,9 +1,9 @@
 import {spawn} from 'node:child_process';
 import {appendFileSync, existsSync, readdirSync, readFileSync} from 'node:fs';
-import {join, resolve} from 'node:path';
+import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
+import {binCommand, TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {Tmux} from '../support/tmux.ts';
 import {testWithTools} from '../support/tools.ts';
@@ -60,7 +60,7 @@ testWithClients(
 		];
 		const home = join(directory.path, 'weechat');
 		startClient('weechat-headless', '-d', home, ...commands.flatMap(command => ['-r', command]));
-		const program = `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ada`;
+		const program = `${binCommand} --nick ada`;
 		const screen = new Tmux(directory.path, program, {columns: 100, rows: 50});
 		await screen.waitUntil(/up 3\/3/);
 

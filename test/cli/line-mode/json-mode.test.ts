@@ -7,7 +7,7 @@ import {beforeAll, expect, test} from '@jest/globals';
 import {textOf} from '../../source-files.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {testWithTools} from '../../support/tools.ts';
-import {TestDirectory, waitUntil} from '../test-process.ts';
+import {binCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
 const directory = new TestDirectory();
 beforeAll(async () => {
@@ -151,7 +151,7 @@ testWithTools(['python3'])('the bot in docs/json.md answers, and exits after a r
 	mkdirSync(folder);
 	// Put a `paxos-chat` wrapper on the PATH, as if the package were installed.
 	const program = join(folder, 'paxos-chat');
-	writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${resolve('cli/bin.js')}' "$@"\n`);
+	writeFileSync(program, `#!/bin/sh\nexec ${binCommand} "$@"\n`);
 	chmodSync(program, 0o755);
 	const path = [folder, dirname(process.execPath), process.env.PATH].join(delimiter);
 	await botDirectory.run(['join', '--chat', 'clock'], (await botDirectory.run(['invite', 'clock'])).stdout);

@@ -4,6 +4,7 @@ import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../../source/chat/client/client.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {readConfig} from '../../../source/chat/config.ts';
+import {shellQuote} from '../../../source/common/platform.ts';
 import {parseLog} from '../../../source/load/history-checker.ts';
 import {runLoad} from '../../../source/load/load-generator.ts';
 import {Supervisor} from '../../../source/supervisor/supervisor.ts';
@@ -174,7 +175,7 @@ describe('TUI on a running cluster', () => {
 
 	test('works with pipes, files and closed input, without escape sequences', async () => {
 		writeFileSync(join(directory.path, 'in'), 'from a file\nand more\n');
-		const read = `'${process.execPath}' -e 'const {acknowledged, replicas} = JSON.parse(require("fs").readFileSync(0)); console.log("read " + (acknowledged ?? replicas.length))'`;
+		const read = `${shellQuote(process.execPath)} -e 'const {acknowledged, replicas} = JSON.parse(require("fs").readFileSync(0)); console.log("read " + (acknowledged ?? replicas.length))'`;
 		const script = `
 			"$@" < in; echo "file: code $?"
 			"$@" <&-; echo "closed: code $?"

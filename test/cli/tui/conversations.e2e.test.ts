@@ -1,15 +1,14 @@
 import {readdirSync, readFileSync} from 'node:fs';
-import {join, resolve} from 'node:path';
+import {join} from 'node:path';
 import {expect} from '@jest/globals';
 import {userDirectory} from '../../../source/common/user-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
-import {TestDirectory, waitUntil} from '../test-process.ts';
+import {binCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
 testInTmux('two people talk in two rooms and privately, and one of them comes back later', async () => {
 	const directory = await TestDirectory.create(1);
-	const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
-	const alice = new Tmux(directory.path, `${program} --nick alice`, {columns: 80, rows: 24});
+	const alice = new Tmux(directory.path, `${binCommand} --nick alice`, {columns: 80, rows: 24});
 	// A separate data directory gives bob his own identity, not just a different nick.
 	const openBob = async () => {
 		const environment = {XDG_DATA_HOME: join(directory.path, 'bob')};
@@ -68,7 +67,7 @@ testInTmux(
 		const replicas = [0, 1, 2].map(id => directory.start(['replica', `${id}`]));
 		await Promise.all(replicas.map(replica => replica.untilListening()));
 		const open = async (nick: string) => {
-			const program = `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ${nick}`;
+			const program = `${binCommand} --nick ${nick}`;
 			const command = `env XDG_DATA_HOME='${join(directory.path, nick)}' ${program}`;
 			const screen = new Tmux(directory.path, command, {columns: 80, rows: 30});
 			await screen.waitUntil(/online via/);

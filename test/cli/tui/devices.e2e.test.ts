@@ -1,10 +1,10 @@
 import {mkdirSync, renameSync} from 'node:fs';
-import {join, resolve} from 'node:path';
+import {join} from 'node:path';
 import {expect} from '@jest/globals';
 import type {MonitorReport} from '../../../source/chat/monitor/monitor-report.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {failure} from '../results.ts';
-import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
+import {binCommand, runCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
 /** Types lines one by one, because the TUI asks before it acts on several that arrive at once. */
 async function enter(screen: Tmux, ...lines: readonly string[]): Promise<void> {
@@ -46,7 +46,7 @@ testInTmux(
 		const invite = async (...args: readonly string[]) => (await directory.run(['invite', ...args])).stdout;
 		const open = async (device: string) => {
 			const {cwd} = homeOf(device);
-			const command = `env XDG_CONFIG_HOME='${cwd}' XDG_DATA_HOME='${cwd}' '${process.execPath}' '${resolve('cli/bin.js')}'`;
+			const command = `env XDG_CONFIG_HOME='${cwd}' XDG_DATA_HOME='${cwd}' ${binCommand}`;
 			const screen = new Tmux(cwd, command, {columns: 120, rows: 30});
 			await screen.waitUntil(/online/);
 			return screen;

@@ -5,7 +5,7 @@ import {beforeEach, expect, test} from '@jest/globals';
 import {startFakeCluster} from '../../chat/client/fake-replica.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
-import {TestDirectory} from '../test-process.ts';
+import {binCommand, TestDirectory} from '../test-process.ts';
 
 const colour = /\u001b\[(?:\d+;)*(?:3[0-7]|9[0-7]|38;[25])[;m]/;
 let directory: TestDirectory;
@@ -54,7 +54,7 @@ test('follows the background that the terminal reports, or else COLORFGBG', asyn
 });
 
 test('assumes 80x24 in a terminal that reports no size', async () => {
-	const script = `stty cols 0 rows 0; exec '${process.execPath}' '${resolve('cli/bin.js')}' --read-only`;
+	const script = `stty cols 0 rows 0; exec ${binCommand} --read-only`;
 	const screen = open([], {columns: 80, rows: 24, program: ['/bin/sh', '-c', script]});
 	await screen.waitUntil(/^│ read-only> +│\n╰─{78}╯\n.*\/help *$/m);
 });
@@ -62,7 +62,7 @@ test('assumes 80x24 in a terminal that reports no size', async () => {
 testInTmux('never joins lines that a stalled link delivers at once, and reads the keypad', async () => {
 	const {cluster, chat} = await startFakeCluster(3);
 	directory.useReplicas(cluster);
-	const tmux = new Tmux(directory.path, `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ann`);
+	const tmux = new Tmux(directory.path, `${binCommand} --nick ann`);
 	await tmux.waitUntil(/● online/);
 	tmux.sendKeys('-l', 'ok\r/join ops\r');
 	await tmux.waitUntil(/Were these 2 lines typed or pasted/);
@@ -94,10 +94,9 @@ testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text 
 	const address = `https://example.org/${'a/long/path/'.repeat(30)}`;
 	chat.add('eve', address);
 	chat.add('bob', 'tea\tat\nfive 👍🏽');
-	const program = `'${process.execPath}' '${resolve('cli/bin.js')}'`;
 	const tmux = new Tmux(
 		directory.path,
-		`printf 'waiting... '; DEBUG='*' NODE_DEBUG=net,http ${program} --nick ann; sleep 60`,
+		`printf 'waiting... '; DEBUG='*' NODE_DEBUG=net,http ${binCommand} --nick ann; sleep 60`,
 	);
 	const isWhole = (text: string) => {
 		const rows = text.split('\n');
@@ -128,7 +127,7 @@ testInTmux('owns the screen under tmux, repairs it with Ctrl+L, and copies text 
 testInTmux('adopts the new window size after a resize while suspended', async () => {
 	const tmux = new Tmux(directory.path, "PS1='shell$ ' exec bash --norc --noprofile -i");
 	await tmux.waitUntil(/shell\$/);
-	tmux.sendKeys(`'${process.execPath}' '${resolve('cli/bin.js')}' --read-only`, 'Enter');
+	tmux.sendKeys(`${binCommand} --read-only`, 'Enter');
 	await tmux.waitUntil(/read-only>/);
 	tmux.sendKeys('C-z');
 	await tmux.waitUntil(/Stopped/);
@@ -154,8 +153,8 @@ testInTmux(
 		// Like `npm start`, the outer shell waits for the program and stops only if it also gets the signal. The
 		// fake editor stops the whole process group, as vi does on Ctrl+Z.
 		tmux.sendKeys(`export TMPDIR='${drafts}' EDITOR='kill -TSTP 0; :'`, 'Enter');
-		const command = `'${process.execPath}' '${resolve('cli/bin.js')}' --read-only --nick eve`;
-		tmux.sendKeys(`sh -c "${command}; :"`, 'Enter');
+		const command = `${binCommand} --read-only --nick eve`;
+		tmux.sendKeys(`sh -c '"$@"; :' sh ${command}`, 'Enter');
 		const picture = await tmux.waitUntil(/✗ offline/);
 		const frame = picture.split('\n').filter(row => /^[│╭╰]/.test(row));
 		expect(frame.length).toBeGreaterThan(25);
@@ -180,7 +179,7 @@ testInTmux(
 		const {cluster, chat, replicas} = await startFakeCluster(3);
 		directory.useReplicas(cluster);
 		writeFileSync(join(directory.path, 'notify'), '#!/bin/sh\ntmux set-buffer "$1: $(cat)"\n', {mode: 0o700});
-		const run = `'${process.execPath}' '${resolve('cli/bin.js')}' --nick ann`;
+		const run = `${binCommand} --nick ann`;
 		const tmux = new Tmux(directory.path, `printf '\\033]2;my shell\\007'; ${run}; cat`);
 		const untilShown = (format: string, text: string) =>
 			tmux.waitUntil(() => tmux.run('display-message', '-p', format).trim() === text);
