@@ -48,7 +48,7 @@ export class Reader {
 		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec "$@"\n`, {
 			mode: 0o755,
 		});
-		const checkout = join(this.#directory, 'my checkout');
+		const checkout = join(this.#directory, "Sam's checkout");
 		symlinkSync(root, checkout);
 		const open = (shell: number) =>
 			new Shell({
