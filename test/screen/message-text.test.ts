@@ -68,6 +68,7 @@ const hostileText = fc.string({
 			'https://',
 			'https://a.example',
 			'.org/',
+			'https://a.example/%',
 		),
 		fc.constantFrom(
 			'\u001b]8;;',
@@ -252,7 +253,7 @@ describe('links', () => {
 				const linked = rows.flat().filter(({link}) => link);
 				for (const [link, spans] of Map.groupBy(linked, each => each.link!)) {
 					expect(link.href).toMatch(/^https?:\/\/[!-~]+$/);
-					expect(decodeURI(link.href)).toBe(textOf(spans));
+					expect(link.href).toBe(textOf(spans).replace(/\P{ASCII}/gu, encodeURI));
 				}
 			}),
 			{numRuns: 2000},
