@@ -113,7 +113,8 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	upgrade?(from: number, to: number, context: ApplyContext): void;
 	/**
-	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB.
+	 * The number of journal bytes after which a snapshot is taken. A large state raises it, up to 32 MiB. A
+	 * snapshot is also taken after about 100 starts without one.
 	 * @default 16 MiB
 	 */
 	readonly snapshotBytes?: number;

@@ -71,6 +71,7 @@ export const directedRuns: readonly DirectedRun[] = [
 	obsoleteRequest(),
 	interruptedEpochChange(),
 	fetchAheadOfSurvivor(),
+	fragmentedJournal(),
 ];
 
 function directedRun(name: string, n: number, bounds: Bounds, run: DirectedRun['run']): DirectedRun {
@@ -425,6 +426,35 @@ function partiallyConnected(): DirectedRun[] {
 			await chat(simulation, 40 * unitsPerSecond);
 		}),
 	];
+}
+
+/** A follower restarts until its journal needs a checkpoint, which must wait until a peer has seen it. */
+function fragmentedJournal(): DirectedRun {
+	const bounds = {at: [0], views: 0, faults: {checkpointBytes: Number.POSITIVE_INFINITY}};
+	return directedRun('a hundred restarts in a quiet chat', 3, bounds, async simulation => {
+		const {clients, links, machines, random} = simulation;
+		const machine = machines[2]!;
+		const segmentCount = async () => (await machine.disk.list(machine.paths.journal)).length;
+		const restart = () => {
+			machine.crash({isPowerCut: random.chance(0.5)});
+			machine.start();
+		};
+		for (let round = 0; round < 150 && (await segmentCount()) <= 100; round++) {
+			restart();
+			clients[0]!.chat(1, 0);
+			await simulation.advance(0.3 * unitsPerSecond);
+		}
+
+		links.cut([0, 1], [2]);
+		restart();
+		await simulation.advance(unitsPerSecond);
+		expectThat((await segmentCount()) > 100, 'a checkpoint was taken before any peer had seen the journal');
+		links.restore([0, 1], [2]);
+		await chat(simulation, 3 * unitsPerSecond);
+		expectThat((await segmentCount()) < 10, 'no checkpoint has replaced the segments');
+		restart();
+		await expectSameLogsWhenQuiet(simulation);
+	});
 }
 
 /** Executes a directed run. Resolves with the reason for its failure, or with undefined if it passes. */

@@ -11,10 +11,10 @@ import {encodeEntry} from './entry-codec.ts';
 import type {JournalLengths} from './journal-lengths.ts';
 import type {LogPoint} from './log-point.ts';
 import {logStart} from './log-point.ts';
-import {headerBytes, type JournalRecord, type RecordId, writeHeader} from './record.ts';
+import {headerBytes, type RecordId, writeHeader} from './record.ts';
 import {RecordBuffer} from './record-buffer.ts';
 import {encodeStart, type RecoveredJournal, recoverJournal} from './recovery.ts';
-import {createSegment, listSegments, removeSegments, type Segment} from './segment.ts';
+import {createSegment, listSegments, removeSegments, type Segment, trimSegments} from './segment.ts';
 
 export type JournalOptions<Command> = {
 	readonly host: Pick<Host, 'clock' | 'disk'>;
@@ -46,6 +46,9 @@ export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & 
  * record for a torn write.
  */
 const idleMs = 100;
+
+/** The number of segments above which a journal is fragmented. Each run that writes leaves at least one. */
+const maxSegments = 100;
 
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
@@ -83,7 +86,10 @@ export class Journal<Command> implements DurableLog<Command> {
 	#lastDurableRecord: RecordId;
 	/** True if the last record contains nothing that was acknowledged. */
 	#isLastRecordExpendable: boolean;
+	/** True once this run has queued a record. */
+	#hasNewRecords = false;
 	#bytesSinceRotation: number;
+	#isFragmented: boolean;
 
 	/** Records waiting to be written, oldest first. New entries go into the last one. */
 	#queue: PendingRecord[] = [];
@@ -95,12 +101,8 @@ export class Journal<Command> implements DurableLog<Command> {
 	#error: UserError | undefined;
 	readonly #failureCallbacks = new Set<(error: UserError) => void>();
 
-	private constructor(
-		options: JournalOptions<Command>,
-		segment: Segment,
-		{number, checksum, bytes}: JournalRecord,
-		bytesSinceRotation: number,
-	) {
+	private constructor(options: JournalOptions<Command>, segment: Segment, recovered: RecoveredJournal) {
+		const {number, checksum, bytes} = recovered.lastRecord;
 		this.#options = options;
 		this.#files = options.host.disk;
 		this.syncs = new SyncTimer(options.host.clock.now);
@@ -110,7 +112,8 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#lastRecord = {number, checksum};
 		this.#lastDurableRecord = this.#lastRecord;
 		this.#isLastRecordExpendable = bytes.length === headerBytes;
-		this.#bytesSinceRotation = bytesSinceRotation;
+		this.#bytesSinceRotation = recovered.bytesSinceRotation;
+		this.#isFragmented = recovered.segmentCount > maxSegments;
 		this.#restartIdleTimer();
 		this.#prepareNextSegment();
 	}
@@ -118,6 +121,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	/**
 	 * Recovers the journal and discards a torn write. Rejects with a UserError if the journal is damaged.
 	 * Copies the last record to a new segment, because after a failed sync it may be readable but not durable.
+	 * Before that, it frees the space that earlier runs have preallocated, so a full disk regains it too.
 	 */
 	static async open<Command>(options: JournalOptions<Command>): Promise<OpenJournal<Command>> {
 		const {values, directory, segmentBytes, lengths} = options;
@@ -129,14 +133,10 @@ export class Journal<Command> implements DurableLog<Command> {
 		const {start, entries, tornAt, lastRecord, highestSegment, obsoleteSegments} = recovered;
 		const run = highestSegment + 1;
 		await options.beforeWriting?.({start, entries, run});
+		await trimSegments(disk, recovered.trimmableSegments).catch(fail);
 		const segment = await createSegment(disk, directory, run, segmentBytes, lastRecord.bytes).catch(fail);
 		await removeSegments(disk, directory, obsoleteSegments).catch(fail);
-		return {
-			journal: new Journal(options, segment, lastRecord, recovered.bytesSinceRotation),
-			start,
-			entries,
-			tornAt,
-		};
+		return {journal: new Journal(options, segment, recovered), start, entries, tornAt};
 	}
 
 	get durableRecords(): number {
@@ -146,6 +146,11 @@ export class Journal<Command> implements DurableLog<Command> {
 	/** The number of bytes written since the last rotation, which decides when a checkpoint is due. */
 	get bytesSinceRotation(): number {
 		return this.#bytesSinceRotation;
+	}
+
+	/** True if the journal was opened with more than `maxSegments` segments, and has not been rotated since. */
+	get isFragmented(): boolean {
+		return this.#isFragmented;
 	}
 
 	append(entries: readonly JournalEntry<Command>[], done: () => void): void {
@@ -185,13 +190,17 @@ export class Journal<Command> implements DurableLog<Command> {
 		const segments = await listSegments(host.disk, directory);
 		const older = segments.filter(({number}) => number < record.segment).map(({path}) => path);
 		await removeSegments(this.#files, directory, older);
+		this.#isFragmented = false;
 	}
 
-	/** Writes pending entries and a final empty record. Later appends are ignored. */
+	/**
+	 * Writes pending entries and a final empty record. Later appends are ignored. A run that has only copied an
+	 * empty record adds none, so that the next start can remove its segment.
+	 */
 	async close(): Promise<void> {
 		if (this.#isClosedOrFailed) return this.#options.lengths?.save();
 		this.#isClosing = true;
-		await this.#whenDurable(this.#addToRecord([]));
+		if (this.#hasNewRecords) await this.#whenDurable(this.#addToRecord([]));
 		if (!this.#isLastRecordExpendable) await this.#whenDurable(this.#addToRecord([]));
 		assert(!this.#writing && this.#queue.length === 0, 'a closed journal has no pending record');
 		await this.#segmentPreparation;
@@ -220,6 +229,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		this.#spareBuffer = undefined;
 		const record = {buffer, callbacks: [], isAwaited: isRotation, isRotation, segment: 0};
 		this.#queue.push(record);
+		this.#hasNewRecords = true;
 		return record;
 	}
 

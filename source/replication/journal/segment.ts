@@ -1,5 +1,5 @@
 import {join} from 'node:path';
-import type {FileOperations, FileReader} from '../disk/disk.ts';
+import type {FileOperations, FileReader, LogFileSystem} from '../disk/disk.ts';
 import {writeAll} from '../disk/disk.ts';
 
 export type Segment = {
@@ -59,6 +59,20 @@ export async function createSegment(
 		throw error;
 	}
 	return {number, path, fd, position: head.length};
+}
+
+/** A segment's path, and the offset at which its intact records end. */
+export type SegmentExtent = {readonly path: string; readonly intactBytes: number};
+
+/**
+ * Truncates segments to their records, which needs no free space. Nothing is synced: recovery reads the same
+ * records at either length, and the next start repeats a truncation that a power cut has undone.
+ */
+export async function trimSegments(files: LogFileSystem, segments: readonly SegmentExtent[]): Promise<void> {
+	for (const {path, intactBytes} of segments) {
+		const file = await files.openLog(path);
+		await file.truncate(intactBytes).finally(() => file.close());
+	}
 }
 
 export async function removeSegments(

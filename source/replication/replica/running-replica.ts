@@ -625,9 +625,18 @@ export class RunningReplica<
 		for (const observer of this.#observers) observer.onWake?.();
 		if (this.#handOver.departed.length > 0) this.voters.confirmHandOver();
 		this.#reads.repeatIfDue();
-		if (this.core.learner.isBacklogFull && !this.#checkpoints.isRunning) this.#checkpoints.request();
+		if (this.#needsCheckpoint && !this.#checkpoints.isRunning) this.#checkpoints.request();
 		else this.#checkpoints.takeIfDue();
 		this.#reportTimer.sendIfDue();
+	}
+
+	/**
+	 * True if the core or the journal needs a checkpoint. A fragmented journal waits for a leader, by which time
+	 * a peer has checked its length: the checkpoint's records could make an older copy look current.
+	 */
+	get #needsCheckpoint(): boolean {
+		const {leader, learner} = this.core;
+		return learner.isBacklogFull || (this.#journal.isFragmented && leader !== null);
 	}
 
 	#reportSlowSync(): void {
