@@ -1,3 +1,4 @@
+import {checkReplicaOptions} from './check-options.ts';
 import {Replica} from './replica.ts';
 import type {
 	CommandFunctions,
@@ -20,7 +21,8 @@ export class PublicReplica<Command> {
 	/**
 	 * Restores a replica from `entries`, the whole journal in order. `snapshot` gives the slot of the last
 	 * snapshot, which may cover some of the entries, and the voters in effect after it. A new cluster is
-	 * bootstrapped with journals whose first slot names the voters.
+	 * bootstrapped with journals whose first slot names the voters. Throws a `TypeError` that names an invalid
+	 * option.
 	 */
 	constructor(
 		options: ReplicaOptions,
@@ -28,6 +30,7 @@ export class PublicReplica<Command> {
 		entries: Iterable<JournalEntry<Command>>,
 		snapshot?: {readonly slot: Slot; readonly configuration: Configuration},
 	) {
+		checkReplicaOptions(options);
 		this.#replica = new Replica(options, commands, entries, snapshot);
 	}
 

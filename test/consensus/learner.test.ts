@@ -32,6 +32,12 @@ describe('Learner', () => {
 		expect(core.receive(3, accepted(0, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
 	});
 
+	test('does not count the vote of a replica that is not a voter', () => {
+		const core = new CoreHarness(1).receive(0, accept(0, 1, one));
+		expect(core.receive(7, accepted(0, 1)).takeOutput().decisions).toEqual([]);
+		expect(core.receive(2, accepted(0, 1)).takeOutput().decisions).toEqual([{slot: 1, value: one}]);
+	});
+
 	test('does not combine votes from different views', () => {
 		const core = new CoreHarness(1, {replicas: 5}).receive(0, accept(0, 1, one)).receive(2, accepted(0, 1));
 		core.receive(2, accept(2, 1, one));

@@ -29,6 +29,24 @@ describe('Proposer', () => {
 		expect(proposals(core)).toEqual([[1, 1]]);
 	});
 
+	test('does not count the promise of a replica that is not a voter', () => {
+		const core = new CoreHarness(0).campaign();
+		expect(core.receive(7, promise(0, 1)).replica.role).toBe('candidate');
+		expect(core.receive(1, promise(0, 1)).replica.role).toBe('leader');
+	});
+
+	test('recovers more slots than a function can take as arguments', () => {
+		const {replica} = new CoreHarness(0).campaign(3);
+		const votes = Array.from({length: 150_000}, (_, index) => ({view: 1, slot: index + 1, value: noOp}));
+		const {messages} = replica.step({
+			type: 'messages',
+			now: 0,
+			from: 1,
+			messages: [promise(3, 1, {accepted: votes})],
+		});
+		expect(messages.at(-1)?.message).toEqual(accept(3, votes.length, noOp));
+	});
+
 	test('re-proposes the highest-view value for each slot, or a no-op if there is none', () => {
 		const core = new CoreHarness(0).receive(1, {
 			type: 'accept',

@@ -113,7 +113,7 @@ export class MessageBatching<Message extends Tagged> implements Transport<Messag
 		}
 
 		if (this.#delayed) {
-			this.#delayed.proposals.push(...proposals);
+			for (const proposal of proposals) this.#delayed.proposals.push(proposal);
 			this.#transport.send(this.#delayed.faster, proposals);
 		} else this.#transport.broadcast(proposals);
 	}

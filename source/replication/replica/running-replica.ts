@@ -552,7 +552,7 @@ export class RunningReplica<
 	}
 
 	#onEvents(events: readonly ProtocolEvent[]): void {
-		if (this.#earlyEvents) this.#earlyEvents.push(...events);
+		if (this.#earlyEvents) for (const event of events) this.#earlyEvents.push(event);
 		else for (const observer of this.#observers) observer.onEvents?.(events);
 	}
 

@@ -37,6 +37,14 @@ describe('MessageBatching', () => {
 		expect(take()).toEqual(['0: 2', 'all: 2 heartbeat']);
 	});
 
+	test('a leader delays more proposals than a function can take as arguments', () => {
+		const {batching, take, tick} = busyReplica();
+		batching.onMessages(2, vote(1));
+		batching.broadcast(Array(150_000).fill(accept[0]));
+		tick(1);
+		expect(take().map(packet => packet.match(/accept/g)?.length)).toEqual([150_000, 150_000]);
+	});
+
 	test('a leader sends the votes of two ticks with a proposal', () => {
 		const {batching, take, tick} = busyReplica();
 		for (const slot of [2, 3]) {
