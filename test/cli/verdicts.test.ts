@@ -26,6 +26,24 @@ test('--batch fails if its last message is missing from the log', async () => {
 	expect(code).toBe(exitCodes.unavailable);
 });
 
+test('--batch names a compared replica whose file lacks the batch', async () => {
+	const cluster = await InProcessCluster.create(1);
+	await Promise.all([cluster.start(0), cluster.start(1), cluster.start(2, {loss: 1})]);
+	const lastSlot = () => cluster.messages(0).at(-1)!.slot;
+	const plain = await run(cluster.config, '--batch', '3', '--plain', '--via', '0');
+	expect(plain.stdout).toContain(`; r2 is electing; the longest log reaches slot ${lastSlot()}\n`);
+	const json = await run(cluster.config, '--batch', '3', '--json', '--via', '0');
+	expect(JSON.parse(json.stdout)).toMatchObject({
+		agreement: 'identical',
+		comparedAt: 1,
+		compared: [0, 1, 2],
+		notUp: [{id: 2, state: 'electing'}],
+		highestSlot: lastSlot(),
+	});
+	expect(cluster.messages(2)).toEqual([]);
+	expect([plain.code, json.code]).toEqual([exitCodes.success, exitCodes.success]);
+});
+
 test('--batch and monitor --once report diverged logs exactly if the files differ', async () => {
 	// A copy of a cluster's files, started on other ports, writes another history under the same identity.
 	const [original, copy] = [await InProcessCluster.create(1), await InProcessCluster.create(1)];

@@ -124,7 +124,7 @@ describe('paxos-chat --batch', () => {
 		const {code, stdout} = await batch('50', '--clients', '5', '--json', '--history', path);
 		expect(code).toBe(0);
 		expect(Object.keys(JSON.parse(stdout))).toEqual(
-			'requested acknowledged unknown failed clients retried seconds throughput latencyMs viewChanges agreement comparedAt'.split(
+			'requested acknowledged unknown failed clients retried seconds throughput latencyMs viewChanges agreement comparedAt compared notUp highestSlot'.split(
 				' ',
 			),
 		);

@@ -96,15 +96,48 @@ function createReplicaReport(
 	};
 }
 
-/** One line that says whether the logs agree, and which replicas were compared. */
-export function formatAgreement({agreement, comparedAt, replicas}: MonitorReport): string {
+/** The result of comparing the logs, and what that comparison does not cover. */
+type LogVerdict = Pick<MonitorReport, 'agreement' | 'comparedAt'> & {
+	readonly compared: readonly ReplicaId[];
+	/** The replicas whose state is not `up`, whether or not they were compared. */
+	readonly notUp: ReadonlyArray<Pick<ReplicaReport, 'id' | 'state'>>;
+	/** The last slot of the longest log, or null if no replica has answered. */
+	readonly highestSlot: Slot | null;
+};
+
+type Comparison = Pick<MonitorReport, 'agreement' | 'comparedAt' | 'replicas'>;
+
+const comparedReplicas = ({comparedAt, replicas}: Comparison) =>
+	replicas.filter(({hashSlot}) => hashSlot !== null && hashSlot === comparedAt);
+
+/** Returns the facts that `formatAgreement` puts into words. */
+export function logVerdictOf(report: Comparison): LogVerdict {
+	const {agreement, comparedAt, replicas} = report;
+	const slots = replicas.flatMap(({executed}) => executed ?? []);
+	return {
+		agreement,
+		comparedAt,
+		compared: comparedReplicas(report).map(({id}) => id),
+		notUp: replicas.flatMap(({id, state}) => (state === 'up' ? [] : {id, state})),
+		highestSlot: slots.length === 0 ? null : Math.max(...slots),
+	};
+}
+
+/**
+ * One line that says whether the logs agree, and which replicas were compared. Logs are compared only as far as
+ * the shortest, so if one of those replicas is not up, the line also says how far the longest goes.
+ */
+export function formatAgreement(report: Comparison): string {
+	const {agreement, comparedAt, highestSlot} = logVerdictOf(report);
 	if (agreement === 'unknown') return 'logs not compared: fewer than two replicas are up and caught up';
-	const compared = replicas.filter(({hashSlot}) => hashSlot === comparedAt);
+	const compared = comparedReplicas(report);
 	if (agreement === 'diverged')
 		return `logs DIVERGED by slot ${comparedAt}: ${compared.map(({id, hash}) => `r${id} ${hash!.slice(0, 8)}`).join(', ')}`;
 	const names = compared.map(({id}) => `r${id}`).join(' ');
-	const others = replicas
-		.filter(replica => !compared.includes(replica))
-		.map(({id, state}) => `; r${id} is ${state}`);
-	return `logs identical on ${names} up to slot ${comparedAt}, hash ${compared[0]!.hash!.slice(0, 8)}${others.join('')}`;
+	const caveats = report.replicas
+		.filter(replica => replica.state !== 'up' || !compared.includes(replica))
+		.map(({id, state}) => `; r${id} ${state === 'up' ? 'was not compared' : `is ${state}`}`);
+	if (highestSlot !== null && compared.some(({state}) => state !== 'up'))
+		caveats.push(`; the longest log reaches slot ${highestSlot}`);
+	return `logs identical on ${names} up to slot ${comparedAt}, hash ${compared[0]!.hash!.slice(0, 8)}${caveats.join('')}`;
 }

@@ -3,6 +3,7 @@ import {type AddressInfo, connect, createServer} from 'node:net';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {notRunning} from '../../../source/chat/client/connection-failure.ts';
 import {Monitor, type MonitorOptions} from '../../../source/chat/monitor/monitor.ts';
+import {formatAgreement} from '../../../source/chat/monitor/monitor-report.ts';
 import {MonitorStore} from '../../../source/chat/monitor/monitor-store.ts';
 import type {Status} from '../../../source/chat/protocol/events.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
@@ -49,6 +50,7 @@ describe('Monitor.once', () => {
 		for (const replica of replicas) replica.setStatus({...progress(40), messages: 30});
 		const report = await createMonitor({cluster}).once();
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 40, leftOut: []});
+		expect(formatAgreement(report)).toMatch(/^logs identical on r0 r1 r2 up to slot 40, hash \w{8}$/);
 		expect(report.replicas[1]).toEqual({
 			id: 1,
 			address: `127.0.0.1:${replicas[1]!.port}`,
@@ -138,6 +140,7 @@ describe('Monitor.once', () => {
 			faults: null,
 		});
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 7});
+		expect(formatAgreement(report)).toMatch(/ on r0 r1 r4 up to slot 7, hash \w+; r2 is down; r3 is down$/);
 	});
 
 	const isolated = {faults: {loss: 0, isIsolated: true, dropped: 0}};
@@ -267,6 +270,9 @@ describe('Monitor.once', () => {
 			null,
 		]);
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 3999});
+		expect(formatAgreement(report)).toMatch(
+			/slot 3999, hash \w+; r1 is behind; r2 is behind; r3 is electing; the longest log reaches slot 5000$/,
+		);
 	});
 
 	test('excludes a replica that is too far behind from the comparison', async () => {
