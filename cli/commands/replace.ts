@@ -13,7 +13,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {salvageAdvice} from '../cluster/advice.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
-import {fullClusterFlags} from '../cluster/cluster-flags.ts';
+import {remoteClusterFlags} from '../cluster/cluster-flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {parseReplicaId} from '../cluster/replica-ids.ts';
@@ -81,7 +81,7 @@ async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], f
 		if (!localIds.includes(id)) {
 			const {host} = addressOf(cluster, id)!;
 			log(
-				`if r${id} is not running, run this on ${host}: ${programName} replace ${id} --id ${id}${fullClusterFlags(flags)}`,
+				`if r${id} is not running, run this on ${host}: ${programName} replace ${id} --id ${id}${remoteClusterFlags(flags)}`,
 			);
 			continue;
 		}
