@@ -321,6 +321,7 @@ describe('the screen', () => {
 		'source/common/errors.ts',
 		'source/common/name-characters.ts',
 		'source/common/program-name.ts',
+		'source/common/join-with-and.ts',
 		'source/common/remember-last.ts',
 		'source/common/safe-text.ts',
 		'source/common/searchable.ts',

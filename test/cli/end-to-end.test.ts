@@ -225,7 +225,10 @@ describe('paxos-chat cluster', () => {
 		const slot = Number(stdout);
 		expect(slot).toBeGreaterThan(1);
 		expect(await directory.run(['skip', '1'])).toEqual(
-			failure(1, /^paxos-chat: slot 1 has already been proposed; the next free slot is \d+\n$/),
+			failure(
+				1,
+				/^paxos-chat: slot 1 is already taken by a proposal or a skip; the next free slot is \d+\n$/,
+			),
 		);
 	});
 

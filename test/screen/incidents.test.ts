@@ -280,3 +280,16 @@ test('a no-op is part of the incident that causes it', () => {
 		'r0 killed by ta; r1 leads view 1; a no-op fills slot 7',
 	]);
 });
+
+test('an incident names every hole that the new leader fills', () => {
+	const noOp = {type: 'noOpProposed', replica: 1, view: 1, at: noon + 2000} as const;
+	const events = [
+		{...noOp, slot: 2, view: 0},
+		{...noOp, slot: 7},
+		{...noOp, slot: 9, lastSlot: 20},
+	];
+	const filled = {monitor: {...cluster(1, killed(0)).monitor, events}};
+	expect(linesOf(stateAfter([...failover, [3, filled]]))).toEqual([
+		'r0 killed by ta; r1 leads view 1; no-ops fill slots 7 and 9 to 20',
+	]);
+});

@@ -36,7 +36,10 @@ async function startChat() {
 	await session.open();
 	await untilDecided(session.progress.slot);
 	const sent: Array<Promise<void>> = [];
+	const messages = () => cluster.messages([...cluster.servers.keys()][0]!);
 	return {
+		messages,
+		rename: (nick: string) => actions.perform({type: 'rename', nick}),
 		next: session.progress.slot + 1,
 		untilDecided,
 		untilHole: (slot: number) =>
@@ -50,7 +53,6 @@ async function startChat() {
 		async failOver() {
 			await cluster.stop(leader());
 			await Promise.all(sent);
-			const messages = () => cluster.messages([...cluster.servers.keys()][0]!);
 			await pollUntil(() => messages().length === sent.length, 'the chat log');
 			return Object.fromEntries(messages().map(({text, slot}) => [text, slot]));
 		},
@@ -62,11 +64,36 @@ describe('/skip', () => {
 		const {next, skip, say, untilHole, failOver} = await startChat();
 		expect(await skip(next - 1)).toContain(`the next free slot is ${next}`);
 		expect(await skip(next)).toContain(`skips slot ${next}:`);
+		expect(await skip(next)).toContain(`a proposal or a skip; the next free slot is ${next + 1}`);
 		say('one');
 		await untilHole(next);
 		say('two');
 		expect(await failOver()).toEqual({one: next + 1, two: next + 2});
 	});
+
+	test.concurrent('lets no message overtake a queued one', async () => {
+		const {next, skip, say, untilHole, failOver} = await startChat();
+		await skip(null);
+		say('one');
+		say('two');
+		await untilHole(next + 1);
+		say('three');
+		expect(Object.keys(await failOver())).toEqual(['one', 'two', 'three']);
+	});
+
+	for (const when of ['before', 'behind'])
+		test.concurrent(`keeps a nick that was chosen ${when} the hole`, async () => {
+			const {next, skip, say, rename, untilHole, failOver, messages} = await startChat();
+			const hole = when === 'before' ? next + 2 : next + 1;
+			await skip(hole);
+			if (when === 'before') await rename('prof');
+			say('one');
+			await untilHole(hole);
+			if (when === 'behind') void rename('prof');
+			say('two');
+			await failOver();
+			expect(messages().at(-1)).toMatchObject({nick: 'prof', text: 'two'});
+		});
 
 	test.concurrent('makes a second hole with a second client', async () => {
 		const {next, skip, say, untilHole, untilDecided, failOver} = await startChat();

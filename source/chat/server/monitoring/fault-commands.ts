@@ -86,7 +86,8 @@ function skip(wanted: Slot | null, replica: FaultTarget): CommandResult {
 
 	const free = proposer.nextFreeSlot;
 	const slot = wanted ?? free;
-	if (slot < free) return {ok: false, reason: `slot ${slot} has already been proposed`, slot: free};
+	if (slot < free)
+		return {ok: false, reason: `slot ${slot} is already taken by a proposal or a skip`, slot: free};
 	replica.skip(slot);
 	return {ok: true, slot};
 }
