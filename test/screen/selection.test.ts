@@ -1,4 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
+import type {PendingMessage} from '../../source/chat/client/client-store.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {
 	current,
@@ -355,3 +356,36 @@ test.each(["' fixed' enter", 'escape', 'ctrl+c', 'shift+up enter', "shift+up up 
 		expect(hintsAfter(`shift+up up ctrl+e ${keys}`)).not.toContain('draft');
 	},
 );
+
+describe('/edit without a number', () => {
+	type Pending = Partial<PendingMessage>;
+	const enter = (line: string, ...pending: readonly Pending[]) =>
+		press(start, `'${line}' enter`, screenInputOf({client: {messages, pending: pending.map(pendingOf)}}));
+	const edit = sayOf('fixed', {kind: 'edit', position: 2});
+
+	test.each<Pending>([
+		{state: 'queued'},
+		{state: 'sent'},
+		{state: 'decided', position: 4},
+		{state: 'failed'},
+	])('is refused while the last message is $state, but has not arrived', pending => {
+		for (const line of ['/edit', '/edit fixed']) {
+			const result = enter(line, pending);
+			expect([sent(result), current(result.state).line.text]).toEqual([[], line]);
+			expect(result.state.toast?.text).toMatch(/^your last message /);
+		}
+
+		expect(sent(enter('/edit 2 fixed', pending))).toEqual(edit);
+	});
+
+	test('is not held up by earlier failures, other conversations, topics or reactions', () => {
+		const others: readonly Pending[] = [
+			{state: 'failed'},
+			{state: 'decided', position: 2},
+			{target: {room: '#ops'}},
+			{target: {isTopic: true}},
+			{target: {reference: {kind: 'react', position: 1, emoji: '+1'}}},
+		];
+		expect(sent(enter('/edit fixed', ...others))).toEqual(edit);
+	});
+});

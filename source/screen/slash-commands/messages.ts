@@ -1,7 +1,7 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import {emojiRule} from '../../chat/protocol/target-validation.ts';
-import {emojiByName, hasReachedEditLimit} from '../../chat/state/amendments.ts';
+import {emojiByName, hasReachedEditLimit, isAmendment} from '../../chat/state/amendments.ts';
 import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, emojiNames, type Reference} from '../../chat/state/types.ts';
 import {loadEmoji} from '../../chat/text/packages.cjs';
@@ -44,7 +44,7 @@ export const messageCommands = {
 		arguments: [{...number, isOptional: true}, text],
 		example: '/edit 12 see you on Friday',
 		isWrite: true,
-		refusal: refusalToAmend,
+		refusal: context => refusalToAmend(context) ?? refusalToEditLast(context),
 		run: withOriginal('edit', context => {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);
@@ -177,6 +177,17 @@ function refusalToAmend(context: CommandContext): string | null {
 	const message = originalOf(context);
 	const isByOther = message && !isAuthor(message, context.state, context.input);
 	return refusalToRefer(context) ?? (isByOther ? describeDenial('notAuthor') : null);
+}
+
+/** Refuses `/edit` without a number while it would miss the user's last message, and change the one before. */
+function refusalToEditLast({state, input: {client}, numbers}: CommandContext): string | null {
+	const last = client.pending.findLast(
+		each => conversationOf(each, state) === state.conversation && !isAmendment(each) && !each.target?.isTopic,
+	);
+	if (numbers.number !== undefined || last === undefined) return null;
+	if (last.state === 'failed') return 'your last message has failed: /resend or /cancel it first';
+	const hasArrived = last.position !== undefined && last.position <= (client.entries.at(-1)?.position ?? 0);
+	return hasArrived ? null : 'your last message is still on its way: edit it once it has arrived';
 }
 
 /** Accepts `+1`, `:+1:`, the emoji itself, and what the input line makes of its shortcode. */
