@@ -14,6 +14,7 @@ import {current, type KeyboardEvent, type UiEvent} from '../../source/screen/sta
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
+import {pollUntil} from '../support/wait.ts';
 import {noon, parseKeyScript} from './fixtures.ts';
 import {ScreenInChat} from './screen-in-chat.ts';
 
@@ -310,4 +311,28 @@ test('text typed in a private conversation reaches nobody else', async () => {
 		'reached the conversation limit',
 	];
 	expect(situations.filter(each => !covered.has(each))).toEqual([]);
+});
+
+test('/msg does not follow a reissued name to its new owner, who was accepted under another', async () => {
+	const chat = new ScreenInChat(() => {});
+	onCleanup(() => chat.screen.close());
+	chat.post('sam', '@alice', 'what is the door code?');
+	chat.publishMessages();
+	chat.replace('sam', 'newcomer');
+	chat.rename('newcomer', 'zoe');
+	await pollUntil(() => chat.screen.state.renames.nickOf('sam') === 'zoe', 'the rename');
+	const receivedAfter = (...lines: readonly string[]) => {
+		for (const line of lines) {
+			for (const key of parseKeyScript(`'${line}' enter`)) chat.screen.dispatch({type: 'key', key});
+			chat.applyRequests('alice');
+			chat.publishMessages();
+		}
+
+		return chat.log.flatMap(({target, text}) =>
+			target?.readers?.includes(personOf('newcomer')) ? text : [],
+		);
+	};
+	expect(receivedAfter('/msg zoe !new', 'welcome', '/msg Sam 1234')).toEqual(['!new', 'welcome']);
+	await pollUntil(() => chat.screen.input.client.pending.at(-1)?.state === 'failed', 'the refusal');
+	expect(receivedAfter('/msg sam !new', '/resend')).toEqual(['!new', 'welcome', '!new', '1234']);
 });

@@ -46,9 +46,12 @@ export const roomCommands = {
 		isWrite: true,
 		run: context => {
 			const {nick = '', text} = context.texts;
-			const opened = open(context, /^[@#]/.test(nick) ? nick : `@${nick}`);
+			const name = /^[@#]/.test(nick) ? nick : `@${nick}`;
+			const opened = open(context, name);
 			if (text === undefined || opened.state.toast?.isError) return opened;
-			return withEffects(opened.state, ...opened.effects, say(opened.state, text));
+			// The conversation follows the name's present owner, but the session knows whom the user means by it.
+			const target = targetOf(toConversationName(name));
+			return withEffects(opened.state, ...opened.effects, {type: 'say', text, target});
 		},
 		runInLineMode: ({state, texts: {nick = '', text}}) => {
 			const room = /^[@#]/.test(nick) ? nick : `@${nick}`;
