@@ -1,6 +1,7 @@
 import {cpSync, mkdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, expect, jest} from '@jest/globals';
+import {exitCodes} from '../../source/common/exit-codes.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
@@ -55,8 +56,8 @@ async function succeed(machine: Machine, line: string, input = ''): Promise<stri
 	return result.stdout;
 }
 
-const failure = (text: string) => ({
-	code: expect.any(Number),
+const failure = (code: number, text: string) => ({
+	code,
 	stdout: '',
 	stderr: expect.stringContaining(text),
 });
@@ -107,7 +108,10 @@ test('behind NAT, an id or existing storage determines which replica a machine r
 	await untilHealthy();
 	await succeed('bee', 'stop');
 	expect(await run('bee', 'replica 2')).toMatchObject(
-		failure('if 2 is the wrong id, start replica 1 here; if replica 1 ran here by mistake, move '),
+		failure(
+			exitCodes.usage,
+			'if 2 is the wrong id, start replica 1 here; if replica 1 ran here by mistake, move ',
+		),
 	);
 	start('bee', 'cluster');
 	await untilHealthy();
@@ -125,32 +129,36 @@ test('a wrong address is refused, and a forced one can be cancelled', async () =
 	await startCluster();
 	const {addresses} = network!;
 	expect(await run('ant', 'replace 2=dgo:7100 --timeout 2')).toMatchObject(
-		failure('does not resolve; nothing was changed'),
+		failure(exitCodes.failure, 'does not resolve; nothing was changed'),
 	);
-	expect(await run('ant', `replace 2=${addresses[1]}:7100`)).toMatchObject(failure('is in use by r1'));
+	expect(await run('ant', `replace 2=${addresses[1]}:7100`)).toMatchObject(
+		failure(exitCodes.failure, 'is in use by r1'),
+	);
 	expect(await run('ant', 'replace 2=localhost:7105')).toMatchObject(
-		failure('cannot reach a loopback address'),
+		failure(exitCodes.usage, 'cannot reach a loopback address'),
 	);
-	expect(await run('ant', 'cancel')).toMatchObject(failure('nothing to cancel'));
+	expect(await run('ant', 'cancel')).toMatchObject(failure(exitCodes.failure, 'nothing to cancel'));
 
 	expect(await run('ant', 'replace 2=dgo:7100 --force --timeout 2')).toMatchObject(
-		failure('paxos-chat cancel'),
+		failure(exitCodes.unavailable, 'paxos-chat cancel'),
 	);
 	await succeed('ant', 'roll');
 	const waiting = start('bee', 'replace 2=dgo:7100 --force');
 	await waiting.waitForLog(/not responding/);
 	expect(await succeed('ant', 'cancel')).toMatch(/^the replicas are r0 r1 r2; r3: no longer in the cluster/);
-	expect(await waiting.exited).toMatchObject(failure('another command has cancelled'));
+	expect(await waiting.exited).toMatchObject(failure(exitCodes.failure, 'another command has cancelled'));
 	await untilHealthy();
 	copyFromAnt('dog');
-	expect(await run('dog', 'cluster 3')).toMatchObject(failure('the next new replica is r4'));
+	expect(await run('dog', 'cluster 3')).toMatchObject(failure(exitCodes.usage, 'the next new replica is r4'));
 	await move(2, 'dog', 4);
 	await untilHealthy();
 });
 
 test('replace starts the replica when run on the new machine, and can be rerun', async () => {
 	await startCluster();
-	expect(await run('ant', 'replace 2=dog:7100 --timeout 2')).toMatchObject(failure('paxos-chat cluster 3'));
+	expect(await run('ant', 'replace 2=dog:7100 --timeout 2')).toMatchObject(
+		failure(exitCodes.unavailable, 'paxos-chat cluster 3'),
+	);
 	copyFromAnt('dog');
 	expect(await succeed('dog', 'replace 2=dog:7100')).toMatch(/^r3: now voting; r2: no longer in the cluster/);
 	copyFromAnt('eel');
@@ -166,12 +174,15 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	await invite('bob');
 	cpSync(pathOn('ant', 'cluster.json'), pathOn('eve', 'cluster.json'));
 	expect(await run('eve', 'monitor --once')).toMatchObject(
-		failure('the replicas are running, but refused the connection'),
+		failure(exitCodes.failure, 'the replicas are running, but refused the connection'),
 	);
 	mkdirSync(pathOn('eve', 'data'), {mode: 0o700});
 	writeFileSync(pathOn('eve', 'data/secret'), '0'.repeat(64), {mode: 0o600});
 	expect(await run('eve', 'monitor --once')).toMatchObject(
-		failure('stop them on every machine, which discards all their messages since the backup'),
+		failure(
+			exitCodes.failure,
+			'stop them on every machine, which discards all their messages since the backup',
+		),
 	);
 	const path = pathOn('bob', 'paxos-chat/chats/ant/cluster.json');
 	writeFileSync(path, readFileSync(path, 'utf8').replace(/"(ant|bee|cat)"/g, '"tunnel-$1"'));
@@ -218,10 +229,16 @@ test('a cluster with no reconfigurations can be restored from its log alone, and
 	start('ant', 'cluster');
 	start('bee', 'cluster 1');
 	await succeed('ant', '', 'two\n');
-	expect(await run('ant', 'roll --timeout 1')).toMatchObject(failure('both are needed'));
-	expect(await run('ant', 'replace 2 --id 2')).toMatchObject(failure('was used by replica 0'));
+	expect(await run('ant', 'roll --timeout 1')).toMatchObject(
+		failure(exitCodes.unavailable, 'both are needed'),
+	);
+	expect(await run('ant', 'replace 2 --id 2')).toMatchObject(
+		failure(exitCodes.usage, 'was used by replica 0'),
+	);
 	expect(await run('ant', 'replace 2=dog:7010 --timeout 1')).toMatchObject({code: 4});
-	expect(await run('ant', 'cancel')).toMatchObject(failure('cancelling would shrink the cluster'));
+	expect(await run('ant', 'cancel')).toMatchObject(
+		failure(exitCodes.failure, 'cancelling would shrink the cluster'),
+	);
 	await move(3, 'dog', 4);
 	await untilHealthy();
 });
