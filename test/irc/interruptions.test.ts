@@ -158,12 +158,16 @@ test("scripts that queue up during an outage count against their person's limit,
 	expect(ann.text).not.toContain('ERROR');
 });
 
-test('the writer of a NOTICE is told if it is not sent', async () => {
-	const {logIn} = await start();
+test('the writer of a NOTICE is told if it is not sent, and can send it once the cause is gone', async () => {
+	const {chat, logIn, texts} = await start();
 	const ann = await logIn();
 	ann.send('NOTICE #ops :hello', 'NOTICE nobody :hello');
 	await synchronize(ann);
 	expect(ann.text.match(/NOTICE ann :not sent/g)).toHaveLength(2);
+	await chat.invite('nobody').then(() => chat.join('nobody'));
+	ann.send('JOIN #ops', 'NOTICE #ops :public', 'NOTICE nobody :private');
+	await synchronize(ann);
+	expect(texts()).toEqual(['public', 'private']);
 });
 
 test('the gateway does not move to a replica that has missed a login', async () => {

@@ -7,7 +7,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
 import type {LoadOptions} from '../../source/load/running-load.ts';
-import {type InProcessCluster, startCluster} from '../chat/server/test-cluster.ts';
+import {InProcessCluster, startCluster} from '../chat/server/test-cluster.ts';
 import {runCommand, TestProcess} from '../cli/test-process.ts';
 
 let cluster: InProcessCluster;
@@ -113,6 +113,19 @@ describe('runLoad', () => {
 			Array.from({length: 4}, () => ({status: 'failed', sequence: null})),
 		);
 	});
+});
+
+test('a load that has waited for a long skip gets its whole timeout for the failover', async () => {
+	const own = await InProcessCluster.create(0, {skipHoldMs: 0});
+	// Slot 1 founds the cluster, and slot 2 opens the first session.
+	await own.start(0, {skipSlots: [3]});
+	const options = {cluster: own.config, credentials: await own.operator(), messages: 3, clients: 1};
+	const patient = run({...options, timeoutMs: 10_000, waitsForSkips: true});
+	expect(await run({...options, timeoutMs: 11_000})).toMatchObject({reason: 'silent'});
+	await own.stop(0);
+	expect(await run({...options, timeoutMs: 300})).toMatchObject({reason: 'silent'});
+	await own.start(0);
+	expect(await patient).toMatchObject({reason: 'done', report: {acknowledged: 3}});
 });
 
 const batch = (...args: readonly string[]) =>

@@ -95,7 +95,7 @@ describe('a deleted text', () => {
 	});
 });
 
-test('a log stays valid when the texts of one slot are erased one after the other', async () => {
+test.each([5, 0])('the texts of one slot can be erased one after the other, %d s apart', async pause => {
 	const {simulation, clients} = await startChat(12);
 	for (const [index, client] of clients.entries()) client.submit(`${password} ${index}`, {room: '#ops'});
 	await until(simulation, () => clients.every(client => !client.isWaiting));
@@ -103,9 +103,11 @@ test('a log stays valid when the texts of one slot are erased one after the othe
 	expect(slots.length).toBeLessThan(clients.length);
 	for (const client of clients) {
 		await deleteLastMessage(simulation, client);
-		await simulation.advance(5 * second);
+		await simulation.advance(pause * second);
 	}
 
+	await simulation.advance(10 * second);
+	expect(replicasWithPassword(simulation)).toEqual([]);
 	await restart(simulation, 0);
 	await simulation.advance(10 * second);
 	expect(simulation.machines[0]!.currentRun!.log).toBe(simulation.machines[1]!.currentRun!.log);

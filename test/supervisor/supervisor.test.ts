@@ -60,14 +60,14 @@ describe('Supervisor', () => {
 		expect(await runningIds()).toEqual([0, 2]);
 	});
 
-	test('reports why a replica did not start', async () => {
+	test('reports why a replica did not start, and can start it later', async () => {
 		const reason = 'r0 did not start: the disk is full; make room';
-		await expect(createSupervisor({extraArguments: ['broken']}).launch(0)).rejects.toMatchObject({
-			...{message: reason, exitCode: 1},
-		});
-		await expect(createSupervisor({extraArguments: ['broken', 'invalid']}).launch(0)).rejects.toMatchObject({
-			...{message: reason, exitCode: 2},
-		});
+		const supervisor = createSupervisor();
+		const launch = (...behavior: readonly string[]) => supervisor.launch(0, process.pid, behavior);
+		await expect(launch('broken')).rejects.toMatchObject({message: reason, exitCode: 1});
+		await expect(launch('broken', 'invalid')).rejects.toMatchObject({message: reason, exitCode: 2});
+		await launch();
+		expect(await runningIds()).toEqual([0]);
 	});
 
 	test('restarts running and stopped replicas, and coalesces concurrent calls', async () => {
@@ -82,13 +82,16 @@ describe('Supervisor', () => {
 		expect(await runningIds()).toEqual([0, 1]);
 	});
 
-	test('kills nothing for a restart once Node has been moved', async () => {
+	test('kills nothing for a restart while Node is missing, and restarts once it is back', async () => {
 		const supervisor = createSupervisor();
 		const pid = await supervisor.launch(0);
 		const moved = jest.replaceProperty(process, 'execPath', join(directory, 'node'));
 		onCleanup(() => moved.restore());
 		await expect(supervisor.restart(0)).rejects.toThrow(/^nothing was killed, .*ENOENT/);
 		expect(await runningReplicas(data)).toMatchObject([{pid}]);
+		moved.restore();
+		await expect(supervisor.restart(0)).resolves.not.toBe(pid);
+		expect(await runningIds()).toEqual([0]);
 	});
 
 	test("restarts another supervisor's replicas with their original flags and owner", async () => {

@@ -622,7 +622,7 @@ describe('Client', () => {
 		await until('it is online', () => connectionOf(client).state === 'online');
 	});
 
-	test('times out as unreachable, or as no quorum if a replica has answered', async () => {
+	test('times out as unreachable, or as no quorum if a replica has answered, and still delivers later', async () => {
 		const {cluster, r0, client, session, timeouts} = await startClient(3, {timeoutMs: 300}, [{}, down, down]);
 		r0.behavior.submit = () => {};
 		await until('it has reached r0', () => client.wasReached);
@@ -631,10 +631,16 @@ describe('Client', () => {
 		expect(timeouts).toEqual(['no quorum']);
 		await r0.stop();
 		const unconnected = createClient({cluster, timeoutMs: 300, onTimeout: reason => timeouts.push(reason)});
-		unconnected.session('alice').submitUntracked('hello', () => {});
+		const late = unconnected.session('alice').submit('hello');
 		await until('it times out', () => timeouts.length > 1);
 		expect(timeouts).toEqual(['no quorum', 'unreachable']);
 		expect([client.wasReached, unconnected.wasReached]).toEqual([true, false]);
+		delete r0.behavior.submit;
+		await r0.start();
+		expect([await late, await session.submit('again')]).toMatchObject([
+			{status: 'ok'},
+			{status: 'ok', sequence: 2},
+		]);
 	});
 
 	test.concurrent('waits longer for the welcome after a failed round', async () => {

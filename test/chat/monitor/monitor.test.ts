@@ -241,11 +241,15 @@ describe('Monitor.once', () => {
 		expect(report).toMatchObject({freshThrough: null, agreement: 'unknown'});
 	});
 
-	test('reports an unknown agreement if all replicas are down', async () => {
-		const {cluster} = await startFakeCluster(3, [{isDown: true}, {isDown: true}, {isDown: true}]);
-		const report = await createMonitor({cluster}).once();
+	test('reports an unknown agreement for as long as all replicas are down', async () => {
+		const {cluster, replicas} = await startAt(7, 3, [{isDown: true}, {isDown: true}, {isDown: true}]);
+		const monitor = createMonitor({cluster});
+		const report = await monitor.once();
 		expect(report).toMatchObject({agreement: 'unknown', comparedAt: null});
 		expect(report.replicas.map(({state}) => state)).toEqual(['down', 'down', 'down']);
+		await Promise.all(replicas.map(replica => replica.start()));
+		await until('all are up', () => replicas.every(({id}) => monitor.store.replica(id)?.state === 'up'));
+		expect(await monitor.once()).toMatchObject({agreement: 'identical', comparedAt: 7, freshThrough: 7});
 	});
 
 	test('distinguishes electing, many slots behind, and two seconds behind', async () => {

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {Members, noMembers, programNameKey} from '../../../source/chat/state/members.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
+import type {Denial, InviteRequest, Opener, Request} from '../../../source/chat/state/types.ts';
 
 const hash = (name: string) => Buffer.from(name).toString('hex').padEnd(32, '0');
 const opener = (person: string, change: Partial<Opener> = {}): Opener => ({
@@ -194,11 +194,48 @@ describe('a closed chat', () => {
 		}
 	});
 
-	test('a read-only invitation makes nobody a member, even while the chat is open', () => {
-		const members = new Members();
-		members.invite(invite('word', 'bob', 'read'), 0);
-		members.open(opener('bob', {standing: 'open', invitation: hash('word')}), 'n', 0);
-		expect(members.readDenial(hash('bob'), null, 0)).toBe('notMember');
+	describe.each(['none', 'open', 'secret'] as const)('for a sender with the standing %s', standing => {
+		const now = 5000;
+		const invited = (access: InviteRequest['access'] = 'write', madeAt = now, nick = 'bob') => {
+			const members = new Members();
+			members.invite(invite('word', nick, access), madeAt);
+			return members;
+		};
+		const changedBy = (change: (members: Members) => unknown) => {
+			const members = invited();
+			change(members);
+			return members;
+		};
+		const linked = () => {
+			const members = new Members();
+			members.open(opener('ann', {standing: 'secret'}), 'ann', now);
+			members.invite(invite('word', 'ann', 'recovery'), now);
+			return members;
+		};
+		const present = (members: Members, person = 'bob') =>
+			members.open(opener(person, {standing, nameKey: 'bob', invitation: hash('word')}), 'bob', now);
+
+		test('a valid invitation makes a member', () => {
+			const members = invited();
+			expect(present(members)).toBeUndefined();
+			expect(members.readDenial(hash('bob'), null, now)).toBeUndefined();
+		});
+
+		test.each<[string, () => Members, Denial]>([
+			['unknown', () => new Members(), 'invitationUnknown'],
+			['expired', () => invited('write', now - 1001), 'invitationExpired'],
+			['from the future', () => invited('write', now + 1001), 'invitationExpired'],
+			['read-only', () => invited('read'), 'readOnly'],
+			['for another name', () => invited('write', now, 'ann'), 'notInvitedName'],
+			['used', () => changedBy(members => present(members, 'first')), 'invitationUsed'],
+			['revoked', () => changedBy(members => members.revoke('bob')), 'invitationUnknown'],
+			['a link', linked, 'invitationIsLink'],
+		])('an invitation makes nobody a member if it is %s', (_, prepare, denial) => {
+			const members = prepare();
+			const answer = present(members);
+			expect(members.readDenial(hash('bob'), null, now)).toBe('notMember');
+			if (standing === 'none') expect(answer).toBe(denial);
+		});
 	});
 
 	test('a read-only invitation neither reserves a name nor conflicts with its owner', () => {
