@@ -1,3 +1,4 @@
+import {setImmediate} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import type {PendingMessage} from '../../source/chat/client/client-store.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
@@ -9,11 +10,13 @@ import {
 	outcome,
 	type UpdateResult,
 } from '../../source/screen/state.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
 import {
 	applyEvents,
 	chatMessageOf,
 	paneText,
+	parseKeyScript,
 	pendingOf,
 	pictureOf,
 	press,
@@ -21,6 +24,7 @@ import {
 	shownIn,
 	uiStateOf,
 } from './fixtures.ts';
+import {ScreenInChat} from './screen-in-chat.ts';
 
 const messages = [
 	chatMessageOf(1, {text: 'lunch?'}),
@@ -372,7 +376,7 @@ describe('/edit without a number', () => {
 		for (const line of ['/edit', '/edit fixed']) {
 			const result = enter(line, pending);
 			expect([sent(result), current(result.state).line.text]).toEqual([[], line]);
-			expect(result.state.toast?.text).toMatch(/^your last message /);
+			expect(result.state.toast?.text).toMatch(/on its way|failed here/);
 		}
 
 		expect(sent(enter('/edit 2 fixed', pending))).toEqual(edit);
@@ -388,4 +392,20 @@ describe('/edit without a number', () => {
 		];
 		expect(sent(enter('/edit fixed', ...others))).toEqual(edit);
 	});
+});
+
+test('a command sees what earlier keys of the same read have sent', async () => {
+	const said: string[] = [];
+	const chat = new ScreenInChat(effect => effect.type === 'say' && said.push(effect.text));
+	onCleanup(() => chat.screen.close());
+	const typeAtOnce = async (script: string) => {
+		await setImmediate();
+		for (const key of parseKeyScript(script)) chat.screen.dispatch({type: 'key', key});
+	};
+	chat.post('alice', '#main', 'first');
+	chat.publishMessages();
+	await typeAtOnce("'secnod' enter '/edit second' enter ctrl+u");
+	chat.refuseRequest('alice', 'the disk is full');
+	await typeAtOnce("'/resend' enter '/resend' enter");
+	expect(said).toEqual(['secnod', 'secnod']);
 });

@@ -3,7 +3,8 @@ import {systemClock} from './system-clock.ts';
 
 /**
  * An external store with immutable snapshots: `getSnapshot` returns the same object until the listeners are
- * called. `getSnapshot` and `subscribe` are bound, as React's useSyncExternalStore requires.
+ * called, except after `publishNow`. `getSnapshot` and `subscribe` are bound, as React's useSyncExternalStore
+ * requires.
  */
 export abstract class Store<Snapshot> {
 	readonly #listeners = new Set<() => void>();
@@ -20,8 +21,9 @@ export abstract class Store<Snapshot> {
 
 	readonly getSnapshot = (): Snapshot => {
 		// Without listeners, snapshots are rebuilt lazily on read.
-		if (this.#snapshot === undefined || (this.#isStale && this.#listeners.size === 0)) this.#rebuild();
-		return this.#snapshot as Snapshot;
+		if (this.#isStale && this.#listeners.size === 0) this.#rebuild();
+		this.#snapshot ??= this.build();
+		return this.#snapshot;
 	};
 
 	/** Calls `listener` after changes. Returns a function that unsubscribes it. */
@@ -55,6 +57,12 @@ export abstract class Store<Snapshot> {
 		if (this.#listeners.size === 0 || this.#isNotifyQueued) return;
 		this.#isNotifyQueued = true;
 		queueMicrotask(this.#notify);
+	}
+
+	/** Like `notifyNow`, for a change that the user's next key must see even if it precedes that microtask. */
+	protected publishNow(): void {
+		this.#snapshot = undefined;
+		this.notifyNow();
 	}
 
 	readonly #notify = (): void => {

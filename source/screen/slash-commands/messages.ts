@@ -185,7 +185,8 @@ function refusalToEditLast({state, input: {client}, numbers}: CommandContext): s
 		each => conversationOf(each, state) === state.conversation && !isAmendment(each) && !each.target?.isTopic,
 	);
 	if (numbers.number !== undefined || last === undefined) return null;
-	if (last.state === 'failed') return 'your last message has failed: /resend or /cancel it first';
+	if (last.state === 'failed')
+		return 'a message failed here: /resend or /cancel it first, or give /edit a number';
 	const hasArrived = last.position !== undefined && last.position <= (client.entries.at(-1)?.position ?? 0);
 	return hasArrived ? null : 'your last message is still on its way: edit it once it has arrived';
 }
