@@ -15,7 +15,7 @@ import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
 import {pollUntil} from '../support/wait.ts';
-import {noon, parseKeyScript} from './fixtures.ts';
+import {noon, paneText, parseKeyScript} from './fixtures.ts';
 import {ScreenInChat} from './screen-in-chat.ts';
 
 const friends = ['bob', 'carol'] as const;
@@ -333,6 +333,8 @@ test('/msg does not follow a reissued name to its new owner, who was accepted un
 		);
 	};
 	expect(receivedAfter('/msg zoe !new', 'welcome', '/msg Sam 1234')).toEqual(['!new', 'welcome']);
-	await pollUntil(() => chat.screen.input.client.pending.at(-1)?.state === 'failed', 'the refusal');
-	expect(receivedAfter('/msg sam !new', '/resend')).toEqual(['!new', 'welcome', '!new', '1234']);
+	await setImmediate();
+	const shown = paneText('chat', chat.screen.state, {...chat.screen.input, columns: 250, rows: 30});
+	expect(shown).toContain('(/msg sam !new, /resend 3, /cancel 3)');
+	expect(receivedAfter('/msg sam !new', '/resend 3')).toEqual(['!new', 'welcome', '!new', '1234']);
 });
