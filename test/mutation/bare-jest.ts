@@ -49,6 +49,7 @@ export const jest = {
 	setTimeout(_timeoutMs: number) {},
 	fn: mocker.fn.bind(mocker),
 	spyOn: mocker.spyOn.bind(mocker),
+	replaceProperty: mocker.replaceProperty.bind(mocker),
 	restoreAllMocks: mocker.restoreAllMocks.bind(mocker),
 };
 export const beforeAll = (run: TestFunction) => {
