@@ -418,17 +418,17 @@ export class Delivery {
 		const isNew = isNewMessage(first);
 		// Divide the window among the rooms being replayed, since one PONG acknowledges all of them.
 		const maxCount = pings.maxUnconfirmed / this.#backlogs.size;
-		/** The lines to send, grouped by the room or nick under which the client displays them. */
-		const groups = new Map<string, {readonly batch: Batch; readonly lines: string[]}>();
+		/** The lines to send, in log order. Consecutive lines for the same room or nick share a batch. */
+		const groups: Array<{readonly target: string; readonly batch: Batch; readonly lines: string[]}> = [];
 		let bytes = 0;
 		let count = 0;
 		for (const message of messages) {
 			// Always send the first message, even if it has aged from new to history since `isNew` was computed.
 			if ((count > 0 && isNewMessage(message) !== isNew) || count >= maxCount || bytes >= partBytes) break;
 			const target = this.bufferOf(message);
-			const group = groups.get(target) ?? {batch: this.#newBatch(`chathistory ${target}`), lines: []};
-			groups.set(target, group);
-			const {batch, lines} = group;
+			if (groups.at(-1)?.target !== target)
+				groups.push({target, batch: this.#newBatch(`chathistory ${target}`), lines: []});
+			const {batch, lines} = groups.at(-1)!;
 			const toText = isNew ? toLines : toHistoryLines;
 			lines.push(toText(this.#addressed(message), {...tags, batch: batch.id}, this.#maskOf(message)));
 			bytes += Buffer.byteLength(lines.at(-1)!);
@@ -438,7 +438,7 @@ export class Delivery {
 		backlog.next = messages[count - 1]!.position;
 		progress.becomePaused(backlog.next);
 		this.#save();
-		for (const {batch, lines} of groups.values()) {
+		for (const {batch, lines} of groups) {
 			const text = lines.join('');
 			this.#connection.deliver(isNew ? text : batch.enclose(text));
 		}

@@ -109,3 +109,16 @@ test('a kill does not repeat a private message that the gateway could not read u
 	// Each of ann's two devices and bob's gets it once.
 	expect(transcript.match(/:text-1\r/g)).toHaveLength(3);
 });
+
+test('a replay keeps the order of the messages that a revoked person wrote under two nicks', async () => {
+	const history: readonly GatewayStep[] = [
+		['rename', 'owner@laptop'],
+		['write', 'owner@phone', 'ann'],
+		['login', 'owner@laptop', 'first'],
+		['write', 'owner@laptop', 'ann'],
+		['write', 'ann@laptop', 'owner'],
+		['revoke', 'owner@phone'],
+		['restart', 'stop'],
+	];
+	await GatewayRun.run(history, patienceMs.searching);
+});
