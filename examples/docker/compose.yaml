@@ -36,7 +36,7 @@ services:
     ports: ["7102:7102"]
     volumes: [config:/config:ro, r2:/data]
 
-  # Creates the secret and restores backups. It is the only service that can write to the configuration.
+  # Creates the secret and restores backups. Only this service and the next can write to the configuration.
   setup:
     <<: *container
     profiles: [tools]
@@ -44,6 +44,12 @@ services:
       context: ../..
       dockerfile: examples/docker/Dockerfile
     volumes: [config:/config, r0:/data]
+
+  # Tries out a backup in an anonymous volume, which `run --rm` deletes. A restore recreates a missing cluster.json.
+  check:
+    <<: *container
+    profiles: [tools]
+    volumes: [config:/config, /data]
 
   # An invited member, who has neither the secret nor cluster.json.
   member:

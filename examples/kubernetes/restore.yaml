@@ -40,6 +40,6 @@ spec:
         defaultMode: 0440
         sources:
           - configMap: {name: paxos-chat}
-          - secret: {name: paxos-chat}
+          - secret: {name: paxos-chat, optional: true}
     - name: data
       persistentVolumeClaim: {claimName: data-paxos-chat-0}

@@ -45,7 +45,7 @@ export class Reader {
 		// HOST.
 		const bin = join(this.#directory, 'bin');
 		mkdirSync(bin);
-		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec "$@"\n`, {
+		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec sh -c "$*"\n`, {
 			mode: 0o755,
 		});
 		const checkout = join(this.#directory, "Sam's checkout");

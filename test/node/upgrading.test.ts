@@ -7,6 +7,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
+import {untilNextSecond} from '../support/wait.ts';
 import {addressOf, directory, untilVoting} from './fixtures.ts';
 import {refusedWith} from './refusal.ts';
 
@@ -311,20 +312,27 @@ describe('upgrading as docs/node.md describes it', () => {
 
 test('a backup made as docs/node.md describes it restores the cluster, also with later code', async () => {
 	const nodes = await startThree(versionOne);
-	const from = join(directory, 'monday');
-	await nodes[0]!.submit(500);
-	await catchUp(nodes[1]!);
-	await nodes[1]!.stop();
-	execFileSync('cp', ['-a', directoryOf(1), from]);
-	expect(await nodes[0]!.submit(30)).toBe(530);
-	await restart(nodes, 1, versionOne());
-	const {slot} = await recoverCluster({
-		...optionsOf(1, versionOne()),
-		from,
-		directory: join(directory, 'scratch'),
-	});
-	expect(slot).toBeLessThan(nodes[1]!.status().slot);
-	expect(await nodes[1]!.submit(30)).toBe(560);
+	const [, copy] = /`([^`]*cp -a [^`]*)`/.exec(readFileSync('docs/node.md', 'utf8'))!;
+	let from = '';
+	const backUp = async () => {
+		await catchUp(nodes[1]!);
+		const noted = nodes[1]!.status().slot;
+		await nodes[1]!.stop();
+		await untilNextSecond();
+		execFileSync('sh', ['-c', copy!.replace('data/7002', '1')], {cwd: directory});
+		await restart(nodes, 1, versionOne());
+		const name = readdirSync(join(directory, 'backups')).sort().at(-1)!;
+		from = join(directory, 'backups', name);
+		const scratch = join(directory, 'scratch', name);
+		const {slot} = await recoverCluster({...optionsOf(1, versionOne()), from, directory: scratch});
+		return slot >= noted;
+	};
+	for (const amount of [200, 300]) {
+		await nodes[0]!.submit(amount);
+		await waitUntil(backUp, 'a backup with the noted slot');
+	}
+
+	expect(await nodes[1]!.submit(30)).toBe(530);
 
 	await Promise.all(nodes.map(node => node.stop()));
 	for (const index of [0, 1, 2]) rmSync(directoryOf(index), {recursive: true});

@@ -35,3 +35,9 @@ export async function pollUntil(
 		isWaiting = false;
 	}
 }
+
+/** Resolves once the clock shows another second, so that a name with the time in it is new. */
+export function untilNextSecond(): Promise<void> {
+	const start = new Date().toString();
+	return pollUntil(() => new Date().toString() !== start, 'the next second');
+}

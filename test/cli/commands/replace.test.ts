@@ -54,7 +54,7 @@ test('suggests a working restore command if a majority has lost its storage', as
 	const {code, stderr} = await directory.run(['replace', '1', '2', '--timeout', '3']);
 	expect(code).toBe(4);
 	expect(stderr).toContain(
-		'start a new cluster from the messages in this one: stop the replicas on every machine (this one last), and run: mv data data.old && npx paxos-chat restore data.old',
+		'start a new cluster from the messages in this one: stop the replicas on every machine (this one last), and run: test ! -e data.old && mv data data.old && npx paxos-chat restore data.old',
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
 	expect(await directory.run(['replace', '1', '2'])).toMatchObject({
