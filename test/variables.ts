@@ -6,6 +6,7 @@
 /** The settings with which a developer controls the tests. */
 const settings = [
 	'BIT_FLIPS',
+	'COPY_SEEDS',
 	'CRASH_STATES',
 	'FAULT_RUNS',
 	'FRAMES',

@@ -1,4 +1,4 @@
-import {noView, type Slot} from '../../consensus/index.ts';
+import {type Epoch, epochOf, noView, type Slot} from '../../consensus/index.ts';
 import {decodeEntry} from '../../replication/index.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import type {ChatJournalEntry, ChatValue} from '../state/types.ts';
@@ -49,10 +49,12 @@ export class JournalValues {
 
 	/**
 	 * Returns the slot's decided value, or else the one accepted in the highest view. A new leader would
-	 * propose the same (rule R4), and any acknowledged value was accepted by a majority.
+	 * propose the same (rule R4), and any acknowledged value was accepted by a majority. Votes from before
+	 * `epoch`, to which the slot belongs, are void (rule R12).
 	 */
-	latest(slot: Slot): ChatValue | undefined {
+	latest(slot: Slot, epoch: Epoch = 0): ChatValue | undefined {
 		const entry = this.#entry(this.#latest.get(slot));
+		if (entry?.type === 'accepted' && epochOf(entry.view) < epoch) return undefined;
 		return entry?.type === 'view' ? undefined : entry?.value;
 	}
 

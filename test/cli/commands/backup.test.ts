@@ -4,11 +4,12 @@ import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import {readConfig} from '../../../source/chat/config.ts';
 import {findServerKey} from '../../../source/chat/directory/certificate.ts';
 import {markerPath} from '../../../source/chat/directory/paths.ts';
+import {stopReplicas} from '../../../source/supervisor/stop-replicas.ts';
 import {createSampleReplica} from '../../chat/log/sample-replica.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {failure} from '../results.ts';
-import {TestDirectory} from '../test-process.ts';
+import {TestDirectory, waitUntil} from '../test-process.ts';
 
 describe('paxos-chat backup while the other replicas are down', () => {
 	let directory: TestDirectory;
@@ -68,6 +69,40 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		);
 		expect(existsSync(join(directory.path, 'copy'))).toBe(false);
 	});
+});
+
+test('neither backup nor restore takes new, empty storage for the whole chat', async () => {
+	const directory = await TestDirectory.create(1);
+	await createSampleReplica(join(directory.path, 'data'), 2, 0);
+	expect(await directory.run(['backup', 'copy', '--config', 'cluster.json'])).toMatchObject({code: 4});
+	expect(await directory.run(['restore', 'data', '--data', 'new'])).toMatchObject({
+		code: 0,
+		stderr: expect.stringContaining('the last messages may be missing or different'),
+	});
+});
+
+test('a backup of one stopped replica exits with 0 only if that has what the others have decided', async () => {
+	const directory = await TestDirectory.create(1);
+	await directory.run(['--leave-running'], 'the password is tulip\n');
+	await waitUntil(async () => (await directory.run(['monitor', '--once'])).code === 0, 'a healthy cluster');
+	await stopReplicas(join(directory.path, 'data'), 0, ({id}) => id === 2);
+	const local = join(directory.path, 'local');
+	for (const name of ['secret', 'replica-2'])
+		cpSync(join(directory.path, 'data', name), join(local, name), {recursive: true});
+	const backUp = (name: string) => directory.run(['backup', name, '--data', local]);
+	// Without the journal's decision, only the other replicas can confirm the last slot.
+	rmSync(join(local, 'replica-2/journal'), {recursive: true});
+	expect(await backUp('current')).toMatchObject({code: 0});
+
+	const chatLog = join(local, 'replica-2/chat.jsonl');
+	const text = readFileSync(chatLog, 'utf8');
+	const behind = {code: 4, stderr: expect.stringContaining('revocations or redactions may be missing')};
+	writeFileSync(chatLog, text.replace('tulip', 'lilac'));
+	expect(await backUp('different')).toMatchObject(behind);
+	writeFileSync(chatLog, text);
+	expect(await directory.run(['redact', '1'])).toMatchObject({code: 0});
+	expect(await backUp('outdated')).toMatchObject(behind);
+	expect(existsSync(join(directory.path, 'outdated/secret'))).toBe(true);
 });
 
 describe('a backup of a chat with TLS', () => {
