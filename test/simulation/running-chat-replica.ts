@@ -86,6 +86,11 @@ export class RunningChatReplica {
 
 	/** Makes the replica answer `busy` to every new request, while it goes on voting and serving reads. */
 	refuseRequests(): void {
+		this.#clients!.refuseRequests();
+	}
+
+	/** Announces a stop, as `paxos-chat stop` does. */
+	quiesce(): void {
 		this.#clients!.quiesce();
 	}
 

@@ -1,5 +1,5 @@
 import type {AccessLog} from '../../common/access-log.ts';
-import type {Host} from '../../replication/index.ts';
+import type {Cancel, Host} from '../../replication/index.ts';
 import {addressOf, foundedWith, rulesHash} from '../cluster.ts';
 import {saveReadMarks} from '../directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../directory/replica-directory.ts';
@@ -34,6 +34,9 @@ type ServerParts = Pick<EndpointOptions, 'network' | 'limits'> & {
 	readonly readMarks: DeviceReadMarks;
 };
 
+/** How long a replica waits for an announced stop. A command that is still alive sends it within two seconds. */
+const maxQuiescentMs = 5000;
+
 /**
  * Connects a replica to its clients, monitors and administrators. The server and the simulator both use this
  * class, each with its own host and network.
@@ -46,6 +49,7 @@ export class ChatClients {
 	readonly #endpoint: ClientEndpoint;
 	/** The reason given for refusing new requests once the replica is about to stop. */
 	#shutdownReason: string | undefined;
+	#cancelResume: Cancel | undefined;
 
 	constructor(options: ChatClientsOptions, parts: ServerParts) {
 		const {cluster, hasFaultInjection, log} = options;
@@ -72,9 +76,31 @@ export class ChatClients {
 		this.status.start();
 	}
 
+	/** Answers `busy` to every new request. */
+	refuseRequests(): void {
+		this.#shutdownReason ??= `r${this.#options.id} is about to stop`;
+	}
+
 	/** See `Server.quiesce`. */
 	quiesce(): void {
-		this.#shutdownReason ??= `r${this.#options.id} is about to stop`;
+		const {chat, host} = this.#parts;
+		this.refuseRequests();
+		chat.voters.quiesce();
+		this.#cancelResume?.();
+		// The guard keeps a replica from resuming once its shutdown has begun.
+		this.#cancelResume = host.clock.schedule(
+			chat.replica.guard(() => this.#resume()),
+			maxQuiescentMs,
+		);
+	}
+
+	#resume(): void {
+		this.#shutdownReason = undefined;
+		this.#parts.chat.voters.resume();
+		this.#options.log(
+			`accepts requests again: the announced stop did not come within ${maxQuiescentMs / 1000} s`,
+			'warn',
+		);
 	}
 
 	/** Tells the monitors that connections from this network are being refused. */
@@ -114,7 +140,10 @@ export class ChatClients {
 				this.#intake.submitSoon();
 				this.#endpoint.publisher.setServiceState(this.status.serviceState());
 			},
-			close: () => this.#endpoint.close(),
+			close: () => {
+				this.#cancelResume?.();
+				return this.#endpoint.close();
+			},
 		});
 	}
 

@@ -91,6 +91,11 @@ export class ChatVoters {
 		this.#replica.voters.pause();
 	}
 
+	/** Undoes `quiesce`. */
+	resume(): void {
+		this.#replica.voters.resume();
+	}
+
 	/** Logs advice for the operator. Call periodically. */
 	check(): void {
 		const isAlone = this.#cluster.replicas.length > 1 && this.#replica.voters.livePeers.size === 0;

@@ -137,6 +137,11 @@ export class VoterPolicy<Command> {
 		this.#isPaused = true;
 	}
 
+	/** Undoes `pause`. */
+	resume(): void {
+		this.#isPaused = false;
+	}
+
 	/**
 	 * Makes these replicas voters with their current storage. Call it on the leader repeatedly until the result
 	 * is `ok`.
