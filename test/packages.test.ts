@@ -4,6 +4,7 @@ import {dirname, join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {freePorts} from '../source/demo/harness/cluster-files.ts';
 import {root, textOf} from './source-files.ts';
+import {createProject} from './support/project-folder.ts';
 import {temporaryDirectory} from './support/temporary-directory.ts';
 
 const {exports: entries} = JSON.parse(textOf('package.json')) as {exports: Record<string, string>};
@@ -92,6 +93,7 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	// Run the example from docs/node.md, changed to increment only once.
 	const [, example] = /```js\n(.*?)```/s.exec(textOf('docs/node.md'))!;
 	const once = example!.replace(/setInterval\(async \(\) => (.*), 1000\);/, '$1;\nawait node.stop();');
+	createProject(directory);
 	writeFileSync(join(directory, 'counter.mjs'), once);
 	const [port] = await freePorts(1);
 	expect(runIn(directory, 'counter.mjs', `${port}`, 'found')).toBe(`1 leader: 127.0.0.1:${port}\n`);

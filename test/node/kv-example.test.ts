@@ -1,9 +1,10 @@
 import {execFile} from 'node:child_process';
-import {cpSync, mkdirSync, readFileSync, symlinkSync} from 'node:fs';
+import {cpSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {promisify} from 'node:util';
 import {expect} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {linkCheckout} from '../support/project-folder.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 
@@ -13,8 +14,7 @@ testWithTools(['bash', 'curl'])(
 	'examples/kv works as its README says: a value and a watch survive kill -9 of the leader',
 	async () => {
 		const directory = temporaryDirectory();
-		mkdirSync(join(directory, 'node_modules'));
-		symlinkSync(join(example, '../..'), join(directory, 'node_modules/paxos-chat'));
+		linkCheckout(directory);
 		cpSync(join(example, 'kv.js'), join(directory, 'kv.mjs'));
 		const readme = readFileSync(join(example, 'README.md'), 'utf8');
 		const [, ...blocks] = Array.from(readme.matchAll(/^```sh\n(.*?)^```$/gms), ([, block]) => block);
