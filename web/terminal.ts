@@ -130,7 +130,7 @@ export class Terminal {
 		// With a selection, Ctrl+C copies.
 		if (name === 'ctrl+c' && getSelection()?.isCollapsed === false) return;
 		event.preventDefault();
-		this.#dispatch({type: 'key', key: {name: name === 'ctrl+backspace' ? 'alt+backspace' : name}});
+		this.#dispatch({type: 'key', key: {name}});
 	}
 }
 

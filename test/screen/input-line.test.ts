@@ -24,6 +24,14 @@ const pasted = (text: string): UiState => applyEvents(start, [{type: 'paste', te
 const edit = {reference: {kind: 'edit', position: 2}};
 const reply = {reference: {kind: 'reply', position: 1}};
 
+test.each([
+	["'one two' ctrl+backspace 'more' enter", 'one more'],
+	["'one two' home ctrl+delete 'just' enter", 'just two'],
+	["'one two' ctrl+h enter", 'one tw'],
+])('Ctrl with Backspace or Delete cuts a word, but Ctrl+H one character: %s', (script, text) => {
+	expect(typed(script)).toEqual([{text}]);
+});
+
 describe('replying and editing', () => {
 	test.each([
 		["'/edit' enter home 'FYI ' enter", {text: 'FYI at nono', ...edit}],

@@ -63,7 +63,8 @@ const keypad: Readonly<Record<string, readonly [code: number, final?: string]>> 
 };
 const irregular: Readonly<Record<string, readonly string[]>> = {
 	'ctrl+_': ['\u001f', `${csi}45:95;6u`, `${csi}27;6;95~`],
-	// Only the extended protocols tell Ctrl+H from Backspace.
+	// Only the extended protocols tell Ctrl+H and Ctrl+Backspace from Backspace.
+	'ctrl+backspace': [`${csi}127;5u`, `${csi}27;5;127~`],
 	'ctrl+h': [`${csi}104;5u`, `${csi}27;5;104~`],
 	'shift+tab': [`${csi}Z`, `${csi}9;2u`, `${csi}27;2;9~`],
 	wheelup: [`${csi}<64;1;1M`],
