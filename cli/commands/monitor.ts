@@ -8,6 +8,7 @@ import {programName} from '../../source/common/program-name.ts';
 import {toSafeJson} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
+import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {type Context, loadContext} from '../cluster/context.ts';
 import {exitWithoutReader, isTerminal, printJson, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
@@ -26,7 +27,7 @@ async function printOnce(client: Monitor, context: Context): Promise<number> {
 	const report = await client.once();
 	requireAccess(client, flags);
 	if (flags.json) printJson(report);
-	else printLines(formatReport(report));
+	else printLines(formatReport(report, flags));
 	if (report.agreement === 'diverged') return exitCodes.diverged;
 	requireAnswer(client, context);
 	return exitCodeByState[report.state];
@@ -48,7 +49,7 @@ async function printRepeatedly(client: Monitor, {flags}: Context): Promise<numbe
 	while (!shutdownSignal.aborted) {
 		const report = await client.once();
 		requireAccess(client, flags);
-		const lines = flags.json ? [toSafeJson(report)] : [...formatReport(report), ''];
+		const lines = flags.json ? [toSafeJson(report)] : [...formatReport(report, flags), ''];
 		if (flags.json || !isDeepStrictEqual(lines, last)) printLines(lines);
 		last = lines;
 		await sleep(intervalMs, undefined, {signal: shutdownSignal}).catch(() => {});
@@ -60,14 +61,10 @@ async function printRepeatedly(client: Monitor, {flags}: Context): Promise<numbe
 /** The report's columns, apart from the hash. For a local cluster, the table fits in 80 columns. */
 const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'msgs'];
 
-function formatReport({
-	replicas,
-	agreement,
-	comparedAt,
-	freshThrough,
-	leftOut,
-	why,
-}: MonitorReport): readonly string[] {
+function formatReport(
+	{replicas, agreement, comparedAt, freshThrough, leftOut, why}: MonitorReport,
+	flags: Flags,
+): readonly string[] {
 	const text = (value: unknown) => String(value ?? '-');
 	const newest = replicas.reduce((one, other) => (compareViews(other, one) > 0 ? other : one));
 	const currentVoters = newest.voters ?? [];
@@ -94,7 +91,7 @@ function formatReport({
 				'has no vote yet: it gets one once it is reachable and has caught up',
 			role === 'nonVoting' &&
 				currentVoters.includes(id) &&
-				`has no vote, because the vote belongs to its previous storage; to transfer it: ${programName} replace ${id}`,
+				`has no vote, because the vote belongs to its previous storage; to transfer it: ${programName} replace ${id}${clusterFlags(flags)}`,
 			faults?.isIsolated && 'is isolated from its peers',
 			faults?.loss && `drops ${Math.round(faults.loss * 100)}% of the messages from its peers`,
 		].flatMap(remark => (remark ? [`r${id}: ${remark}`] : [])),

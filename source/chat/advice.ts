@@ -10,7 +10,7 @@ import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
 import type {HandshakeError} from '../replication/index.ts';
 
 const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, string>> => ({
-	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage with ${programName} replace ${id}`,
+	lost: `this replica does not vote, and the others continue without it; restore its files, or replace its storage: with your usual --data and --config, run ${programName} replace ${id}`,
 	notWritable: 'run this in a directory that you own, or specify one with --data',
 	notPrivate: 'chmod 700 it, or choose another --data',
 	noPermissions: 'choose a directory on another disk, such as --data ~/paxos-chat',
@@ -48,7 +48,7 @@ export function explainPeerProblem({kind, text, replica}: HandshakeError): strin
 		case 'address':
 			return `${text}: check the address of replica ${replica} in every cluster.json`;
 		case 'storage':
-			return `${text}: restore its latest DATA/replica-${replica}, or replace it with: ${programName} replace ${replica}; the others continue without it`;
+			return `${text}: restore its latest DATA/replica-${replica}, or replace it: with its usual --data and --config, run ${programName} replace ${replica}; the others continue without it`;
 		case 'certificate':
 			return explainDialProblem(text);
 		default:

@@ -142,7 +142,7 @@ export class ChatVoters {
 		if (leaderSlot === undefined || learner.deliveredSlot < leaderSlot) return undefined;
 		return voters.isVoting || !voters.has(options.id)
 			? undefined
-			: `has no vote because different storage holds the vote of r${options.id}; to use this storage, run: paxos-chat replace ${options.id}`;
+			: `has no vote because different storage holds the vote of r${options.id}; to use this storage, add your usual --data and --config, and run: paxos-chat replace ${options.id}`;
 	}
 }
 

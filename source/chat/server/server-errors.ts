@@ -14,7 +14,7 @@ export function stateDiverged({path}: ReplicaDirectory, id: ReplicaId, {slot, ag
 			`${problem}, half of the voters: either side may be damaged; it is stopping; delete nothing, and run \`${programName} verify\` on each machine`,
 		);
 	return new UserError(
-		`${problem}, which agree: ${path} is damaged; it stays stopped until its storage is replaced with \`${programName} replace ${id}\`, and the others continue without it`,
+		`${problem}, which agree: ${path} is damaged; it stays stopped until its storage is replaced with \`${programName} replace ${id}\` and your usual --data and --config, and the others continue without it`,
 		exitCodes.storageLost,
 	);
 }

@@ -74,7 +74,7 @@ describe('advice in storage errors', () => {
 			damage(name, how);
 			const {refusal} = await start();
 			expect(refusal).toMatch(
-				/^\/.*: .*does not vote.*, or replace its storage with npx paxos-chat replace ID$/,
+				/^\/.*: .*does not vote.*, or replace its storage: with your usual --data and --config, run npx paxos-chat replace ID$/,
 			);
 			// A refused start changes nothing.
 			expect((await start()).refusal).toBe(refusal);
