@@ -1,5 +1,5 @@
 import {execFileSync} from 'node:child_process';
-import {chmodSync, existsSync, readFileSync, writeFileSync} from 'node:fs';
+import {existsSync, mkdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import type {JournalEntry} from '../../source/consensus/index.ts';
@@ -272,11 +272,10 @@ describe('recoverCluster', () => {
 		expect(await recoverDirectory(again, at(100), options.log)).toMatchObject({generation: 501});
 	});
 
-	test('names `from` if other users can access that directory', async () => {
+	test('names `from` if that is a shared directory without the files of a node', async () => {
 		const [port] = await freePorts(1);
-		await (await start(port!, {found: true})).node.stop();
-		const from = join(directory, `${port}`);
-		chmodSync(from, 0o755);
+		const from = join(directory, 'projects');
+		mkdirSync(join(from, 'node'), {recursive: true, mode: 0o755});
 		const options = {...createSum(), directory: join(directory, 'new'), address: addressOf(port!)};
 		await expect(recoverCluster({...options, from})).rejects.toMatchObject(
 			refusedWith('DIRECTORY_UNUSABLE', /chmod 700 it.*`from`/),

@@ -1,4 +1,4 @@
-import {existsSync, readdirSync, rmSync} from 'node:fs';
+import {chmodSync, existsSync, readdirSync, rmSync, statSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
@@ -16,6 +16,17 @@ import {addressOf, directory, start, startThree, untilVoting} from './fixtures.t
 import {refusedWith} from './refusal.ts';
 
 describe('startNode', () => {
+	test('starts again on a volume that every mount opens to its group, even if the first start failed', async () => {
+		const [port] = await freePorts(1);
+		const mountAndStart = (found: boolean) => {
+			chmodSync(directory, 0o2770);
+			return start(port!, {directory, found});
+		};
+		await expect(mountAndStart(false)).rejects.toThrow('holds no log yet');
+		for (const found of [true, false]) await (await mountAndStart(found)).node.stop();
+		expect(statSync(directory).mode & 0o777).toBe(0o700);
+	});
+
 	test('replicates a state, survives the loss of the leader, and catches it up from a snapshot', async () => {
 		const {ports, nodes} = await startThree();
 		const [first, second, third] = nodes;
