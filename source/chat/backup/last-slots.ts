@@ -1,3 +1,4 @@
+import type {Slot} from '../../consensus/index.ts';
 import {type RedactedSlots, withoutTexts} from '../state/redaction.ts';
 import type {ChatValue} from '../state/types.ts';
 import type {JournalValues} from './journal-values.ts';
@@ -15,24 +16,38 @@ export type LogTail = DecodedSlot & {readonly redacted: RedactedSlots};
  * 3. The highest vote of the slot's epoch (rules R4 and R12).
  *
  * Even a tail and a vote that agree remain unconfirmed, since a losing batch can begin like the chosen one.
+ *
+ * Returns the slot in which a tail has overruled a vote, if any.
  */
-export function appendLastSlots(copy: LogCopy, tails: readonly LogTail[], values: JournalValues): void {
+export function appendLastSlots(
+	copy: LogCopy,
+	tails: readonly LogTail[],
+	values: JournalValues,
+): Slot | undefined {
+	let contestedSlot: Slot | undefined;
 	for (;;) {
 		copy.appendDecisions(values);
-		const tail = findNextTail(copy, tails);
+		const next = findNextTails(copy, tails);
+		const [longest] = next;
 		const vote = values.latest(copy.end.slot + 1, copy.chat.configuration.epoch);
-		if (vote && (!tail || completes(vote, tail, copy))) copy.appendValue(vote, 'unconfirmed');
-		else if (tail) copy.appendLines(tail, 'unconfirmed');
-		else return;
+		if (vote && (!longest || next.some(tail => completes(vote, tail, copy))))
+			copy.appendValue(vote, 'unconfirmed');
+		else if (longest) {
+			copy.appendLines(longest, 'unconfirmed');
+			if (vote) contestedSlot = copy.end.slot;
+		} else return contestedSlot;
 	}
 }
 
-/** Among the tails that begin at the end of the copy, returns one that is known to be whole, or else the longest. */
-function findNextTail(copy: LogCopy, tails: readonly LogTail[]): LogTail | undefined {
-	const next = tails
-		.filter(({end, lines}) => end.bytes - lines.length === copy.end.bytes)
-		.sort((one, other) => other.lines.length - one.lines.length);
-	return next.find(({end}) => copy.isCheckpoint(end)) ?? next[0];
+/**
+ * Among the tails that begin at the end of the copy, returns one that is known to be whole, or else all of the greatest
+ * length. Those differ only if one is damaged.
+ */
+function findNextTails(copy: LogCopy, tails: readonly LogTail[]): readonly LogTail[] {
+	const next = tails.filter(({end, lines}) => end.bytes - lines.length === copy.end.bytes);
+	const whole = next.find(({end}) => copy.isCheckpoint(end));
+	const length = Math.max(...next.map(({lines}) => lines.length));
+	return whole ? [whole] : next.filter(({lines}) => lines.length === length);
 }
 
 /** Whether a vote yields the lines of a tail, and possibly more. A checkpoint at their slot settles the question. */
