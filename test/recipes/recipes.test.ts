@@ -97,7 +97,10 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 			rmSync(archive);
 			await operator.paste(restore, 'fails');
 			const truncated = good.slice(0, good.indexOf('january'));
-			const withDamagedKey = good.replace('KEY-----\nM', 'KEY-----\nX');
+			// This letter is in the private scalar, so the key can still be parsed.
+			const withDamagedKey = good.replace(/(?<=BEGIN PRIVATE.{72})./s, letter =>
+				letter === 'A' ? 'B' : 'A',
+			);
 			for (const content of ['', truncated, withDamagedKey, good.replace('january', 'janvier')]) {
 				store(content);
 				await operator.paste(restore, 'fails');
