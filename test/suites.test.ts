@@ -23,7 +23,7 @@ test('Jest runs every test file in exactly one suite', () => {
 });
 
 test('a path selects the files of all suites, whatever the checkout is called', () => {
-	const checkout = join(temporaryDirectory(), '[C++] final!');
+	const checkout = join(temporaryDirectory(), '1) C++ [final]!');
 	const files = [
 		...filesIn('test/irc', 'test/support'),
 		...filesIn('test').filter(path => dirname(path) === 'test'),
