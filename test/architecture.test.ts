@@ -193,6 +193,8 @@ test('replicas take time, randomness and files from their environment, so that t
 		'source/node/http-join-channel.ts',
 		// This file only formats a timestamp from the log.
 		'source/node/recovery.ts',
+		// This file only chooses the error with which `startNode` or `recoverCluster` refuses.
+		'source/node/state-users.ts',
 		'source/replication/disk/directory-lock.ts',
 		'source/replication/disk/lease.ts',
 		'source/replication/disk/private-files.ts',

@@ -10,4 +10,6 @@ export type NodeEnvironment = Environment & {
 	readonly joinChannel: JoinChannel;
 	/** See `ReplicaSetup.sleptMs`. */
 	readonly sleptMs?: () => number;
+	/** Called once the node is done with the application's state: before `stop` settles, and before `onStop`. */
+	readonly onClosed?: () => void;
 };

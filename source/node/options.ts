@@ -163,10 +163,11 @@ export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Resul
 
 /**
  * Throws a TypeError for options with which a node would lose data, be exposed without a secret, or wait
- * forever.
+ * forever. Calls none of the application's functions.
  */
 export function checkOptions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
 	const {address, bind, found, join, secret} = options;
+	checkPath('directory', options.directory);
 	if (found && join)
 		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
@@ -178,8 +179,6 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 	for (const name of ['onApplied', 'onStatus'] as const)
 		if (options[name] !== undefined && typeof options[name] !== 'function')
 			throw new TypeError(`\`${name}\` must be a function`);
-	// Check `snapshot` now, because the first real call comes only after megabytes of commands.
-	serialize(options.snapshot(), 'the result of `snapshot`');
 	for (const name of ['snapshotBytes', 'queueBytes'] as const) {
 		const bytes = options[name];
 		if (bytes !== undefined && !(bytes > 0)) throw new TypeError(`\`${name}\` must be a positive number`);
@@ -193,6 +192,16 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 		throw new TypeError(
 			`${reachable} can be reached from other machines: give all nodes the same \`secret\``,
 		);
+}
+
+/** Throws a TypeError unless the argument `name` is a path. An empty one would mean the working directory. */
+export function checkPath(name: string, path: unknown): void {
+	if (typeof path !== 'string' || path === '') throw new TypeError(`\`${name}\` must be a path`);
+}
+
+/** Throws if `snapshot` fails, which would otherwise show only after megabytes of commands. */
+export function checkSnapshot(options: {snapshot(): unknown}): void {
+	serialize(options.snapshot(), 'the result of `snapshot`');
 }
 
 function checkVersions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {

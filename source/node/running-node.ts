@@ -311,7 +311,7 @@ export class RunningNode implements Node<unknown, unknown> {
 
 	stop(): Promise<void> {
 		this.#rejectCalls(new Error('the node was stopped'));
-		return this.#replica.stop();
+		return this.#close();
 	}
 
 	/** See `NodeStatus.version`. */
@@ -392,9 +392,13 @@ export class RunningNode implements Node<unknown, unknown> {
 		for (const reject of this.#pendingReads) reject(stoppedError(reason, 'not applied'));
 	}
 
+	#close(): Promise<void> {
+		return this.#replica.stop().finally(this.#parts.environment.onClosed);
+	}
+
 	async #onFailure(cause: Error): Promise<void> {
 		const error = toNodeError(cause);
-		await this.#replica.stop().catch(() => {});
+		await this.#close().catch(() => {});
 		const {onStop = rethrow} = this.#application;
 		// Call `onStop` outside this promise, so that the default handler ends the process with an uncaught
 		// exception.

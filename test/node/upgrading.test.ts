@@ -5,6 +5,8 @@ import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
+import {recoverDirectory} from '../../source/node/recovery.ts';
+import {systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {untilNextSecond} from '../support/wait.ts';
@@ -227,6 +229,7 @@ describe('upgrading as docs/node.md describes it', () => {
 		const recovered = await start(1, versionTwo());
 		await untilVersion(recovered, 2);
 		expect(await recovered.submit(1)).toEqual({paid: 501, count: 1});
+		await recovered.stop();
 
 		writeFileSync(from, readFileSync(from, 'utf8').replaceAll('[500]', '[501]'));
 		await expect(recoverCluster({...optionsOf(2, versionTwo()), from})).rejects.toMatchObject(
@@ -323,8 +326,8 @@ test('a backup made as docs/node.md describes it restores the cluster, also with
 		await restart(nodes, 1, versionOne());
 		const name = readdirSync(join(directory, 'backups')).sort().at(-1)!;
 		from = join(directory, 'backups', name);
-		const scratch = join(directory, 'scratch', name);
-		const {slot} = await recoverCluster({...optionsOf(1, versionOne()), from, directory: scratch});
+		const scratch = {...optionsOf(1, versionOne()), from, directory: join(directory, 'scratch', name)};
+		const {slot} = await recoverDirectory(scratch, systemHost, () => {});
 		return slot >= noted;
 	};
 	for (const amount of [200, 300]) {
