@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import {dirname, resolve} from 'node:path';
 import {canSyncDirectories} from './platform.ts';
-import {codeOf} from './system-errors.ts';
+import {codeOf, lacksHardLinks} from './system-errors.ts';
 
 type WriteOptions = {
 	/** Whether the text must survive a power failure, and not only a crash. Defaults to true. */
@@ -51,16 +51,13 @@ export function writeUserFile(
 	if (flush && canSyncDirectories) flushDirectory(dirname(target));
 }
 
-/** The errors of `link` on file systems without hard links, such as FAT, many FUSE and SMB mounts, and Android's. */
-const noHardLinkCodes = new Set(['EACCES', 'EISDIR', 'ENOSYS', 'ENOTSUP', 'EPERM']);
-
 /** Makes a hard link, or returns false if the file system has none. */
 function tryLink(existing: string, path: string): boolean {
 	try {
 		linkSync(existing, path);
 		return true;
 	} catch (error) {
-		if (noHardLinkCodes.has(codeOf(error) ?? '')) return false;
+		if (lacksHardLinks(error)) return false;
 		throw error;
 	}
 }

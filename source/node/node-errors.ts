@@ -65,6 +65,10 @@ export function abortedStartError(
 	return new NodeError('ABORTED', outcome, message, {cause: reason});
 }
 
+/** Creates the error for a backup that was not written. `problem` includes the advice. */
+export const backupFailed = (path: string, problem: string, options?: ErrorOptions): NodeError =>
+	refusal('BACKUP_FAILED', `cannot write the backup ${path}: ${problem}`, options);
+
 /** Creates the error for a call to a stopped node, given the reason why it stopped. */
 export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
 	const code = reason instanceof NodeError && reason.code === 'REMOVED' ? 'REMOVED' : 'STOPPED';

@@ -155,8 +155,8 @@ export type NodeOptions<Command, Result, State> = {
 /** The options of `recoverCluster`: the startup options of the new cluster's first node, plus `from`. */
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
 	/**
-	 * The directory of a surviving node, which must not be running. It is locked, but its log is not changed.
-	 * To undo an upgrade, pass the file `node/before-version-N` in such a directory instead.
+	 * A file that `backup` has written, or the directory of a surviving node, which must not be running. The
+	 * directory is locked, but its log is not changed. To undo an upgrade, pass its file `node/before-version-N`.
 	 */
 	readonly from: string;
 };

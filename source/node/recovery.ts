@@ -10,6 +10,7 @@ import {
 	readVerdict,
 	replayAndCompare,
 } from '../replication/index.ts';
+import {isBackupFile, readBackupFile} from './backup-file.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
 import {diverged, refusal, replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
@@ -18,19 +19,18 @@ import type {NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 import type {Recovery} from './types.ts';
-import {isUpgradeBackup, readUpgradeBackup} from './upgrade-backup.ts';
 
 type Application = RecoveryOptions<unknown, unknown, unknown>;
 
-/** Creates a new cluster's directory from a surviving node's directory. See `recoverCluster`. */
+/** Creates a new cluster's directory from a backup or a surviving node's directory. See `recoverCluster`. */
 export async function recoverDirectory(application: Application, host: Host, log: Logger): Promise<Recovery> {
 	const {directory, from} = application;
 	const {disk} = host;
 	const isDirectory = await disk.exists(storagePath(from));
-	if (!isDirectory && !(isUpgradeBackup(from) && (await disk.exists(from))))
+	if (!isDirectory && !(await isBackupFile(disk, from)))
 		throw refusal(
 			'MISCONFIGURED',
-			`${from} is not the directory of a node, or its file from before an upgrade: check \`from\``,
+			`${from} is neither the directory of a node nor an intact backup: check \`from\``,
 		);
 	if (await disk.exists(storagePath(directory)))
 		throw refusal(
@@ -39,7 +39,7 @@ export async function recoverDirectory(application: Application, host: Host, log
 		);
 	const {state, ...found} = await (isDirectory
 		? loadDirectory(application, host, log)
-		: loadUpgradeBackup(application, host));
+		: loadBackup(application, host));
 
 	// Use the clock to order independent recoveries, such as two from the same directory.
 	const generation = Math.max(host.clock.time(), state.generation + 1);
@@ -53,9 +53,9 @@ export async function recoverDirectory(application: Application, host: Host, log
 	return recovery;
 }
 
-async function loadUpgradeBackup(application: Application, {disk}: Host) {
+async function loadBackup(application: Application, {disk}: Host) {
 	const state = new NodeState(application);
-	state.restore(await readUpgradeBackup(disk, application.from));
+	state.restore(await readBackupFile(disk, application.from));
 	const otherMembers = state.members
 		.map(({address}) => address)
 		.filter(other => other !== application.address);

@@ -1,7 +1,8 @@
 import {createHmac} from 'node:crypto';
+import {resolve as resolvePath, sep} from 'node:path';
 import {messageOf} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
-import type {ReplicaId} from '../consensus/index.ts';
+import type {ReplicaId, Slot} from '../consensus/index.ts';
 import type {
 	LockedDirectory,
 	Protocol,
@@ -11,11 +12,13 @@ import type {
 } from '../replication/index.ts';
 import {startReplica} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
+import {checkBackupPath, toBackupError, writeBackupFile} from './backup-file.ts';
 import {typesOf} from './by-type.ts';
 import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
 import {
 	abortedError,
+	backupFailed,
 	describeClockDifference,
 	describePeerProblem,
 	diverged,
@@ -28,7 +31,7 @@ import {NodeMachine, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
 import {Notifier} from './notifier.ts';
 import type {NodeOptions} from './options.ts';
-import {parseAddress} from './options.ts';
+import {checkPath, parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
 import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
@@ -259,6 +262,21 @@ export class RunningNode implements Node<unknown, unknown> {
 		return query();
 	}
 
+	async backup(path: string, {signal}: CallOptions = {}): Promise<Slot> {
+		checkPath('path', path);
+		if (path.endsWith(sep)) throw new TypeError('`path` must name a file, not a directory');
+		const {directory, environment} = this.#parts;
+		const target = resolvePath(path);
+		try {
+			await checkBackupPath(environment.disk, target, directory.path);
+			const {slot, snapshot} = await this.read(() => this.#capture(target), {signal});
+			await writeBackupFile(environment, target, snapshot, signal);
+			return slot;
+		} catch (error) {
+			throw toBackupError(target, error);
+		}
+	}
+
 	async remove(address: string, {signal}: CallOptions = {}): Promise<void> {
 		// Validate first: a request with anything but a string could not be decoded from the journal.
 		parseAddress(address);
@@ -358,6 +376,16 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#searchAtMs = now + memberSearchMs;
 		// Another cluster at these addresses prevents a start, but is no reason to stop a running node.
 		this.searchMembers().catch(() => {});
+	}
+
+	/** Encodes the state for the backup at `path`. */
+	#capture(path: string): {readonly slot: Slot; readonly snapshot: Buffer} {
+		try {
+			return {slot: this.#state.appliedSlot, snapshot: this.#state.encode()};
+		} catch (error) {
+			const advice = 'shrink or repair the state, or change `snapshot`';
+			throw backupFailed(path, `cannot take a snapshot: ${messageOf(error)}; ${advice}`, {cause: error});
+		}
 	}
 
 	#request(change: Change, signal?: AbortSignal): Promise<unknown> {

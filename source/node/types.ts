@@ -20,6 +20,8 @@ export type NodeErrorCode =
 	/** `apply` returned, but its result cannot be serialized or was too large to keep. */
 	| 'RESULT_LOST'
 	| 'READ_TIMEOUT'
+	/** `snapshot` failed, or the file could not be created. The error's `cause` is the original one, if any. */
+	| 'BACKUP_FAILED'
 	// The remaining codes come from `startNode`, `recoverCluster` and `onStop`.
 	| 'DIRECTORY_IN_USE'
 	| 'DIRECTORY_UNUSABLE'
@@ -177,6 +179,16 @@ export type Node<Command, Result> = {
 	 * five seconds with the reason, such as `no quorum` or `slot 7 is a hole`.
 	 */
 	read<Value>(query: () => Value, options?: CallOptions): Promise<Value>;
+	/**
+	 * Writes this node's state after a linearizable read to a new file, from which `recoverCluster` can create a
+	 * cluster, and resolves with the last slot in it. The file is durable, has mode 0600, appears only when it is
+	 * complete, and never replaces another. `snapshot` blocks the process meanwhile, so prefer a follower.
+	 *
+	 * Rejects like `read`, or with `BACKUP_FAILED` if `snapshot` or the disk fails, the path is taken, or its
+	 * directory is missing or within the node's storage. No file is left then, and the node keeps running.
+	 * `signal` has no effect once the file has appeared.
+	 */
+	backup(path: string, options?: CallOptions): Promise<number>;
 	/**
 	 * Marks the member with this address as leaving. It stops by itself once the others have taken over.
 	 * Rejects with a CommandError if there is no such member, or if it is the last one.

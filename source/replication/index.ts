@@ -16,6 +16,7 @@ export {
 	type Unlock,
 	withReusedBuffer,
 	writeAtomically,
+	writeDurably,
 } from './disk/disk.ts';
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
 export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';

@@ -192,6 +192,11 @@ export class SimulatedDisk implements Disk {
 
 	exists: Disk['exists'] = async path => this.#findInode(path) !== undefined;
 
+	realPath: Disk['realPath'] = async path => {
+		if (!this.#findInode(path)) throw errorWithCode('ENOENT', `no such file or directory, ${path}`);
+		return path;
+	};
+
 	freeBytes: Disk['freeBytes'] = async () => 2 ** 40;
 	freeInodes: Disk['freeInodes'] = async () => Number.POSITIVE_INFINITY;
 
@@ -275,24 +280,32 @@ export class SimulatedDisk implements Disk {
 
 	close: FileOperations['close'] = fd => this.#promise(() => void this.#handles.delete(fd));
 
-	rename: FileOperations['rename'] = (from, to) =>
+	rename: FileOperations['rename'] = (from, to) => this.#promise(() => this.#move(from, to));
+
+	renameUnlessTaken: Disk['renameUnlessTaken'] = (from, to) =>
 		this.#promise(() => {
-			const node = this.#findInode(from);
-			if (!node) throw errorWithCode('ENOENT', `no such file, ${from}`);
-			const [old, name] = [basename(from), basename(to)];
-			// A crash may leave a file under both names, but not a directory.
-			const moves: DirectoryChange[] = isDirectory(node)
-				? [
-						new Map<string, Inode | undefined>([
-							[name, node],
-							[old, undefined],
-						]),
-					]
-				: [new Map([[name, node]]), new Map([[old, undefined]])];
-			const directory = this.#parentDirectory(to);
-			for (const move of moves) applyChange(directory.entries, move);
-			directory.changes.push(...moves);
+			if (this.#findInode(to)) return false;
+			this.#move(from, to);
+			return true;
 		});
+
+	#move(from: string, to: string): void {
+		const node = this.#findInode(from);
+		if (!node) throw errorWithCode('ENOENT', `no such file, ${from}`);
+		const [old, name] = [basename(from), basename(to)];
+		// A crash may leave a file under both names, but not a directory.
+		const moves: DirectoryChange[] = isDirectory(node)
+			? [
+					new Map<string, Inode | undefined>([
+						[name, node],
+						[old, undefined],
+					]),
+				]
+			: [new Map([[name, node]]), new Map([[old, undefined]])];
+		const directory = this.#parentDirectory(to);
+		for (const move of moves) applyChange(directory.entries, move);
+		directory.changes.push(...moves);
+	}
 
 	unlink: FileOperations['unlink'] = path => this.#promise(() => this.#changeDirectory(path, undefined));
 

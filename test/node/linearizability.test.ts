@@ -1,5 +1,6 @@
 import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
+import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
@@ -8,7 +9,7 @@ import {monotonicMs} from '../../source/common/monotonic.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {checkHistories, type Read} from '../../source/load/history-checker.ts';
 import type {Operation} from '../../source/load/operation-log.ts';
-import type {NodeStatus} from '../../source/node/index.ts';
+import {type NodeStatus, recoverCluster} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -18,8 +19,17 @@ const program = fileURLToPath(new URL('log-node.ts', import.meta.url));
 const directory = temporaryDirectory();
 /** The delay before a failed call is retried. */
 const retryMs = 20;
+const writesPerBackup = 100;
 
 type Reply = {id: number; answer?: unknown; error?: string; isStarted?: true; stopped?: string};
+
+/** A call of `backup`. It has no `slot` if it failed, or if its process was killed first. */
+type Backup = {
+	readonly path: string;
+	readonly start: number;
+	readonly end: number;
+	readonly slot?: number | undefined;
+};
 
 /** A node in a child process, which can be killed and restarted. */
 class LogNode {
@@ -104,13 +114,14 @@ async function until<Value>(find: () => Value | Promise<Value>): Promise<NonNull
 }
 
 /**
- * A workload of four writers, plus one reader per node. An unanswered write is retried on the next node with
- * the same id.
+ * A workload of four writers, plus one reader per node, and backups on all nodes in turn. An unanswered write is
+ * retried on the next node with the same id.
  */
 class Load {
 	readonly #nodes: readonly LogNode[];
 	readonly #histories: Operation[][] = [];
 	readonly #reads: Read[] = [];
+	readonly #backups: Backup[] = [];
 	readonly #work: readonly Promise<void>[];
 	#isOver = false;
 
@@ -119,6 +130,7 @@ class Load {
 		this.#work = [
 			...['a', 'b', 'c', 'd'].map(name => this.#write(name, textLength)),
 			...nodes.map(node => this.#read(node)),
+			this.#backUp(),
 		];
 		onCleanup(() => {
 			this.#isOver = true;
@@ -149,7 +161,9 @@ class Load {
 				return {replica, bytes: Buffer.from((await node.ask<string>({read: 'lines'}))!)};
 			}),
 		);
-		const report = checkHistories(this.#histories, logs, this.#reads);
+		const backups = await this.#recoverBackups(logs[0]!.bytes.toString());
+		expect(backups.length).toBeGreaterThan(0);
+		const report = checkHistories(this.#histories, logs, [...this.#reads, ...backups]);
 		expect(report.violations).toEqual([]);
 		expect(report.acknowledged).toBeGreaterThanOrEqual(200);
 		expect(report.logLength).toBe(this.writes);
@@ -177,6 +191,42 @@ class Load {
 			else this.#reads.push({reader: node.address, start, end: monotonicMs(), length, isFresh: true});
 		}
 	}
+
+	async #backUp(): Promise<void> {
+		const folder = temporaryDirectory();
+		for (let turn = 0; !this.#isOver; turn++) {
+			const path = join(folder, `${turn}`);
+			const start = monotonicMs();
+			const slot = await this.#nodes[turn % this.#nodes.length]!.ask<number>({backup: path});
+			this.#backups.push({path, start, end: monotonicMs(), slot});
+			const next = this.writes + writesPerBackup;
+			await until(() => this.#isOver || this.writes >= next);
+		}
+	}
+
+	/** Expects every backup to hold a prefix of the log, and returns each as a read of that prefix. */
+	async #recoverBackups(log: string): Promise<readonly Read[]> {
+		const reads: Read[] = [];
+		for (const {path, start, end, slot} of this.#backups) {
+			if (slot === undefined && !existsSync(path)) continue;
+			let state = {length: 0, lines: ''};
+			const recovery = await recoverCluster({
+				from: path,
+				directory: `${path}.recovered`,
+				address: '127.0.0.1:1',
+				version: 2,
+				apply() {},
+				snapshot: () => state,
+				restore: snapshot => (state = snapshot),
+				log() {},
+			});
+			if (slot !== undefined) expect(recovery.slot).toBe(slot);
+			expect(log.startsWith(state.lines)).toBe(true);
+			reads.push({reader: path, start, end, length: state.length, isFresh: true});
+		}
+
+		return reads;
+	}
 }
 
 /** Waits until each of these nodes reports exactly this set as members, all of them voting. */
@@ -197,7 +247,7 @@ const leaderOf = (nodes: readonly LogNode[]): Promise<LogNode> =>
 		return nodes.find(({address}, index) => statuses[index]?.leader === address);
 	});
 
-test('reads and writes are linearizable while leaders are killed and frozen', async () => {
+test('reads, writes and backups are linearizable while leaders are killed and frozen', async () => {
 	const addresses = (await freePorts(3)).map(port => `127.0.0.1:${port}`);
 	const nodes = addresses.map(
 		(address, index) => new LogNode(address, index === 0 ? {found: true} : {join: addresses}),

@@ -13,6 +13,7 @@ type Request = {
 	append?: Command;
 	pay?: number;
 	remove?: string;
+	backup?: string;
 	read?: 'fresh' | 'lines' | 'status';
 };
 
@@ -46,9 +47,10 @@ function applyPayment(amount: number, version: number): object {
 	return version < 2 ? {paid: state.paid} : {cents: state.paid};
 }
 
-async function answer({append, pay, remove, read}: Request): Promise<unknown> {
+async function answer({append, backup, pay, remove, read}: Request): Promise<unknown> {
 	if (pay !== undefined) return node.submit(pay);
 	if (append) return node.submit(append, {id: `${append.client}/${append.sequence}`});
+	if (backup) return node.backup(backup);
 	if (remove) return node.remove(remove).then(() => true);
 	if (read === 'fresh') return node.read(() => state.length);
 	return read === 'lines' ? state.lines : node.status();

@@ -5,8 +5,6 @@ import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {type Node, type NodeOptions, recoverCluster, startNode} from '../../source/node/index.ts';
-import {recoverDirectory} from '../../source/node/recovery.ts';
-import {systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {untilNextSecond} from '../support/wait.ts';
@@ -313,34 +311,50 @@ describe('upgrading as docs/node.md describes it', () => {
 	});
 });
 
-test('a backup made as docs/node.md describes it restores the cluster, also with later code', async () => {
-	const nodes = await startThree(versionOne);
-	const [, copy] = /`([^`]*cp -a [^`]*)`/.exec(readFileSync('docs/node.md', 'utf8'))!;
-	let from = '';
-	const backUp = async () => {
-		await catchUp(nodes[1]!);
-		const noted = nodes[1]!.status().slot;
-		await nodes[1]!.stop();
-		await untilNextSecond();
-		execFileSync('sh', ['-c', copy!.replace('data/7002', '1')], {cwd: directory});
-		await restart(nodes, 1, versionOne());
-		const name = readdirSync(join(directory, 'backups')).sort().at(-1)!;
-		from = join(directory, 'backups', name);
-		const scratch = {...optionsOf(1, versionOne()), from, directory: join(directory, 'scratch', name)};
-		const {slot} = await recoverDirectory(scratch, systemHost, () => {});
-		return slot >= noted;
-	};
-	for (const amount of [200, 300]) {
-		await nodes[0]!.submit(amount);
-		await waitUntil(backUp, 'a backup with the noted slot');
+describe('the backups of docs/node.md', () => {
+	const section = readFileSync('docs/node.md', 'utf8').split('\n## Backing up\n')[1]!;
+
+	/** Restores the cluster with later code, and expects it to have the payments of 200 and 300. */
+	async function expectRestored(from: string): Promise<void> {
+		for (const index of [0, 1, 2]) rmSync(directoryOf(index), {recursive: true, force: true});
+		await recoverCluster({...optionsOf(0, versionTwo()), from});
+		const restored = await startThree(versionTwo);
+		await untilVersion(restored[2]!, 2);
+		expect(await restored[2]!.submit(1)).toEqual({paid: 501, count: 1});
 	}
 
-	expect(await nodes[1]!.submit(30)).toBe(530);
+	test('a call can be repeated on a running node, and the last file restores the cluster', async () => {
+		const nodes = await startThree(versionOne);
+		const [, code] = /```js\n(.*?)```/s.exec(section)!;
+		const program = join(directory, 'back-up.mjs');
+		writeFileSync(program, `export async function backUp(node) {${code}}`);
+		const {backUp} = await import(program);
+		let from = '';
+		for (const amount of [200, 300]) {
+			await nodes[0]!.submit(amount);
+			await backUp({
+				backup(name: string) {
+					from = join(directory, name);
+					return nodes[1]!.backup(from);
+				},
+			});
+		}
 
-	await Promise.all(nodes.map(node => node.stop()));
-	for (const index of [0, 1, 2]) rmSync(directoryOf(index), {recursive: true});
-	await recoverCluster({...optionsOf(0, versionTwo()), from});
-	const restored = await startThree(versionTwo);
-	await untilVersion(restored[2]!, 2);
-	expect(await restored[2]!.submit(1)).toEqual({paid: 501, count: 1});
-}, 120_000);
+		expect(await nodes[1]!.submit(30)).toBe(530);
+		await Promise.all(nodes.map(node => node.stop()));
+		await expectRestored(from);
+	}, 120_000);
+
+	test('a stopped node can be copied twice, and the last copy restores the cluster', async () => {
+		const [, copy] = /`([^`]*cp -a [^`]*)`/.exec(section)!;
+		for (const amount of [200, 300]) {
+			const node = await start(0, versionOne());
+			await node.submit(amount);
+			await node.stop();
+			await untilNextSecond();
+			execFileSync('sh', ['-c', copy!.replace('data/7002', '0')], {cwd: directory});
+		}
+
+		await expectRestored(join(directory, 'backups', readdirSync(join(directory, 'backups')).sort().at(-1)!));
+	}, 120_000);
+});

@@ -8,6 +8,13 @@ export type Disk = FileOperations &
 	LogFileSystem &
 	DirectoryGuards & {
 		exists(path: string): Promise<boolean>;
+		/** Resolves the symbolic links in a path. Rejects with ENOENT if it does not exist. */
+		realPath(path: string): Promise<string>;
+		/**
+		 * Renames a file within its directory, unless the new name is taken, and resolves with whether it did. Of
+		 * concurrent calls for one name, only one succeeds.
+		 */
+		renameUnlessTaken(from: string, to: string): Promise<boolean>;
 		/** Reads up to `length` bytes of a file, starting at `position`. */
 		readRange(path: string, position: number, length: number): Promise<Buffer>;
 		/** Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. */
@@ -145,7 +152,7 @@ export async function writeAtomically(
 }
 
 /** Writes and syncs a file with mode 0600. Its name is durable only after `syncDirectory`. */
-async function writeDurably(path: string, content: FileContent, files: FileOperations): Promise<void> {
+export async function writeDurably(path: string, content: FileContent, files: FileOperations): Promise<void> {
 	const fd = await files.create(path);
 	try {
 		const chunks = typeof content === 'string' || Buffer.isBuffer(content) ? [content] : content;
