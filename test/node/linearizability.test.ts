@@ -130,7 +130,7 @@ class Load {
 		this.#work = [
 			...['a', 'b', 'c', 'd'].map(name => this.#write(name, textLength)),
 			...nodes.map(node => this.#read(node)),
-			this.#backUp(),
+			this.#backUpInTurn(),
 		];
 		onCleanup(() => {
 			this.#isOver = true;
@@ -149,6 +149,13 @@ class Load {
 	async untilMoreWrites(count = 50): Promise<void> {
 		const before = this.writes;
 		await until(() => this.writes >= before + count);
+	}
+
+	async backUp(node: LogNode): Promise<void> {
+		const path = join(temporaryDirectory(), 'backup');
+		const start = monotonicMs();
+		const slot = await node.ask<number>({backup: path});
+		this.#backups.push({path, start, end: monotonicMs(), slot});
 	}
 
 	/** Ends the load, and checks its history against the logs of these nodes. */
@@ -192,13 +199,9 @@ class Load {
 		}
 	}
 
-	async #backUp(): Promise<void> {
-		const folder = temporaryDirectory();
+	async #backUpInTurn(): Promise<void> {
 		for (let turn = 0; !this.#isOver; turn++) {
-			const path = join(folder, `${turn}`);
-			const start = monotonicMs();
-			const slot = await this.#nodes[turn % this.#nodes.length]!.ask<number>({backup: path});
-			this.#backups.push({path, start, end: monotonicMs(), slot});
+			await this.backUp(this.#nodes[turn % this.#nodes.length]!);
 			const next = this.writes + writesPerBackup;
 			await until(() => this.#isOver || this.writes >= next);
 		}
@@ -264,6 +267,8 @@ test('reads, writes and backups are linearizable while leaders are killed and fr
 		await load.untilMoreReads();
 		if (fault === 'kill') await victim.start();
 		else victim.signal('SIGCONT');
+		// A node that has just returned is behind, so a stale backup would show here.
+		await load.backUp(victim);
 	}
 
 	await Promise.all([load.untilMoreReads(), load.untilMoreWrites()]);
@@ -287,6 +292,7 @@ test('an upgrade under load, with a kill and a rollback on the way, is lineariza
 		node.version = version;
 		await node.start();
 		expect(node.stopped).toBeUndefined();
+		await load.backUp(node);
 		await until(() => node.ask({read: 'fresh'}));
 		await load.untilMoreWrites();
 	};
