@@ -1,4 +1,4 @@
-import type {ApplyContext} from './options.ts';
+import {type ApplyContext, refuseAsync} from './options.ts';
 import type {Returning} from './types.ts';
 
 type Handler = (command: never, context: ApplyContext) => unknown;
@@ -31,9 +31,10 @@ export const typesOf = (apply: object): readonly string[] | undefined => typesBy
  * Creates an `apply` that passes each command to the handler that its `type` names. In TypeScript, `submit`
  * then resolves with the result type of that handler. The cluster records the types of each version, so a new
  * type needs a new `version`, and fails with `UNKNOWN_COMMAND` until that is in effect. Pass the result to
- * `startNode` as it is, because a wrapper hides the types.
+ * `startNode` as it is, because a wrapper hides the types. Throws a TypeError if a handler is `async`.
  */
 export function byType<Handlers extends Record<string, Handler>>(handlers: Handlers): ApplyOf<Handlers> {
+	for (const [type, handler] of Object.entries(handlers)) refuseAsync(`the handler \`${type}\``, handler);
 	const apply = (command: {readonly type: unknown}, context: ApplyContext) => {
 		const type = String(command.type);
 		if (!Object.hasOwn(handlers, type)) throw new TypeError(`there is no command of the type "${type}"`);

@@ -1,4 +1,5 @@
 import {createHash} from 'node:crypto';
+import {dirname} from 'node:path';
 import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
 import {majorityOf} from '../consensus/index.ts';
@@ -19,10 +20,12 @@ type Application = NodeOptions<unknown, unknown, unknown>;
 
 /**
  * Starts a node in the given environment: locks the directory, creates or joins a cluster if the directory is
- * empty, and starts the replica. On failure, closes everything and rejects.
+ * empty, and starts the replica. On failure, closes everything and rejects. `absoluteDirectory` is the
+ * application's `directory`, resolved, so that the working directory may change.
  */
 export async function openNode(
 	application: Application,
+	absoluteDirectory: string,
 	environment: NodeEnvironment,
 	log: Logger,
 ): Promise<RunningNode> {
@@ -31,7 +34,7 @@ export async function openNode(
 		.update(`paxos-chat node\n${application.secret ?? ''}`)
 		.digest();
 	const client = new JoinClient(environment, key, log);
-	const directory = await lockNodeDirectory(environment.disk, application.directory, log).catch(
+	const directory = await lockNodeDirectory(environment.disk, absoluteDirectory, log).catch(
 		(error: unknown) => {
 			throw toNodeError(error);
 		},
@@ -85,7 +88,7 @@ async function loadOrCreateIdentity(
 	const {disk} = environment;
 	if (await disk.exists(path)) {
 		// The process that created the storage may have died before syncing the directory entry.
-		await disk.syncDirectory(application.directory);
+		await disk.syncDirectory(dirname(path));
 		return {identity: await readReplicaIdentity(path, disk), isNew: false, seeds: []};
 	}
 

@@ -1,4 +1,4 @@
-import {isAsyncFunction} from 'node:util/types';
+import {isAsyncFunction, isPromise} from 'node:util/types';
 import {isCount} from '../common/checks.ts';
 import {isLoopback} from '../common/local-address.ts';
 import {serialize} from './serialization.ts';
@@ -44,7 +44,10 @@ export type AppliedEvent<Command, Result> =
  * Dates, binary data and all primitives except symbols.
  */
 export type NodeOptions<Command, Result, State> = {
-	/** The directory for the journal and snapshots. No other node or program may use it. */
+	/**
+	 * The directory for the journal and snapshots. No other node or program may use it. A relative path is
+	 * resolved once, at the call.
+	 */
 	readonly directory: string;
 	/**
 	 * The `host:port` at which other nodes reach this one. It must not change for the lifetime of the
@@ -172,7 +175,7 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
 		if (typeof options[name] !== 'function') throw new TypeError(`a node needs the function \`${name}\``);
-		if (isAsyncFunction(options[name])) throw asyncError(name);
+		refuseAsync(`\`${name}\``, options[name]);
 	}
 
 	checkVersions(options);
@@ -211,7 +214,12 @@ function checkVersions<Command, Result, State>(options: NodeOptions<Command, Res
 		throw new TypeError(`\`oldestVersion\` must be an integer from 1 to \`version\`, which is ${latest}`);
 	if (options.upgrade !== undefined && typeof options.upgrade !== 'function')
 		throw new TypeError('`upgrade` must be a function');
-	if (isAsyncFunction(options.upgrade)) throw asyncError('upgrade');
+	refuseAsync('`upgrade`', options.upgrade);
+}
+
+/** Throws a TypeError if a function of the state machine is declared `async`. `subject` names it. */
+export function refuseAsync(subject: string, candidate: unknown): void {
+	if (isAsyncFunction(candidate)) throw asyncError(subject);
 }
 
 /**
@@ -219,12 +227,14 @@ function checkVersions<Command, Result, State>(options: NodeOptions<Command, Res
  * `async`.
  */
 export function assertSynchronous<Result>(name: 'apply' | 'restore' | 'upgrade', result: Result): Result {
-	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then === 'function') throw asyncError(name);
-	return result;
+	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then !== 'function') return result;
+	// An unhandled rejection would end the process, on every node and at every replay.
+	if (isPromise(result)) result.catch(() => {});
+	throw asyncError(`\`${name}\``);
 }
 
-const asyncError = (name: string): TypeError =>
-	new TypeError(`\`${name}\` cannot be async: the next command is applied as soon as it returns`);
+const asyncError = (subject: string): TypeError =>
+	new TypeError(`${subject} cannot be async: the next command is applied as soon as it returns`);
 
 const addressPattern = /^(?:\[(?<ipv6>[^\]]+)\]|(?<name>[^:]+)):(?<port>\d{1,5})$/;
 

@@ -1,3 +1,4 @@
+import {resolve} from 'node:path';
 import type {Logger} from '../common/logger.ts';
 import type {Decision, JournalEntry, Slot} from '../consensus/index.ts';
 import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
@@ -24,7 +25,9 @@ type Application = RecoveryOptions<unknown, unknown, unknown>;
 
 /** Creates a new cluster's directory from a backup or a surviving node's directory. See `recoverCluster`. */
 export async function recoverDirectory(application: Application, host: Host, log: Logger): Promise<Recovery> {
-	const {directory, from} = application;
+	// Resolve the paths at once, because the working directory may change during the recovery.
+	const directory = resolve(application.directory);
+	const from = resolve(application.from);
 	const {disk} = host;
 	const isDirectory = await disk.exists(storagePath(from));
 	if (!isDirectory && !(await isBackupFile(disk, from)))
@@ -38,8 +41,8 @@ export async function recoverDirectory(application: Application, host: Host, log
 			`${directory} already holds a log: choose an empty \`directory\` for the new cluster`,
 		);
 	const {state, ...found} = await (isDirectory
-		? loadDirectory(application, host, log)
-		: loadBackup(application, host));
+		? loadDirectory(application, from, host, log)
+		: loadBackup(application, from, host));
 
 	// Use the clock to order independent recoveries, such as two from the same directory.
 	const generation = Math.max(host.clock.time(), state.generation + 1);
@@ -53,17 +56,17 @@ export async function recoverDirectory(application: Application, host: Host, log
 	return recovery;
 }
 
-async function loadBackup(application: Application, {disk}: Host) {
+async function loadBackup(application: Application, from: string, {disk}: Host) {
 	const state = new NodeState(application);
-	state.restore(await readBackupFile(disk, application.from));
+	state.restore(await readBackupFile(disk, from));
 	const otherMembers = state.members
 		.map(({address}) => address)
 		.filter(other => other !== application.address);
 	return {state, slot: state.appliedSlot, time: state.time, unconfirmedSlots: 0, otherMembers};
 }
 
-async function loadDirectory(application: Application, host: Host, log: Logger) {
-	const source = await lockNodeDirectory(host.disk, application.from, log).catch((error: unknown) => {
+async function loadDirectory(application: Application, from: string, host: Host, log: Logger) {
+	const source = await lockNodeDirectory(host.disk, from, log).catch((error: unknown) => {
 		throw toSourceError(error);
 	});
 	return replay(application, host, source.path, log).finally(source.unlock);

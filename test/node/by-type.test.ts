@@ -53,3 +53,7 @@ test('byType passes each command to its handler, and `submit` has the result typ
 	// @ts-expect-error: the job is missing.
 	await node.submit({type: 'add'});
 });
+
+test('byType refuses an async handler', () => {
+	expect(() => byType({add() {}, async pay() {}})).toThrow('the handler `pay` cannot be async');
+});

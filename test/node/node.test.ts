@@ -4,7 +4,7 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {defaultOptions} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {CommandError} from '../../source/node/index.ts';
+import {CommandError, recoverCluster} from '../../source/node/index.ts';
 import {ReplicaDriver} from '../../source/replication/replica/driver.ts';
 import {SocketNetwork} from '../../source/replication/wire/socket-network.ts';
 import {waitUntil} from '../cli/test-process.ts';
@@ -76,14 +76,36 @@ describe('startNode', () => {
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
 	});
 
-	test('a command fails if a plain `apply` returns a promise', async () => {
+	test('a command fails if a plain `apply` returns a promise, whose rejection ends nothing', async () => {
 		const [port] = await freePorts(1);
-		const apply = ({value}: {value: number}) => (value === 0 ? Promise.resolve(value) : value);
+		const apply = ({value}: {value: number}) => (value === 0 ? Promise.reject(new Error('late')) : value);
 		const {node} = await start(port!, {found: true, apply: apply as never});
 		const refused = node.submit({key: 'a', value: 0});
 		await expect(refused).rejects.toThrow(CommandError);
 		await expect(refused).rejects.toThrow('`apply` cannot be async');
 		expect(await node.submit({key: 'a', value: 1})).toBe(1);
+	});
+
+	test('keeps its relative directory when the working directory changes', async () => {
+		const [port] = await freePorts(1);
+		const original = process.cwd();
+		onCleanup(() => process.chdir(original));
+		const elsewhere = temporaryDirectory();
+		/** Makes a call in `directory`, and leaves that before the call has finished. */
+		const callAndLeave = <Result>(call: () => Result): Result => {
+			process.chdir(directory);
+			const result = call();
+			process.chdir(elsewhere);
+			return result;
+		};
+		const {node} = await callAndLeave(() => start(port!, {directory: 'data', found: true}));
+		await node.submit({key: 'a', value: 1});
+		await callAndLeave(() => node.backup('backup'));
+		await node.stop();
+		const options = {address: addressOf(port!), apply() {}, snapshot() {}, restore() {}, log() {}};
+		await callAndLeave(() => recoverCluster({...options, from: 'backup', directory: 'recovered'}));
+		expect(readdirSync(directory).sort()).toEqual(['backup', 'data', 'recovered']);
+		expect(readdirSync(elsewhere)).toEqual([]);
 	});
 
 	test('an invalid address is refused before it reaches the journal, and the node can restart', async () => {
@@ -302,6 +324,7 @@ describe('startNode refuses', () => {
 		[{address: '192.0.2.1:7000', secret: ''}, 'the same `secret`'],
 		[{apply: async () => 1}, '`apply` cannot be async'],
 		[{snapshot: () => ({run() {}})}, 'it holds a function at .run'],
+		[{directory: ''}, '`directory` must be a path'],
 		[{queueBytes: 0}, '`queueBytes` must be a positive number'],
 		[{join: '127.0.0.1:7000'}, '`join` must be an array'],
 		[{join: ['http://127.0.0.1:7000']}, 'an address must be HOST:PORT'],

@@ -57,7 +57,9 @@ export class SimulatedNodes extends World {
 			onStop: (error: Error) => this.stops.set(id, error),
 			...options,
 		};
-		return this.result(openNode(application, environment, line => this.lines[id]!.push(line)));
+		return this.result(
+			openNode(application, application.directory, environment, line => this.lines[id]!.push(line)),
+		);
 	}
 
 	/** Creates a new cluster in `/recovered`, in a new process. */

@@ -150,9 +150,12 @@ export class NodeHost extends ReplicaHost {
 			this.simulation.cover('code that was too old was refused');
 			process.dispatch(() => this.upgrade());
 		};
-		const node = await openNode({...this.#application(), onStop: upgradeOrStop}, environment, log).catch(
-			upgradeOrStop,
-		);
+		const node = await openNode(
+			{...this.#application(), onStop: upgradeOrStop},
+			directory,
+			environment,
+			log,
+		).catch(upgradeOrStop);
 		if (!node) return;
 		this.#hasJoined = true;
 		if (process.isAlive) this.#node = node;
