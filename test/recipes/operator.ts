@@ -49,11 +49,12 @@ export class Operator {
 		return stdout;
 	}
 
-	/** Pastes a recipe, and requires that it ends as expected. */
-	async paste(recipe: string, expected: 'succeeds' | 'fails' = 'succeeds'): Promise<void> {
+	/** Pastes a recipe, and requires that it ends as expected. Resolves with its standard error. */
+	async paste(recipe: string, expected: 'succeeds' | 'fails' = 'succeeds'): Promise<string> {
 		const {isOk, stdout, stderr} = await this.#execute(this.#nextShell(), recipe, 0);
 		if (isOk !== (expected === 'succeeds'))
 			throw new Error(`expected that this ${expected}:\n${recipe}\n${stdout}${stderr}`);
+		return stderr;
 	}
 
 	/**

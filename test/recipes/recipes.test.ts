@@ -130,6 +130,8 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 describe('the recipes for a host', () => {
 	const backUp = recipeOf('docs/storage.md', 'backup monday');
 	const restore = recipeOf('docs/storage.md', 'restore monday');
+	const rotate = recipeOf('docs/security.md', '--drop-invitations');
+	const drop = recipeOf('docs/storage.md', '--last 1000');
 	const log = 'replica-0/chat.jsonl';
 
 	async function createHost() {
@@ -156,7 +158,8 @@ describe('the recipes for a host', () => {
 			const good = read(home, 'monday', log);
 			for (const content of [good.slice(0, -9), good.replace('january', 'janvier')]) {
 				writeFileSync(join(home, 'monday', log), content, 'latin1');
-				await operator.paste(restore, 'fails');
+				// The block must end at `verify`, because `restore` would advise moving the chat aside.
+				expect(await operator.paste(restore, 'fails')).not.toContain('rename it');
 			}
 
 			expect(textsIn(home, 'data', log)).toEqual(['january', 'february']);
@@ -173,8 +176,7 @@ describe('the recipes for a host', () => {
 				expect(textsIn(home, 'data', log)).toEqual(texts);
 			};
 			await sayMore();
-			const rotate = recipeOf('docs/security.md', '--drop-invitations');
-			for (const recipe of [rotate, recipeOf('docs/storage.md', '--last 1000')]) {
+			for (const recipe of [rotate, drop]) {
 				const outcomes: boolean[] = [];
 				await operator.pasteWithFailures(recipe, async ({isOk}) => {
 					outcomes.push(isOk);
@@ -188,6 +190,20 @@ describe('the recipes for a host', () => {
 		},
 		timeoutMs,
 	);
+
+	test('move nothing without the program, and restore without a replica, or on a new machine', async () => {
+		const {operator, home, directories} = await createHost();
+		await operator.paste(backUp);
+		for (const recipe of [restore, rotate, drop])
+			await operator.paste(recipe.replaceAll('paxos-chat', 'not-installed'), 'fails');
+		expect(directories()).toEqual(['data']);
+		await operator.run('paxos-chat stop');
+		for (const lost of ['data/replica-0', 'data cluster.json']) {
+			await operator.run(`rm -r ${lost}`);
+			await operator.paste(restore);
+			expect(textsIn(home, 'data', log)).toEqual(['january']);
+		}
+	});
 
 	test('do not rewind the chat when the printed advice for lost storage is followed twice', async () => {
 		const {operator, home, say} = await createHost();

@@ -5,7 +5,7 @@ import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platfo
 import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {isLocked, systemDisk, withLock} from '../../replication/index.ts';
+import {isLeasedElsewhere, isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
 /** Describes the process that is using a replica directory, or that last used it. */
@@ -103,6 +103,18 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 	// A starting replica writes its process file before it releases this lock.
 	const found = await withLock(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
 	return found.filter(each => each !== undefined);
+}
+
+/**
+ * Lists the replicas whose directories are in use, even from another container or machine. Takes a few seconds if
+ * another machine has left its lease behind.
+ */
+export async function replicasInUse(data: string): Promise<readonly ReplicaId[]> {
+	const ids = await replicaIds(systemDisk, data);
+	const isInUse = async (path: string) =>
+		(await withLock(data, () => isLocked(path))) || (await isLeasedElsewhere(path));
+	const found = await Promise.all(ids.map(id => isInUse(replicaPath(data, id))));
+	return ids.filter((_, index) => found[index]);
 }
 
 async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
