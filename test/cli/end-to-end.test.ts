@@ -159,9 +159,6 @@ describe('paxos-chat cluster', () => {
 		expect(shorter.stdout).toMatch(/^shorter is a new cluster with the last 1 message of copy, up to /);
 		const log = readFileSync(join(directory.path, 'shorter/replica-0/chat.jsonl'), 'utf8');
 		expect(log.match(/"text":/g)).toHaveLength(1);
-		cpSync(join(directory.path, 'copy/replica-0'), join(directory.path, 'behind/replica-0'), {
-			recursive: true,
-		});
 		const other = await TestDirectory.create(0);
 		const args = ['--data', join(directory.path, 'copy'), '--nick', 'eve'];
 		const {code, stdout} = await other.run(args, 'in the copy\n');
@@ -170,8 +167,9 @@ describe('paxos-chat cluster', () => {
 	});
 
 	test('refuses a backup on a machine whose replica is behind the others', async () => {
+		for (const name of ['secret', 'replica-0/meta', 'replica-0/chat.jsonl'])
+			cpSync(join(directory.path, 'data', name), join(directory.path, 'behind', name));
 		expect(await directory.run(['--nick', 'alice'], 'after the backup\n')).toMatchObject({code: 0});
-		cpSync(join(directory.path, 'data/secret'), join(directory.path, 'behind/secret'));
 		expect(await directory.run(['backup', 'late', '--data', 'behind'])).toEqual(
 			failure(
 				1,

@@ -60,7 +60,7 @@ export async function openReplicaDirectory(
 		const marker = markerPath(dataDirectory, id);
 		if (!(await disk.isPrivateDirectory(path))) {
 			if (await disk.exists(marker)) throw storageLostError(`${path} is missing (is its disk mounted?)`);
-			await refuseOtherCluster(disk, dataDirectory, expected);
+			await checkStorageCluster(disk, dataDirectory, expected.cluster);
 			await createStorage(disk, chatValues, path, {...expected, storageId: randomId(host)});
 		}
 
@@ -160,12 +160,12 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	return {secret, expected};
 }
 
-/** Throws a UserError if the data directory already holds storage of a different cluster. */
-async function refuseOtherCluster(disk: Disk, data: string, expected: ExpectedIdentity): Promise<void> {
+/** Rejects with a StorageError if the data directory holds storage of a different cluster. */
+export async function checkStorageCluster(disk: Disk, data: string, cluster: string): Promise<void> {
 	for (const id of await replicaIds(disk, data)) {
 		const path = replicaPath(data, id);
 		const identity = await readReplicaIdentity(path, disk).catch(() => undefined);
-		if (identity) checkReplicaIdentity(path, identity, {...expected, id: identity.id});
+		if (identity) checkReplicaIdentity(path, identity, {cluster, id: identity.id});
 	}
 }
 

@@ -1,7 +1,11 @@
 import {writeFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {firstDifference} from '../../../source/chat/backup/first-difference.ts';
+import {replicaPaths} from '../../../source/chat/directory/paths.ts';
+import {appendRedactions} from '../../../source/chat/log/redactions.ts';
+import {findText} from '../../../source/chat/state/redaction.ts';
+import {chainStart, nextHash, systemDisk} from '../../../source/replication/index.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 /** Returns a log with these slots, in which each letter is a message that takes most of one read. */
@@ -31,5 +35,23 @@ describe('firstDifference', () => {
 		});
 		expect(await firstDifference(first!, second!)).toBe(position);
 		expect(await firstDifference(second!, first!)).toBe(position);
+	});
+
+	test('accepts a log that ends within a slot whose text only the other log has erased', async () => {
+		const lineOf = (position: number, text: string) =>
+			`${JSON.stringify({position, slot: 1, text, at: 0})}\n`;
+		const original = lineOf(1, 'tulip') + lineOf(2, 'lilac');
+		const erased = original.replace('tulip', '     ');
+		const [whole, torn] = [erased, lineOf(1, 'tulip')].map(text => {
+			const path = join(temporaryDirectory(), 'chat.jsonl');
+			writeFileSync(path, text);
+			return {path, bytes: original.length};
+		});
+		const texts = [findText(Buffer.from(original), 0, 1)!];
+		const [hash, redactedHash] = [nextHash(chainStart, original), nextHash(chainStart, erased)];
+		const {redactions} = replicaPaths(dirname(whole!.path));
+		await appendRedactions(redactions, [{slot: 1, texts, hash, redactedHash}], systemDisk);
+		expect(await firstDifference(whole!, torn!)).toBeUndefined();
+		expect(await firstDifference(torn!, whole!)).toBeUndefined();
 	});
 });

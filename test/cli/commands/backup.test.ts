@@ -1,4 +1,4 @@
-import {cpSync, existsSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
+import {cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import {readConfig} from '../../../source/chat/config.ts';
@@ -8,7 +8,7 @@ import {stopReplicas} from '../../../source/supervisor/stop-replicas.ts';
 import {createSampleReplica} from '../../chat/log/sample-replica.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
-import {failure} from '../results.ts';
+import {failure, success} from '../results.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
 describe('paxos-chat backup while the other replicas are down', () => {
@@ -103,6 +103,48 @@ test('a backup of one stopped replica exits with 0 only if that has what the oth
 	expect(await directory.run(['redact', '1'])).toMatchObject({code: 0});
 	expect(await backUp('outdated')).toMatchObject(behind);
 	expect(existsSync(join(directory.path, 'outdated/secret'))).toBe(true);
+});
+
+test('a backup is confirmed by a majority despite a lagging replica, but not by that replica alone', async () => {
+	const directory = await TestDirectory.create(1);
+	await directory.run(['--leave-running'], 'january\n');
+	await waitUntil(async () => (await directory.run(['monitor', '--once'])).code === 0, 'a healthy cluster');
+	await directory.run(['isolate', '2']);
+	await directory.run(['--via', '0'], 'june\n');
+	/** Backs up a directory with only this replica's storage, as on a machine of its own. */
+	const backUp = (id: number) => {
+		const local = join(directory.path, `machine-${id}`);
+		mkdirSync(local, {mode: 0o700});
+		symlinkSync(join(directory.path, `data/replica-${id}`), join(local, `replica-${id}`));
+		return directory.run(['backup', `copy-${id}`, '--data', local, '--secret-file', 'data/secret']);
+	};
+	expect(await backUp(0)).toEqual(success(/up to message 2\n/));
+	await stopReplicas(join(directory.path, 'data'), 0, ({id}) => id !== 2);
+	expect(await backUp(2)).toMatchObject({code: 4, stderr: expect.stringContaining('no majority confirmed')});
+});
+
+test('a backup exits with 0 if a checkpoint has overtaken the reported end of the log', async () => {
+	const directory = await TestDirectory.create(0);
+	await directory.run([], 'january\n');
+	cpSync(join(directory.path, 'data'), join(directory.path, 'earlier'), {recursive: true});
+	await directory.run(['--leave-running'], 'june\n');
+	await directory.run(['redact', '2']);
+	await waitUntil(() => existsSync(join(directory.path, 'data/replica-0/snapshot')), 'a checkpoint');
+	await directory.run(['stop']);
+	// A replica with the earlier storage reports what a backup would have learned before the chat moved on.
+	await directory.start(['replica', '--data', 'earlier']).untilListening();
+	expect(await directory.run(['backup', 'copy'])).toEqual(success(/up to message 2\n/));
+});
+
+test("a backup refuses the storage from before a restore with the restored chat's secret", async () => {
+	const directory = await TestDirectory.create(0);
+	await directory.run(['--data', 'earlier'], 'january\n');
+	await directory.run(['restore', 'earlier']);
+	await directory.start(['replica']).untilListening();
+	expect(
+		await directory.run(['backup', 'copy', '--data', 'earlier', '--secret-file', 'data/secret']),
+	).toEqual(failure(2, /earlier\/replica-0 belongs to another cluster than data\/secret; select /));
+	expect(existsSync(join(directory.path, 'copy'))).toBe(false);
 });
 
 describe('a backup of a chat with TLS', () => {
