@@ -1,6 +1,6 @@
 import {execFile} from 'node:child_process';
-import {readdirSync, readFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {dirname, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {promisify} from 'node:util';
 import {beforeAll, describe, expect, test} from '@jest/globals';
@@ -62,6 +62,24 @@ describe('the single executable, without Node on the PATH', () => {
 		await run(path, ['kill', '0']);
 		await terminal.type('still here\r');
 		await terminal.waitUntil(/✓ still here/);
+	}, 180_000);
+
+	test("runs no code from the files beside it, even if DEV asks for Ink's developer tools", async () => {
+		const {path} = await TestDirectory.create(0);
+		const proof = join(path, 'proof');
+		const code = `process.getBuiltinModule('node:fs').writeFileSync(${JSON.stringify(proof)}, '');`;
+		for (const name of ['devtools.js', 'node_modules/react-devtools-core/index.js']) {
+			mkdirSync(dirname(join(release, name)), {recursive: true});
+			writeFileSync(join(release, name), code);
+		}
+
+		const terminal = new TestTerminal(['--nick', 'ann'], {
+			cwd: path,
+			program: [executable],
+			environment: {...environmentIn(path), DEV: 'true'},
+		});
+		await terminal.waitUntil(/up 1\/1/);
+		expect(existsSync(proof)).toBe(false);
 	}, 180_000);
 
 	test('invites a member over TLS, and names itself in hints', async () => {
