@@ -61,7 +61,7 @@ test('refuses unsafe or invalid reconfigurations', async () => {
 test('without a quorum, changes nothing, even after the quorum returns', async () => {
 	expect(await directory.run(['kill', '1', '2'])).toMatchObject({code: 0});
 	expect(await directory.run(['remove', '1', '2'])).toEqual(
-		failure(4, /^[^\n]*no quorum[^\n]*; nothing was changed\n$/),
+		failure(4, /^[^\n]*no quorum[^\n]*; nothing was changed; .* see "Backup and restore" .*\n$/),
 	);
 	expect(await directory.run(['cluster'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'two\n')).toMatchObject({code: 0});
