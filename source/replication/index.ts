@@ -18,7 +18,7 @@ export {
 	writeAtomically,
 	writeDurably,
 } from './disk/disk.ts';
-export {isLeasedElsewhere} from './disk/lease.ts';
+export {isLeased} from './disk/lease.ts';
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
 export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';

@@ -5,7 +5,7 @@ import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platfo
 import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {isLeasedElsewhere, isLocked, systemDisk, withLock} from '../../replication/index.ts';
+import {isLeased, isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
 /** Describes the process that is using a replica directory, or that last used it. */
@@ -106,13 +106,13 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 }
 
 /**
- * Lists the replicas whose directories are in use, even from another container or machine. Takes a few seconds if
- * another machine has left its lease behind.
+ * Lists the replicas whose directories are in use, even from another container or machine. The lease covers the
+ * cases in which the lock cannot be seen, such as a read-only mount. Takes a few seconds after a crash.
  */
 export async function replicasInUse(data: string): Promise<readonly ReplicaId[]> {
 	const ids = await replicaIds(systemDisk, data);
 	const isInUse = async (path: string) =>
-		(await withLock(data, () => isLocked(path))) || (await isLeasedElsewhere(path));
+		(await withLock(data, () => isLocked(path))) || (await isLeased(path));
 	const found = await Promise.all(ids.map(id => isInUse(replicaPath(data, id))));
 	return ids.filter((_, index) => found[index]);
 }

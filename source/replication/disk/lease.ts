@@ -30,8 +30,9 @@ const pollMs = 250;
  * file.
  */
 export async function takeLease(directory: string, log: Logger): Promise<Lease | undefined> {
-	const path = leasePath(directory);
-	const machine = ownMachine();
+	const path = join(directory, 'lease');
+	// A host name may change, but then the next start merely waits for the lease to expire.
+	const machine = bootId() ?? hostname();
 	const holder = await readLease(path);
 	if (holder && holder.machine !== machine) {
 		log(
@@ -62,17 +63,15 @@ export async function takeLease(directory: string, log: Logger): Promise<Lease |
 	return {lost: lost.promise, release};
 }
 
-/** Resolves with whether another machine keeps renewing the lease of a directory. Changes no file. */
-export async function isLeasedElsewhere(directory: string): Promise<boolean> {
-	const path = leasePath(directory);
+/**
+ * Resolves with whether a process on any machine keeps renewing the lease of a directory. Changes no file, and
+ * waits for the expiry of a lease that a crash has left behind.
+ */
+export async function isLeased(directory: string): Promise<boolean> {
+	const path = join(directory, 'lease');
 	const holder = await readLease(path);
-	return holder !== undefined && holder.machine !== ownMachine() && isRenewed(path, holder);
+	return holder !== undefined && isRenewed(path, holder);
 }
-
-const leasePath = (directory: string): string => join(directory, 'lease');
-
-/** Names this machine. A host name may change, but then the next start merely waits for the lease to expire. */
-const ownMachine = (): string => bootId() ?? hostname();
 
 type LeaseFile = {readonly machine: string; readonly renewedAt: number};
 
