@@ -193,7 +193,7 @@ test('replicas take time, randomness and files from their environment, so that t
 		'source/node/http-join-channel.ts',
 		// This file only formats a timestamp from the log.
 		'source/node/recovery.ts',
-		// This file only chooses the error with which `startNode` or `recoverCluster` refuses.
+		// This file guards only the real entry points, `startNode` and `recoverCluster`.
 		'source/node/state-users.ts',
 		'source/replication/disk/directory-lock.ts',
 		'source/replication/disk/lease.ts',

@@ -45,8 +45,9 @@ export function claimState(
 ): () => void {
 	const handles = Object.hasOwn(options, 'restore') ? [options, options.restore] : [options];
 	const user: StateUser = {kind, handles, directories};
+	for (const other of users) refuseSharedDirectory(user, other);
 	const rival = [...users].find(other => mayShareState(user, other));
-	if (rival) throw directoryConflict(user) ?? refusal('MISCONFIGURED', conflicts[kind][rival.kind]);
+	if (rival) throw refusal('MISCONFIGURED', conflicts[kind][rival.kind]);
 	users.add(user);
 	return () => void users.delete(user);
 }
@@ -56,19 +57,16 @@ const mayShareState = (one: StateUser, other: StateUser): boolean =>
 	other.kind === 'recovery' ||
 	one.handles.some(handle => other.handles.includes(handle));
 
-/** Returns the error for a directory that is in use, because a refused user never gets as far as its lock. */
-function directoryConflict({directories}: StateUser): Error | undefined {
-	for (const other of users) {
-		const taken = other.directories.map(realPathOf);
-		const shared = directories.find(directory => taken.includes(realPathOf(directory)));
-		if (shared !== undefined)
-			return refusal(
-				'DIRECTORY_IN_USE',
-				`${shared} is in use by a ${other.kind} of this process: wait until that has ${other.kind === 'node' ? 'stopped' : 'finished'}`,
-			);
-	}
-
-	return undefined;
+/** Throws the error that a directory's lock would cause, because a refused user never gets that far. */
+function refuseSharedDirectory({directories}: StateUser, other: StateUser): void {
+	const taken = other.directories.map(realPathOf);
+	const shared = directories.find(directory => taken.includes(realPathOf(directory)));
+	if (shared === undefined) return;
+	const end = other.kind === 'node' ? 'stopped' : 'finished';
+	throw refusal(
+		'DIRECTORY_IN_USE',
+		`${shared} is in use by a ${other.kind} of this process: wait until that has ${end}`,
+	);
 }
 
 const realPathOf = (path: string): string => attempt(() => realpathSync(path)) ?? path;

@@ -137,7 +137,7 @@ describe('startNode', () => {
 		await start(options);
 		const alias = join(directory, 'alias');
 		symlinkSync(options.directory, alias);
-		for (const again of [options, {...options, directory: alias}])
+		for (const again of [options, {...options, directory: alias}, optionsOf(0)])
 			await expectRefusal(() => start(again), refusedWith('DIRECTORY_IN_USE', 'in use by a node'));
 	});
 
