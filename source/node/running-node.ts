@@ -12,7 +12,7 @@ import type {
 } from '../replication/index.ts';
 import {startReplica} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
-import {checkBackupPath, toBackupError, writeBackupFile} from './backup-file.ts';
+import {BackupWriter, type CapturedState} from './backup-writer.ts';
 import {typesOf} from './by-type.ts';
 import type {ClusterDescription} from './join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
@@ -86,6 +86,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	readonly #state: NodeState;
 	readonly #pending: PendingRequests;
 	readonly #notifier: Notifier;
+	readonly #backups: BackupWriter;
 	/** The `reject` functions of the reads in progress. */
 	readonly #pendingReads = new Set<(error: Error) => void>();
 	/** Why the node has stopped; undefined while it runs. */
@@ -163,6 +164,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#parts = parts;
 		this.#replica = replica;
 		this.#notifier = notifier;
+		this.#backups = new BackupWriter(parts.environment, parts.directory.path);
 		this.#state = replica.machine.state;
 		this.#pending = new PendingRequests(application.queueBytes ?? defaultQueueBytes);
 		replica.observe({
@@ -265,16 +267,8 @@ export class RunningNode implements Node<unknown, unknown> {
 	async backup(path: string, {signal}: CallOptions = {}): Promise<Slot> {
 		checkPath('path', path);
 		if (path.endsWith(sep)) throw new TypeError('`path` must name a file, not a directory');
-		const {directory, environment} = this.#parts;
 		const target = resolvePath(path);
-		try {
-			await checkBackupPath(environment.disk, target, directory.path);
-			const {slot, snapshot} = await this.read(() => this.#capture(target), {signal});
-			await writeBackupFile(environment, target, snapshot, signal);
-			return slot;
-		} catch (error) {
-			throw toBackupError(target, error);
-		}
+		return this.#backups.write(target, () => this.read(() => this.#capture(target), {signal}), signal);
 	}
 
 	async remove(address: string, {signal}: CallOptions = {}): Promise<void> {
@@ -379,7 +373,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	}
 
 	/** Encodes the state for the backup at `path`. */
-	#capture(path: string): {readonly slot: Slot; readonly snapshot: Buffer} {
+	#capture(path: string): CapturedState {
 		try {
 			return {slot: this.#state.appliedSlot, snapshot: this.#state.encode()};
 		} catch (error) {

@@ -186,7 +186,8 @@ export type Node<Command, Result> = {
 	 *
 	 * Rejects like `read`, or with `BACKUP_FAILED` if `snapshot` or the disk fails, the path is taken, or its
 	 * directory is missing or within the node's storage. No file is left then, and the node keeps running.
-	 * `signal` has no effect once the file has appeared.
+	 * Calls write one at a time. Neither `signal` nor `stop` interrupts the disk: an aborted write is discarded
+	 * when it has ended, and `stop` leaves it to complete.
 	 */
 	backup(path: string, options?: CallOptions): Promise<number>;
 	/**

@@ -191,11 +191,32 @@ describe('backup, in the simulator', () => {
 		disk.planFaults({syncsUntilError: 0});
 		await expectFailure(refusedWith('BACKUP_FAILED', 'EIO'));
 		const {syncDirectory} = disk;
-		disk.syncDirectory = () => Promise.reject(new Error('cannot sync the directory'));
+		disk.syncDirectory = () =>
+			Promise.reject(Object.assign(new Error('cannot sync the directory'), {code: 'EINVAL'}));
 		await expectFailure(refusedWith('BACKUP_FAILED', 'cannot sync the directory'));
 		disk.syncDirectory = syncDirectory;
 		expect(await world.result(node!.submit('command'))).toBe(1);
 		await world.result(node!.backup(path));
+	});
+
+	test('waits for an earlier one on a hanging disk until its signal aborts, while the node continues', async () => {
+		const world = new SimulatedNodes(1);
+		const [node] = await world.startCluster(1);
+		const machine = world.machines[0]!;
+		machine.slowDownSyncs();
+		machine.stallDisk('.unfinished-');
+		const controller = new AbortController();
+		const first = node!.backup('/first');
+		const aborted = node!.backup('/aborted', {signal: controller.signal});
+		const last = node!.backup('/last');
+		await world.runFor(1000);
+		controller.abort();
+		await expect(world.result(aborted)).rejects.toMatchObject({code: 'ABORTED'});
+		expect(await world.result(node!.submit('command'))).toBe(1);
+		expect(filesOf(world, 0)).toHaveLength(1);
+		machine.resumeDisk();
+		await world.result(Promise.all([first, last]));
+		expect(filesOf(world, 0)).toEqual(['/first', '/last']);
 	});
 
 	test('is missing or complete after a power cut at any step, and durable once it has resolved', async () => {

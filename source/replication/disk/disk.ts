@@ -12,7 +12,7 @@ export type Disk = FileOperations &
 		realPath(path: string): Promise<string>;
 		/**
 		 * Renames a file within its directory, unless the new name is taken, and resolves with whether it did. Of
-		 * concurrent calls for one name, only one succeeds.
+		 * concurrent calls for one name, only one succeeds; without hard links, the others may reject with a UserError.
 		 */
 		renameUnlessTaken(from: string, to: string): Promise<boolean>;
 		/** Reads up to `length` bytes of a file, starting at `position`. */

@@ -10,6 +10,11 @@ const {systemDisk} = await import('../../../source/replication/disk/system-disk.
 
 const refuseLink = () => Promise.reject(Object.assign(new Error('no hard links'), {code: 'EPERM'}));
 
+function unlessLocked(error: Error): false {
+	expect(error.message).toMatch(/^the name is locked by .*\.unfinished-target: remove/);
+	return false;
+}
+
 describe.each([
 	['with', files.link],
 	['without', refuseLink],
@@ -27,7 +32,7 @@ describe.each([
 
 	test('lets one of several calls win, and then keeps its file', async () => {
 		const names = ['a', 'b', 'c', 'd'];
-		const results = await Promise.all(names.map(createAndRename));
+		const results = await Promise.all(names.map(name => createAndRename(name).catch(unlessLocked)));
 		expect(await createAndRename('late')).toBe(false);
 		const winners = names.filter((_, index) => results[index]);
 		expect(winners).toEqual([readFileSync(join(directory, 'target'), 'utf8')]);
