@@ -1,3 +1,4 @@
+import {existsSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
@@ -55,6 +56,16 @@ export async function startThree(options: object = {}) {
 	);
 	await untilVoting(first, ports);
 	return {ports, nodes: [first, ...others] as unknown as readonly [Started, Started, Started]};
+}
+
+/**
+ * Waits until a node has recorded its results up to `slot`, which it does once that decision is in its journal. A
+ * node applies a decision first, so a stop during a write can leave its directory behind its `status().slot`.
+ */
+export function untilJournaled(nodeDirectory: string, slot: number): Promise<void> {
+	const path = join(nodeDirectory, 'node', 'results');
+	const isRecorded = () => existsSync(path) && JSON.parse(readFileSync(path, 'utf8')).slot >= slot;
+	return waitUntil(isRecorded, `the record of slot ${slot}`);
 }
 
 export async function untilVoting(

@@ -11,7 +11,7 @@ import {type NodeRequest, nodeCodecs} from '../../source/node/requests.ts';
 import {createStorage, logStart, systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
-import {addressOf, directory, start, startThree, untilVoting} from './fixtures.ts';
+import {addressOf, directory, start, startThree, untilJournaled, untilVoting} from './fixtures.ts';
 import {refusedWith} from './refusal.ts';
 
 const removed = expect.objectContaining({code: 'REMOVED'});
@@ -193,6 +193,7 @@ describe('recoverCluster', () => {
 			refusedWith('DIRECTORY_IN_USE', 'is in use'),
 		);
 		const {slot} = survivor.status();
+		await untilJournaled(from, slot);
 		await survivor.stop();
 		await lock(first, 'lost', 'alice');
 		const lastOldToken = await lock(first, 'lost', 'alice');

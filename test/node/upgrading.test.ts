@@ -8,7 +8,7 @@ import {type Node, type NodeOptions, recoverCluster, startNode} from '../../sour
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {untilNextSecond} from '../support/wait.ts';
-import {addressOf, directory, untilVoting} from './fixtures.ts';
+import {addressOf, directory, untilJournaled, untilVoting} from './fixtures.ts';
 import {refusedWith} from './refusal.ts';
 
 type Options = NodeOptions<number, unknown, unknown>;
@@ -123,9 +123,7 @@ describe('an `apply` that has changed without a new version', () => {
 		const node = await start(0, versionOne());
 		await node.submit(500);
 		const path = join(storageOf(0), 'results');
-		const isRecorded = () =>
-			existsSync(path) && JSON.parse(readFileSync(path, 'utf8')).slot === node.status().slot;
-		await waitUntil(isRecorded, 'the record of the payment');
+		await untilJournaled(directoryOf(0), node.status().slot);
 		const record = readFileSync(path);
 		await node.stop();
 		expect(readFileSync(path)).toEqual(record);
