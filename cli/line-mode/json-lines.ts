@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import {defaultFilters} from '../../source/chat/client/filtered-reads.ts';
 import {toConversationName} from '../../source/chat/client/names.ts';
 import {decodeRangeRequest} from '../../source/chat/protocol/client-codec.ts';
 import {maxAwayLength} from '../../source/chat/protocol/limits.ts';
@@ -13,9 +14,6 @@ import {printJson} from '../output.ts';
  * A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`).
  */
 export type ShownMessage = ChatMessage & {readonly room: string};
-
-/** The default number of messages returned for a `read` request. */
-const defaultReadLimit = 50;
 
 /** Prints the `connection` event. */
 export const printConnection = ({state, description, cause}: ConnectionStatus): void =>
@@ -86,7 +84,7 @@ export function parseJsonInput(line: string): LineResult {
 	if (!success) return {};
 	if ('away' in input) return {state: input};
 	if ('read' in input) {
-		const wanted = decodeRangeRequest({after: 0, by: -1, limit: defaultReadLimit, ...input.read});
+		const wanted = decodeRangeRequest({...defaultFilters, ...input.read});
 		return wanted?.room === undefined
 			? {wanted}
 			: {wanted: {...wanted, room: toConversationName(wanted.room)}};

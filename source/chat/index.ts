@@ -6,16 +6,21 @@ export type {Credentials} from './client/credentials.ts';
 export {
 	type ConnectOptions,
 	connect,
+	createPublicIdentity as createIdentity,
 	type PublicClient as Client,
 	type PublicSession as Session,
 	type PublicSnapshot as ClientSnapshot,
 	type PublicStore as ClientStore,
 } from './client/public-client.ts';
+export {
+	type PublicDestination as Destination,
+	publicTargetOf as targetOf,
+	replyTo,
+} from './client/public-targets.ts';
 export type {OpenFailure, SubmitResult} from './client/session.ts';
 export type {ClusterConfig} from './cluster.ts';
 export {readConfig} from './config.ts';
 export type {Presence, Profile} from './protocol/events.ts';
-export {createIdentity, type Identity} from './protocol/identity.ts';
+export type {Identity} from './protocol/identity.ts';
 export {amend, isAmendment} from './state/amendments.ts';
-export {replyTo, targetOf} from './state/rooms.ts';
-export type {ChatMessage, Destination, EmojiName} from './state/types.ts';
+export type {ChatMessage, EmojiName} from './state/types.ts';

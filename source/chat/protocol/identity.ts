@@ -53,9 +53,12 @@ export function createIdentity(word = newWord()): Identity {
 		format: 'der',
 		type: 'pkcs8',
 	});
-	const {x} = createPublicKey(privateKey).export({format: 'jwk'});
-	return {word, publicKey: x!, privateKey};
+	return {word, publicKey: publicKeyOf(privateKey), privateKey};
 }
+
+/** Returns the `publicKey` of the identity that has this private key. */
+export const publicKeyOf = (privateKey: KeyObject): string =>
+	createPublicKey(privateKey).export({format: 'jwk'}).x!;
 
 /** The bytes that precede the seed in PKCS #8 (RFC 8410, section 7). */
 const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex');

@@ -20,7 +20,8 @@ export const roomRule = (room: string): string => nameRule(maxRoomLength, room.r
 export const checkedNamePattern = /^[#@]?[\w\u00a1-\ud7ff\ue000-\u{10ffff}-]{1,31}$/u;
 /** The format of a session id; see `sessionIdOf`. */
 export const sessionIdPattern = /^[0-9a-f]{32}$/;
-export const userNamePattern = /^[\w.-]{1,16}$/;
+export const maxUserNameLength = 16;
+export const userNamePattern = new RegExp(`^[\\w.-]{1,${maxUserNameLength}}$`);
 /** The maximum length of an IRC real name, in UTF-16 code units. */
 export const maxRealNameLength = 100;
 export const maxTopicBytes = 400;

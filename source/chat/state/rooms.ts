@@ -30,10 +30,6 @@ export const isLoad = ({target}: {readonly target?: Destination | Target | undef
 
 export const isPrivate = ({target}: {readonly target?: Target}): boolean => target?.readers !== undefined;
 
-/** Returns the target for a reply: the same room, or the author of a private message. */
-export const replyTo = (message: ChatMessage): Destination | undefined =>
-	isPrivate(message) ? {room: `@${message.nick}`, recipient: message.author} : targetOf(roomOf(message));
-
 /** A room that has at least one message. */
 export type Room = {
 	readonly name: string;

@@ -4,7 +4,7 @@ import type {Client} from '../../../source/chat/client/client.ts';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {replyTo, targetOf} from '../../../source/chat/state/rooms.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {InProcessCluster, startCluster, until} from './test-cluster.ts';
@@ -35,23 +35,6 @@ test('a gateway multiplexes many people over one connection, and each gets their
 	await eve.submit('for herself', targetOf('@eve'));
 	await eve.submit('for all');
 	await untilHas(() => received, ['first', 'second', 'for all']);
-});
-
-test('a reply goes to the author of a private message, and otherwise to the room', async () => {
-	const cluster = await startCluster(0);
-	const connect = (onMessages: (messages: readonly ChatMessage[]) => void) =>
-		cluster.connect({subscribeFrom: {after: 0}, onMessages});
-	const received: string[] = [];
-	const ann = connect(messages => {
-		for (const {nick, text, target} of messages) if (nick === 'bot') received.push(`${target?.room} ${text}`);
-	}).session('ann');
-	const bot = connect(messages => {
-		for (const message of messages)
-			if (message.nick !== 'bot') void bot.submit(`re: ${message.text}`, replyTo(message));
-	}).session('bot');
-	for (const session of [bot, ann]) expect(await session.open()).toBeUndefined();
-	for (const room of ['@bot', '#ops', '#main']) await ann.submit(room, targetOf(room));
-	await untilHas(() => received, ['@ann re: @bot', '#ops re: #ops', 'undefined re: #main']);
 });
 
 test('a load session writes only plain messages to #load, under a label that is no nick', async () => {

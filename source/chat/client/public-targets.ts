@@ -1,0 +1,41 @@
+/** The targets of the client library. Unlike those of the protocol, they always name their room, even #main. */
+
+import * as v from 'valibot';
+import {isPrivate, roomOf} from '../state/rooms.ts';
+import type {ChatMessage, Destination, Reference} from '../state/types.ts';
+import {messageArgument} from './public-arguments.ts';
+
+/** Marks a message as a topic, a notice, a reply or an amendment. */
+type PublicKind = {
+	/** Whether the text is the room's new topic. */
+	readonly isTopic?: boolean | undefined;
+	/** Whether the message is a notice, which bots must not answer. */
+	readonly isNotice?: boolean | undefined;
+	/** The earlier message that this one replies to or amends, and in whose conversation it appears. */
+	readonly reference?: Reference | undefined;
+};
+
+/** Where a message goes. The `target` of a received message is not one; use `replyTo`. */
+export type PublicDestination = PublicKind &
+	Pick<Destination, 'recipient' | 'readers'> & {
+		/** A room such as `#main`, or a person such as `@bob`. */
+		readonly room: string;
+	};
+
+/**
+ * Returns the target for a room such as `#main`, or a person such as `@bob`. It never throws, because `room` may be
+ * the word of a member; `submit` reports an invalid one.
+ */
+export const publicTargetOf = (room: string, kind?: PublicKind): PublicDestination => ({...kind, room});
+
+/**
+ * Returns the target for an answer: the same room, or the author of a private message. Throws a TypeError unless
+ * `message` is a whole message of this library, which may have been stored as JSON.
+ */
+export function replyTo(message: ChatMessage): PublicDestination {
+	if (!v.is(messageArgument, message))
+		throw new TypeError(
+			'replyTo: the argument must be one whole message from `onMessages` or `read`; for a message from --json, use session.reply(position, text)',
+		);
+	return isPrivate(message) ? {room: `@${message.nick}`, recipient: message.author} : {room: roomOf(message)};
+}
