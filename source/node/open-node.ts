@@ -102,9 +102,11 @@ async function loadOrCreateIdentity(
 }
 
 function joinCluster(application: Application, client: JoinClient, storageId: string): Promise<JoinWelcome> {
-	const {address, directory, join = [], signal} = application;
+	// Spreading the options would lose the methods and getters of a class.
+	const {address, apply, directory, join = [], oldestVersion, signal, version} = application;
 	const others = join.filter(other => other !== address);
-	if (others.length > 0) return client.join(others, {...application, storageId}, signal);
+	if (others.length > 0)
+		return client.join(others, {address, storageId, apply, version, oldestVersion}, signal);
 	throw new TypeError(
 		`${directory} holds no log yet: start the first node of a new cluster with \`found: true\`, and all others with \`join: ['HOST:PORT']\` of another node`,
 	);

@@ -89,7 +89,10 @@ export type NodeOptions<Command, Result, State> = {
 	 * validate first.
 	 */
 	apply(command: Command, context: ApplyContext): Result;
-	/** Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. */
+	/**
+	 * Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. Serializing
+	 * blocks the process, and needs many times that size in memory; see "Limits" in docs/node.md.
+	 */
 	snapshot(): State;
 	/**
 	 * Replaces the whole state with a result of `snapshot`, which may come from another node. After every start
@@ -169,8 +172,14 @@ export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Resul
  * forever. Calls none of the application's functions.
  */
 export function checkOptions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
-	const {address, bind, found, join, secret} = options;
+	const {address, bind, found, join, secret, tls} = options;
 	checkPath('directory', options.directory);
+	// A promise would become the secret `[object Promise]`, and the string 'false' would found a second cluster.
+	if (secret !== undefined && typeof secret !== 'string')
+		throw new TypeError("`secret` must be a string: await a promise, and read a file as 'utf8'");
+	if (found !== undefined && typeof found !== 'boolean') throw new TypeError('`found` must be true or false');
+	if (tls !== undefined && !(tls?.key?.length && tls.cert?.length))
+		throw new TypeError('`tls` must have a `key` and a `cert` in PEM, or be left out');
 	if (found && join)
 		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
@@ -179,7 +188,7 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 	}
 
 	checkVersions(options);
-	for (const name of ['onApplied', 'onStatus'] as const)
+	for (const name of ['onApplied', 'onStatus', 'onStop', 'log'] as const)
 		if (options[name] !== undefined && typeof options[name] !== 'function')
 			throw new TypeError(`\`${name}\` must be a function`);
 	for (const name of ['snapshotBytes', 'queueBytes'] as const) {

@@ -424,7 +424,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		const {onStop = rethrow} = this.#application;
 		// Call `onStop` outside this promise, so that the default handler ends the process with an uncaught
 		// exception.
-		this.#parts.environment.clock.defer(() => onStop(error));
+		this.#parts.environment.clock.defer(() => onStop.call(this.#application, error));
 	}
 }
 

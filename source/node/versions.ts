@@ -3,7 +3,10 @@ import type {Slot} from '../consensus/index.ts';
 import {refusal} from './node-errors.ts';
 
 /** The options that say which versions of the state machine a program implements. */
-export type VersionOptions = {readonly version?: number; readonly oldestVersion?: number};
+export type VersionOptions = {
+	readonly version?: number | undefined;
+	readonly oldestVersion?: number | undefined;
+};
 
 /** Returns the oldest and the latest version that a program implements. */
 export const versionsOf = ({version = 1, oldestVersion = 1}: VersionOptions) => ({
