@@ -4,7 +4,16 @@ import {codeOf} from '../source/common/system-errors.ts';
 import {exitWithUsageError} from '../test/tools/command-line.ts';
 
 /** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. README.md in this folder describes each benchmark. */
-const benchmarks = ['throughput', 'screen', 'irc', 'strangers', 'crowd', 'long-chat', 'wide-area'];
+const benchmarks = [
+	'throughput',
+	'screen',
+	'irc',
+	'strangers',
+	'crowd',
+	'long-chat',
+	'wide-area',
+	'large-state',
+];
 
 if (process.argv.includes('--help') || process.argv.includes('-h')) {
 	process.stdout.write(readFileSync(new URL('README.md', import.meta.url)));

@@ -31,6 +31,9 @@ const defaultSnapshotBytes = 16_777_216;
  */
 const snapshotRetryMs = 10_000;
 
+/** A snapshot that blocks the process for longer than this is logged. */
+const slowSnapshotMs = 500;
+
 type NodeMachineOptions = Pick<StateListener, 'onCommand' | 'onUpgrade'> & {
 	readonly application: NodeOptions<unknown, unknown, unknown>;
 	readonly identity: ReplicaIdentity;
@@ -172,6 +175,19 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		return {persist, release, extraRetainBytes};
 	}
 
+	/** Encodes the state, and logs it if that was slow. Throws like `NodeState.encode`. */
+	takeSnapshot(): Buffer {
+		const {host, log} = this.#options;
+		const startMs = host.clock.now();
+		const content = this.state.encode();
+		const elapsedMs = host.clock.now() - startMs;
+		if (elapsedMs > slowSnapshotMs)
+			log(
+				`a snapshot of ${(content.length / 1e6).toFixed(1)} MB blocked this node for ${Math.round(elapsedMs)} ms, which delays commands and may change the leader: shrink the state, or speed up \`snapshot\``,
+			);
+		return content;
+	}
+
 	fetchState(from: ReplicaId): void {
 		this.#fetcher.requestFrom(from);
 	}
@@ -195,7 +211,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		if (this.#failed && (this.#failed.slot === appliedSlot || startMs < this.#failed.retryAtMs))
 			return undefined;
 		try {
-			const content = this.state.encode();
+			const content = this.takeSnapshot();
 			if (content.length > maxStateBytes / 2)
 				log(
 					`the state is ${Math.round(content.length / 1e6)} MB: snapshots fail above ${maxStateBytes / 1e6} MB`,
@@ -217,7 +233,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	/** Captures the state before an upgrade. A failure is only logged, because the upgrade may be the repair. */
 	#backUp(version: number): void {
 		try {
-			this.#upgradeBackup = {version, snapshot: this.state.encode()};
+			this.#upgradeBackup = {version, snapshot: this.takeSnapshot()};
 		} catch (error) {
 			this.#options.log(
 				`cannot keep the state from before version ${version}: ${messageOf(error)}; the upgrade continues, so keep your last backup`,

@@ -375,7 +375,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	/** Encodes the state for the backup at `path`. */
 	#capture(path: string): CapturedState {
 		try {
-			return {slot: this.#state.appliedSlot, snapshot: this.#state.encode()};
+			return {slot: this.#state.appliedSlot, snapshot: this.#replica.machine.takeSnapshot()};
 		} catch (error) {
 			const advice = 'shrink or repair the state, or change `snapshot`';
 			throw backupFailed(path, `cannot take a snapshot: ${messageOf(error)}; ${advice}`, {cause: error});
