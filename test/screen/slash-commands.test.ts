@@ -300,6 +300,28 @@ describe('filtered log view', () => {
 		expect(pictureOf(all, input).replaceAll(' ', '')).toContain('r0■■∅■■∅■■○▓▓▒');
 	});
 
+	test.each(['escape', 'shift+tab shift+tab', "'/split' enter", 'alt+1', 'enter'])(
+		'ends when %s returns to the chat, whose panes follow the newest slot and event',
+		script => {
+			const withMessage = screenInputOf({
+				monitor: input.monitor,
+				client: {messages: [chatMessageOf(7, {slot: 6})]},
+			});
+			const scrolled = {...log, events: {filter: '', offset: 2}};
+			expect(press(scrolled, `o left ${script}`, withMessage).state).toMatchObject({
+				view: 'split',
+				log: {slot: null, isIrregularOnly: false},
+				events: {offset: 0},
+			});
+		},
+	);
+
+	test('lasts in the chat from one /holes to the next', () => {
+		const {state} = press(uiStateOf({view: 'split'}), "'/holes' enter '/split' enter", input);
+		expect(state.log).toEqual({slot: 9, isIrregularOnly: true});
+		expect(press(state, "'/holes' enter", input).state.log).toEqual({slot: null, isIrregularOnly: false});
+	});
+
 	test('reports when there are no holes or no-ops', () => {
 		const {state} = press(log, 'o');
 		expect([state.log.isIrregularOnly, state.toast?.isError]).toEqual([false, true]);

@@ -11,8 +11,11 @@ export const openList = (state: UiState, type: 'menu' | 'history'): UiState => (
 /** Switches the view, marks the visible chat as read when leaving it, and resets the replica selection. */
 export function showView(state: UiState, view: ScreenView): UiState {
 	const hasRead = showsChat(state.view) && !showsChat(view) && current(state).anchor === null;
+	const isReturning = !showsChat(state.view) && showsChat(view);
 	return {
 		...(hasRead ? withCurrent(state, {firstUnread: null}) : state),
+		// The chat has no keys for the panes beside it, so they must follow the newest slot and event again.
+		...(isReturning && {log: {slot: null, isIrregularOnly: false}, events: {...state.events, offset: 0}}),
 		view,
 		chatView: showsChat(view) ? view : state.chatView,
 		followsLeader: true,

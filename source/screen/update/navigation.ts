@@ -1,6 +1,7 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
 import {irregularSlots, lastSlot, shownSlot} from '../panes/log-grid.ts';
+import {showsChat} from '../screen-size.ts';
 import type {UiState, UpdateResult} from '../state.ts';
 import {showView} from './display.ts';
 import {showError, withEffects} from './results.ts';
@@ -67,7 +68,9 @@ function nextIrregularSlot(state: UiState, input: ScreenInput, by: number): numb
 /** Toggles the filter for holes and no-ops. Turning it on moves the cursor to a slot that passes it. */
 export function toggleIrregularOnly(state: UiState, input: ScreenInput): UiState {
 	const isIrregularOnly = !state.log.isIrregularOnly;
-	if (!isIrregularOnly) return {...state, log: {...state.log, isIrregularOnly}};
+	// The chat has no key that would release the cursor later.
+	const keptSlot = showsChat(state.view) ? null : state.log.slot;
+	if (!isIrregularOnly) return {...state, log: {slot: keptSlot, isIrregularOnly}};
 	const slots = irregularSlots(state, input);
 	const cursor = state.log.slot ?? lastSlot(input);
 	return {...state, log: {slot: slots.findLast(slot => slot <= cursor) ?? slots[0]!, isIrregularOnly}};
