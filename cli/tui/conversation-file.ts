@@ -6,6 +6,7 @@ import {validItems} from '../../source/chat/protocol/schema-parts.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {isCount, isRandomId} from '../../source/common/checks.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
+import {renameLevels} from '../../source/screen/conversations.ts';
 import {maxHistoryEntries} from '../../source/screen/input-history.ts';
 import {emptyLine, sanitizeInput} from '../../source/screen/line-editor.ts';
 import {type Conversation, newConversation, notifyLevels, type UiState} from '../../source/screen/state.ts';
@@ -104,6 +105,8 @@ export class ConversationFile {
 	readonly #correspondents: Correspondents;
 	/** This window's conversations as it last read or saved them. */
 	#own: readonly Conversation[] = [];
+	/** This window's notification levels as it last read or saved them. */
+	#ownLevels: UiState['notifyLevels'] = new Map();
 	/** The id of the cluster that the saved positions refer to. */
 	#cluster: string | undefined;
 
@@ -127,6 +130,7 @@ export class ConversationFile {
 		const {cluster, correspondents, ...saved} = content;
 		if (correspondents) this.#correspondents.restore(correspondents);
 		this.#own = saved.conversations;
+		this.#ownLevels = saved.notifyLevels;
 		this.#cluster = cluster;
 		return saved;
 	}
@@ -138,7 +142,8 @@ export class ConversationFile {
 		devices,
 		lastPosition,
 		notifyLevels: levels,
-	}: SavedConversations & Pick<UiState, 'lastPosition'>): void {
+		renames,
+	}: SavedConversations & Pick<UiState, 'lastPosition' | 'renames'>): void {
 		const saved = this.#file.read(value => v.parse(savedSchema, value));
 		// A draft must not refer to a position in another cluster.
 		const others = (saved?.conversations ?? []).map(each =>
@@ -146,6 +151,11 @@ export class ConversationFile {
 		);
 		const merged = withOtherWindows(conversations, this.#own, others);
 		this.#own = conversations;
+		// Another window may have saved newer levels, so this one overwrites only those that it has changed.
+		const levelsBefore = renameLevels(this.#ownLevels, renames);
+		const changedLevels = [...levels].filter(([name, level]) => level !== levelsBefore.get(name));
+		const savedLevels = renameLevels(saved?.notifyLevels ?? levels, renames);
+		this.#ownLevels = levels;
 		if (saved?.correspondents) {
 			// This window may know nothing of a conversation that only another one has open.
 			const {user, people} = saved.correspondents;
@@ -158,7 +168,7 @@ export class ConversationFile {
 			correspondents: this.#correspondents.save(merged.map(({name}) => name)),
 			position: countedPosition ?? lastPosition,
 			devices,
-			notifyLevels: [...levels],
+			notifyLevels: [...new Map([...savedLevels, ...changedLevels])],
 			conversations: merged.map(
 				({name, label, unreadCount, mentions, isJoined, firstUnread, inputHistory, line}) => ({
 					name,

@@ -12,6 +12,7 @@ const schema = v.object({
 	theme: setting(v.picklist(themeChoices)),
 	hasNotices: setting(v.boolean()),
 	hasSidebar: setting(v.boolean()),
+	isMouseOn: setting(v.boolean()),
 	notifier: setting(v.nullable(v.string())),
 });
 type SavedSettings = v.InferOutput<typeof schema>;

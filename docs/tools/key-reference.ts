@@ -67,7 +67,7 @@ export function keyReference(): string {
 			'would lose its majority. The keys for faults and repairs, including `R` and `H`, always ask.\n',
 		`| command | keys | description | example |\n|---|---|---|---|\n${commands.join('\n')}\n`,
 		'## Settings\n',
-		'`/set` lists the settings, and `/set NAME VALUE` changes one. All except `mouse` are saved.\n',
+		'`/set` lists the settings, and `/set NAME VALUE` changes one. All are saved.\n',
 		`| setting | description | values |\n|---|---|---|\n${settings.join('\n')}\n`,
 		'kitty, iTerm2, WezTerm, Ghostty, rxvt and foot show a desktop notification along with the bell. Inside tmux, this\n' +
 			'needs `set -g allow-passthrough on` and `set -g focus-events on`, and does not work with foot. In any terminal,\n' +

@@ -6,7 +6,13 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {type Addressed, includesName, labelOf, toConversationName} from '../chat/client/names.ts';
+import {
+	type Addressed,
+	includesName,
+	labelOf,
+	type Renames,
+	toConversationName,
+} from '../chat/client/names.ts';
 import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {rememberLast} from '../common/remember-last.ts';
@@ -55,6 +61,10 @@ export const isRemovedDevice = ({client}: ScreenInput): boolean => client.profil
 
 export const notifyLevelOf = (name: string, {notifyLevels}: UiState): NotifyLevel =>
 	notifyLevels.get(name) ?? 'mentions';
+
+/** Returns notification levels under the names that their conversations have now. */
+export const renameLevels = (levels: UiState['notifyLevels'], renames: Renames): UiState['notifyLevels'] =>
+	new Map(Array.from(levels, ([name, level]) => [renames.conversationOf(name), level]));
 
 type Shown = Reader & Pick<UiState, 'conversation'>;
 

@@ -443,7 +443,7 @@ describe('after a restart', () => {
 		];
 		expect(file.changeCluster('first')).toBe(false);
 		const saved = {conversations, devices: null, notifyLevels: new Map([['#left', 'never' as const]])};
-		file.write({...saved, countedPosition: null, lastPosition: 12});
+		file.write({...saved, countedPosition: null, renames: uiStateOf().renames, lastPosition: 12});
 		expect(fileOf('alice').read()).toEqual({...saved, countedPosition: 12});
 		expect(initialUiState({...alice, ...file.read()})).toMatchObject(saved);
 		const reopened = fileOf('alice');

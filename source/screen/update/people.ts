@@ -7,6 +7,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import {foldCase} from '../../common/searchable.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import {renameLevels} from '../conversations.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
 import {type Conversation, current, type Effect, type UiState, withCurrent} from '../state.ts';
@@ -97,9 +98,7 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 		...each,
 		conversation: renames.conversationOf(each.conversation),
 	}));
-	const notifyLevels = new Map(
-		Array.from(state.notifyLevels, ([name, level]) => [renames.conversationOf(name), level]),
-	);
+	const notifyLevels = renameLevels(state.notifyLevels, renames);
 	const next = {...state, renames, conversation, conversations, notices, notifyLevels};
 	// A merge must not replace the line that the user is typing.
 	const {line, anchor} = current(state);

@@ -74,6 +74,8 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 				program,
 				environment: {
 					EXIT_KIND: kind,
+					// The mouse setting is saved, and must not reach the other windows.
+					XDG_STATE_HOME: join(directory.path, `state-${kind}`),
 					PROJECT: resolve('package.json'),
 					NODE_ENV: 'production',
 					NODE_OPTIONS: `--import ${join(directory.path, 'trap.mjs')}`,
@@ -99,6 +101,17 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 			);
 		}),
 	);
+});
+
+test('a new window tracks the mouse if that setting was saved', async () => {
+	const options = {cwd: directory.path, environment: {XDG_STATE_HOME: join(directory.path, 'state-mouse')}};
+	const first = new TestTerminal(['monitor'], options);
+	await first.waitUntil(/NO QUORUM/);
+	first.write('/set mouse on\r');
+	await first.waitUntil(/the wheel scrolls;/);
+	const second = new TestTerminal(['monitor'], options);
+	await second.waitUntil(/NO QUORUM/);
+	expect(second.isMouseTracked).toBe(true);
 });
 
 test('exits when the window is closed', async () => {

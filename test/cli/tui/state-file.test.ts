@@ -6,11 +6,12 @@ import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
 import {SettingsFile} from '../../../cli/tui/settings-file.ts';
 import {StateFile} from '../../../cli/tui/state-file.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {Renames} from '../../../source/chat/client/names.ts';
 import {userDirectory} from '../../../source/common/user-directory.ts';
 import {writeUserFile} from '../../../source/common/user-file.ts';
 import {emptyLine, withText} from '../../../source/screen/line-editor.ts';
 import type {Screen} from '../../../source/screen/screen-controller.ts';
-import {initialUiState, newConversation} from '../../../source/screen/state.ts';
+import {initialUiState, type NotifyLevel, newConversation} from '../../../source/screen/state.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 describe('StateFile', () => {
@@ -115,8 +116,26 @@ describe('several windows', () => {
 		);
 	});
 
+	test('overwrite only the notification levels that they have changed, even after a rename', () => {
+		const path = join(temporaryDirectory(), 'state.json');
+		const open = () => new ConversationFile(path, new ClientStore().correspondents);
+		const save = (file: ConversationFile, levels: Record<string, NotifyLevel>, renames = new Renames()) =>
+			file.write({...initialUiState(options), notifyLevels: new Map(Object.entries(levels)), renames});
+		const saved = () => Object.fromEntries(open().read()!.notifyLevels);
+		const [one, other] = [open(), open()];
+		save(one, {'#main': 'never', '@bob': 'never'});
+		other.read();
+		save(one, {'#main': 'all', '#ops': 'all', '@bob': 'all'});
+		save(other, {'#main': 'never', '@bob': 'never'});
+		expect(saved()).toEqual({'#main': 'all', '#ops': 'all', '@bob': 'all'});
+
+		const renames = new Renames({slot: 1, people: [{person: 'b', nick: 'rob', formerNicks: ['bob']}]});
+		save(other, {'#main': 'mentions', '@rob': 'never'}, renames);
+		expect(saved()).toEqual({'#main': 'mentions', '#ops': 'all', '@rob': 'all'});
+	});
+
 	test('save the latest change to each setting, and no defaults', () => {
-		const step = fc.tuple(fc.nat(1), fc.constantFrom('hasNotices', 'hasSidebar'), fc.boolean());
+		const step = fc.tuple(fc.nat(1), fc.constantFrom('hasNotices', 'hasSidebar', 'isMouseOn'), fc.boolean());
 		const open = () => {
 			const screen = {
 				state: initialUiState(options),
