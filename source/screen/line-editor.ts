@@ -1,4 +1,4 @@
-import {graphemesOf} from './text-rows.ts';
+import {graphemesOf, widthOf} from './text-rows.ts';
 
 /** The immutable state of the input line; every edit returns a new value. */
 export type Line = {
@@ -116,22 +116,28 @@ export const edits = {
 
 export type Edit = keyof typeof edits;
 
-/** Moves the cursor a row up or down in the same column; null if there is no such row. */
-export function moveRow(line: Line, by: -1 | 1): Line | null {
-	const start = line.text.lastIndexOf('\n', line.cursor - 1) + 1;
-	const column = line.cursor - start;
-	if (by === -1) {
-		if (start === 0) return null;
-		const above = line.text.lastIndexOf('\n', start - 2) + 1;
-		return moveCursor(line, snapToGrapheme(line.text, Math.min(above + column, start - 1)));
+/** The part of a line's text that is drawn in one row, in UTF-16 code units and without a newline. */
+export type RowRange = {readonly start: number; readonly end: number};
+
+/** Returns a part of a line's text as it is drawn. */
+export const drawnText = (text: string): string => text.replaceAll('\t', '    ');
+
+/** Moves the cursor a drawn row up or down, to the same column if possible; null if there is no such row. */
+export function moveRow(line: Line, by: -1 | 1, rows: readonly RowRange[]): Line | null {
+	const from = rows.findIndex(({end}) => end >= line.cursor);
+	const row = rows[from + by];
+	if (row === undefined) return null;
+	let columnsLeft = widthOf(drawnText(line.text.slice(rows[from]!.start, line.cursor)));
+	let cursor = row.start;
+	for (const grapheme of graphemesOf(line.text.slice(row.start, row.end))) {
+		columnsLeft -= widthOf(drawnText(grapheme));
+		// A cursor at a wrap is drawn in the upper row, so it must pass the first character of the lower one.
+		const isAtWrap = cursor === rows[from + by - 1]?.end;
+		if (columnsLeft < 0 && !isAtWrap) break;
+		cursor += grapheme.length;
 	}
 
-	const end = endOfRow(line.text, line.cursor);
-	if (end === line.text.length) return null;
-	return moveCursor(
-		line,
-		snapToGrapheme(line.text, Math.min(end + 1 + column, endOfRow(line.text, end + 1))),
-	);
+	return moveCursor(line, cursor);
 }
 
 const moveCursor = (line: Line, cursor: number): Line =>

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import {initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
+import {current, initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {applyEvents, chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
@@ -32,7 +32,59 @@ test.each([
 	expect(typed(script)).toEqual([{text}]);
 });
 
+describe('Up and Down', () => {
+	/** Returns the input line after the keys. `|` marks the cursor, and a row has 69 columns. */
+	function lineAfter(before: string, script: string, inputHistory: readonly string[] = []): string {
+		const line = {...current(start).line, text: before.replace('|', ''), cursor: before.indexOf('|')};
+		const {text, cursor} = current(
+			press(uiStateOf({view: 'chat', line, inputHistory}), script, input).state,
+		).line;
+		return `${text.slice(0, cursor)}|${text.slice(cursor)}`;
+	}
+	const row = 'x'.repeat(69);
+
+	test.each([
+		['to a shorter line below', 'one\nlonger|\nx', 'down', 'one\nlonger\nx|'],
+		['to a shorter line above', 'one\nlonger|\nx', 'up', 'one|\nlonger\nx'],
+		['not above the first row', 'on|e\ntwo', 'up', 'on|e\ntwo'],
+		['not below the last row', 'one\ntw|o', 'down', 'one\ntw|o'],
+		['across an empty line', '|\n\nx', 'down down', '\n\n|x'],
+		['up a wrapped row', `${row}ab|`, 'up', `xx|${row.slice(2)}ab`],
+		['down from the first column', `|${row}ab`, 'down', `${row}a|b`],
+		['from the end of a full row', `${row}${row}|`, 'up', `${row}|${row}`],
+		['to rows that are out of view', `${row.repeat(7)}a|`, 'up '.repeat(7), `x|${row.repeat(7).slice(1)}a`],
+		['by the columns of wide characters', `${'語'.repeat(34)}xabcd|`, 'up', `語語|${'語'.repeat(32)}xabcd`],
+		['by the columns of a tab', '\t|a\nabcdef', 'down', '\ta\nabcd|ef'],
+	])('move %s', (_, before, script, after) => {
+		expect(lineAfter(before, script)).toBe(after);
+	});
+
+	test('browse the history from the first row, and pass each entry with one key', () => {
+		const history = [`${row}a, older`, `${row}a, newer`];
+		expect(lineAfter(`${row}a|`, 'up up', history)).toBe(`${history[1]}|`);
+		expect(lineAfter('|', 'up up', history)).toBe(`${history[0]}|`);
+		expect(lineAfter('|', 'up up down down', history)).toBe('|');
+	});
+});
+
 describe('replying and editing', () => {
+	test.each(["'/edit' enter ctrl+u", "'/edit 2 '"])(
+		'keep an edit that is too long in the line after %s',
+		script => {
+			const text = 'ü'.repeat(2048);
+			const refused = press(start, `${script} '${text}!' enter`, input);
+			expect(sent(refused)).toEqual([]);
+			expect(pictureOf(refused.state, input)).toContain('this edit has 4097 bytes');
+			expect(typed('backspace enter', refused.state)).toEqual([{text, ...edit}]);
+		},
+	);
+
+	test('do not let the next character replace an edit that is too long', () => {
+		const text = 'x'.repeat(4097);
+		const {state} = press(start, `'/edit' enter ctrl+u '${text}' enter 'y'`, input);
+		expect(current(state).line).toMatchObject({text: `${text}y`, ...edit});
+	});
+
 	test.each([
 		["'/edit' enter home 'FYI ' enter", {text: 'FYI at nono', ...edit}],
 		["'/edit' enter ctrl+u 'at noon' enter", {text: 'at noon', ...edit}],

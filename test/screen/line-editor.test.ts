@@ -1,14 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {
-	type Edit,
-	edits,
-	emptyLine,
-	insert,
-	type Line,
-	moveRow,
-	withText,
-} from '../../source/screen/line-editor.ts';
+import {type Edit, edits, emptyLine, insert, type Line, withText} from '../../source/screen/line-editor.ts';
 
 /** Returns a line's text with `|` marking the cursor. */
 const shown = ({text, cursor}: Line) => `${text.slice(0, cursor)}|${text.slice(cursor)}`;
@@ -59,13 +51,6 @@ describe('line editor', () => {
 		const typed = [...'hi you'].reduce(insert, emptyLine);
 		expect(shown(edits.undo(typed))).toBe('hi|');
 		expect(outcome('hello|', 'killToStart', 'undo')).toBe('hello|');
-	});
-
-	test('moves between rows, but not beyond the first and the last', () => {
-		expect(shown(moveRow(lineOf('one\nlonger|\nx'), 1)!)).toBe('one\nlonger\nx|');
-		expect(shown(moveRow(lineOf('one\nlonger|\nx'), -1)!)).toBe('one|\nlonger\nx');
-		expect(moveRow(lineOf('on|e\ntwo'), -1)).toBeNull();
-		expect(moveRow(lineOf('one\ntw|o'), 1)).toBeNull();
 	});
 
 	test('removes all control characters but the newline', () => {

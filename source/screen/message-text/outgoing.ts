@@ -4,6 +4,12 @@ import {graphemesOf} from '../text-rows.ts';
 
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 
+/** Returns why a text is too long for an edit, which cannot be split, or null if it fits. */
+export const refusalOfEdit = (text: string): string | null =>
+	bytesOf(text) > maxTextBytes
+		? `this edit has ${bytesOf(text)} bytes, but a message holds ${maxTextBytes}: shorten it`
+		: null;
+
 /**
  * Splits a text into messages of at most `maxTextBytes`: between lines if possible, otherwise between words
  * or graphemes. A part that starts inside a code block repeats the opening fence. Blank parts are dropped.

@@ -3,6 +3,7 @@ import {mainRoom} from '../../chat/state/rooms.ts';
 import {safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
+import {drawnText, type RowRange} from '../line-editor.ts';
 import {current, type ModeOf, type UiState} from '../state.ts';
 import {
 	fill,
@@ -24,6 +25,8 @@ export type InputBox = {
 	readonly rows: readonly Row[];
 	/** Cursor position, relative to the first visible row. */
 	readonly cursor: {readonly x: number; readonly y: number};
+	/** The text of each row, including the rows that are out of view. */
+	readonly ranges: readonly RowRange[];
 };
 
 /** The widths that the names in the prompt keep in any window. */
@@ -48,29 +51,27 @@ export function inputBox(state: UiState, input: ScreenInput, width: number, maxI
 	const prompt = promptOf(state, input);
 	const indent = rowWidth(prompt);
 	const textWidth = Math.max(8, width - indent - 1);
-	const rows: string[] = [];
+	const rows: RowRange[] = [];
 	let cursor = {x: indent, y: 0};
 	let at = 0;
 	for (const part of line.text.split('\n')) {
-		let row = '';
+		let start = at;
 		let used = 0;
 		if (at === line.cursor) cursor = {x: indent, y: rows.length};
 		for (const grapheme of graphemesOf(part)) {
-			const drawn = grapheme === '\t' ? '    ' : grapheme;
-			const step = widthOf(drawn);
+			const step = widthOf(drawnText(grapheme));
 			if (used + step > textWidth) {
-				rows.push(row);
-				row = '';
+				rows.push({start, end: at});
+				start = at;
 				used = 0;
 			}
 
-			row += drawn;
 			used += step;
 			at += grapheme.length;
 			if (at === line.cursor) cursor = {x: indent + used, y: rows.length};
 		}
 
-		rows.push(row);
+		rows.push({start, end: at});
 		at++;
 	}
 
@@ -78,8 +79,9 @@ export function inputBox(state: UiState, input: ScreenInput, width: number, maxI
 	const tone = line.lastEdit === 'refused' ? 'inverse' : 'plain';
 	const shown = rows
 		.slice(top, top + maxInputRows)
+		.map(({start, end}) => drawnText(line.text.slice(start, end)))
 		.map((text, index): Row => [...(index === 0 && top === 0 ? prompt : [fill(indent)]), span(text, tone)]);
-	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}};
+	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}, ranges: rows};
 }
 
 /** Returns the title of the input pane, which names the message that is being edited or replied to. */

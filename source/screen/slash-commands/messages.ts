@@ -9,6 +9,7 @@ import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {conversationOf, isAuthor, isByUser, isRemovedDevice, messagesIn} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {sanitizeInput, withText} from '../line-editor.ts';
+import {refusalOfEdit} from '../message-text/outgoing.ts';
 import {current, type UiState, type UpdateResult, type WaitingCommand} from '../state.ts';
 import {ask} from '../update/confirmations.ts';
 import {say, showError, withEffects, withLine, withoutReference} from '../update/results.ts';
@@ -44,7 +45,8 @@ export const messageCommands = {
 		arguments: [{...number, isOptional: true}, text],
 		example: '/edit 12 see you on Friday',
 		isWrite: true,
-		refusal: context => refusalToAmend(context) ?? refusalToEditLast(context),
+		refusal: context =>
+			refusalToAmend(context) ?? refusalToEditLast(context) ?? refusalOfEdit(context.texts.text ?? ''),
 		run: withOriginal('edit', context => {
 			const {state, input, numbers, texts} = context;
 			const position = numbers.number ?? lastOwnPosition(context);

@@ -1,6 +1,7 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {acceptCompletion, completionsFor} from '../completion.ts';
 import {historyMatches} from '../input-history.ts';
+import {layoutOf} from '../layout.ts';
 import {type Edit, edits, moveRow, withText} from '../line-editor.ts';
 import {
 	current,
@@ -33,12 +34,12 @@ export function editLine(state: UiState, input: ScreenInput, edit: Edit): Update
 }
 
 /**
- * Handles the Up and Down keys: moves within a multi-line draft first, then through the history entries that
+ * Handles the Up and Down keys: moves within the rows of a draft first, then through the history entries that
  * start with the draft. Moving past the newest entry restores the draft.
  */
-export function browseHistory(state: UiState, by: -1 | 1): UiState {
+export function browseHistory(state: UiState, input: ScreenInput, by: -1 | 1): UiState {
 	const {line, historyCursor, inputHistory} = current(state);
-	const moved = moveRow(line, by);
+	const moved = moveRow(line, by, layoutOf(state, input).input!.ranges);
 	if (moved !== null && historyCursor === null) return withLine(state, moved);
 	const {draft, index: from} = historyCursor ?? {draft: line, index: inputHistory.length};
 	for (let index = from + by; index >= 0 && index < inputHistory.length; index += by) {

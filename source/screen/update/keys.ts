@@ -36,6 +36,11 @@ const wheel =
 	(state, input) =>
 		state.isMouseOn ? moveSelection(state, input, by, false, wheelRows) : withEffects(state);
 
+const browse =
+	(by: -1 | 1): KeyHandler =>
+	(state, input) =>
+		withEffects(browseHistory(state, input, by));
+
 const digitKeys = Array.from('123456789', digit => `alt+${digit}`);
 
 const quitHint: Hint = (_, {info}) => (info.isMonitor ? 'quit' : undefined);
@@ -87,8 +92,8 @@ const keyTable: KeyTable = {
 		[['pagedown'], 'scroll forward', move(1, true)],
 		[['ctrl+home'], 'first message', move(first)],
 		[['ctrl+end'], 'last message', scrollToEnd],
-		[['up', 'ctrl+p'], 'earlier input', state => withEffects(browseHistory(state, -1))],
-		[['down', 'ctrl+n'], 'later input', state => withEffects(browseHistory(state, 1))],
+		[['up', 'ctrl+p'], 'earlier input', browse(-1)],
+		[['down', 'ctrl+n'], 'later input', browse(1)],
 		[['ctrl+r'], 'search the input history', state => withEffects(openList(state, 'history'))],
 		[['left', 'ctrl+b'], 'left', edit('left')],
 		[['right', 'ctrl+f'], 'right', edit('right')],
