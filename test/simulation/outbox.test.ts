@@ -67,8 +67,11 @@ async function startChat(seed = 1, sessions = 100) {
 		});
 		const session = client.userSession(nick);
 		const pending = () => client.store.getSnapshot().pending.filter(({state}) => state !== 'decided');
+		// A replica that the client has only postponed counts as reached, but does not release the held messages.
 		const isSettled = () =>
-			client.wasReached && pending().every(({reason}) => reason && !reason.includes('checking'));
+			client.wasReached &&
+			!client.outbox?.heldCount &&
+			pending().every(({reason}) => reason && !reason.includes('checking'));
 		return {
 			client,
 			session,
