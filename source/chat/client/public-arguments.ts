@@ -19,6 +19,7 @@ import {publicKeyOf} from '../protocol/identity.ts';
 import {
 	checkedNamePattern,
 	maxAwayLength,
+	maxCount,
 	maxRealNameLength,
 	maxSearchLength,
 	maxUserNameLength,
@@ -33,8 +34,24 @@ import {ClientError} from './client-error.ts';
 import {defaultFilters} from './filtered-reads.ts';
 import {toConversationName} from './names.ts';
 
-/** Returns a copy of the argument of `call`, or throws a ClientError with the code `invalid`. */
-export function checkArgument<Value>(call: string, schema: Schema<Value>, argument: unknown): Value {
+/** An argument too many may hold a room or credentials, so only the index that `Array.map` passes is ignored. */
+const harmlessSurplus = v.optional(v.number());
+
+/**
+ * Returns a copy of the argument of `call`, or throws a ClientError with the code `invalid`. `surplus` is whatever
+ * follows the last argument that the call takes.
+ */
+export function checkArgument<Value>(
+	call: string,
+	schema: Schema<Value>,
+	argument: unknown,
+	surplus?: unknown,
+): Value {
+	if (!v.is(harmlessSurplus, surplus))
+		throw new ClientError(
+			'invalid',
+			`${call}: there are too many arguments, and the last would have no effect`,
+		);
 	// Valibot's own messages quote the value, which may be a key or an invitation.
 	const result = v.safeParse(schema, argument, {abortEarly: true, message: 'valid'});
 	if (result.success) return result.output;
@@ -65,7 +82,12 @@ const optionsOf = <Entries extends v.ObjectEntries>(entries: Entries, form: stri
 	);
 
 const text = v.string('a string');
-const count = v.custom<number>(isBoundedCount, 'a whole number from 0');
+const count = v.custom<number>(isBoundedCount, `a whole number from 0 to ${maxCount}`);
+/** A bound that is cut to the length of the chat before it is sent. */
+const bound = v.custom<number>(
+	value => Number.isInteger(value) || value === Number.POSITIVE_INFINITY,
+	'a whole number',
+);
 const callback = v.custom<() => void>(value => typeof value === 'function', 'a function');
 const flag = v.optional(
 	v.pipe(
@@ -102,14 +124,11 @@ const target = v.pipe(
 	}),
 );
 
-/** A surplus argument may be a target, and ignoring it would publish the text. */
-const thirdArgument = v.undefined('left out');
-
 // The arguments of a session's methods are checked as one object, so that an error can name them.
 export const openArguments = v.object({nick: v.optional(text)});
 export const renameArguments = v.object({nick: text});
-export const submitArguments = v.object({text, target, thirdArgument});
-export const replyArguments = v.object({position: count, text, thirdArgument});
+export const submitArguments = v.object({text, target});
+export const replyArguments = v.object({position: count, text});
 export const deleteArguments = v.object({position: count});
 export const reactArguments = v.object({position: count, emoji});
 
@@ -157,12 +176,7 @@ export const filtersArgument = v.pipe(
 			text: searchText,
 			from: searchText,
 			after: v.optional(count),
-			before: v.optional(
-				v.custom<number>(
-					value => Number.isInteger(value) || value === Number.POSITIVE_INFINITY,
-					'a whole number',
-				),
-			),
+			before: v.optional(bound),
 			by: v.optional(v.picklist([-1, 1], '-1 or 1')),
 			limit: v.optional(count),
 		},
@@ -206,7 +220,7 @@ export const presenceArgument = v.array(
 
 const invitationWord = v.custom<string>(
 	value => typeof value === 'string' && isWord(value),
-	'the word of an invitation, which has 32 letters and digits',
+	'the word of an invitation, which has 32 lowercase letters and digits',
 );
 
 const isPrivateKey = (key: unknown): key is KeyObject =>
@@ -275,12 +289,12 @@ const chat = v.custom<string>(
 	() => `the name of a joined chat; you have joined ${chatNames().join(', ') || 'none'}`,
 );
 
-const amount = v.union([count, v.literal(Number.POSITIVE_INFINITY)]);
+const amount = v.pipe(bound, v.minValue(0, 'at least 0'));
 const subscriptionStart = v.union(
 	[
 		v.literal('now'),
 		v.strictObject({after: count, cluster: v.optional(text)}),
-		v.strictObject({last: amount}),
+		v.strictObject({last: amount, cluster: v.optional(v.never())}),
 		v.strictObject({recent: amount}),
 	],
 	"'now', {last: count} or {after: position, cluster}, with a whole number from 0",

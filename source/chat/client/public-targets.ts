@@ -11,7 +11,10 @@ type PublicKind = {
 	readonly isTopic?: boolean | undefined;
 	/** Whether the message is a notice, which bots must not answer. */
 	readonly isNotice?: boolean | undefined;
-	/** The earlier message that this one replies to or amends, and in whose conversation it appears. */
+	/**
+	 * The earlier message that this one replies to or amends, and in whose conversation it appears. Any `room` but
+	 * `#main` must be that conversation.
+	 */
 	readonly reference?: Reference | undefined;
 };
 

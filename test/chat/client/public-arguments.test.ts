@@ -222,6 +222,18 @@ describe('connect', () => {
 	});
 });
 
+test('connect and read refuse a second argument, except the index that map passes', async () => {
+	const {client} = await offlineBot();
+	const tooMany = invalid('too many arguments');
+	// @ts-expect-error: ignoring the credentials would make the bot act as the user.
+	const connecting = connect({cluster: stoppedCluster}, {credentials: {}});
+	await expect(connecting.then(closeAfterTest)).rejects.toMatchObject(tooMany);
+	client.close();
+	// @ts-expect-error: ignoring the room would return private messages.
+	await expect(client.read({text: 'psst'}, {room: '#main'})).rejects.toMatchObject(tooMany);
+	await expect(Promise.all([{room: '#ops'}].map(client.read))).rejects.toMatchObject({code: 'closed'});
+});
+
 test('createIdentity refuses a short word, and derives the usual key from any other', () => {
 	for (const word of ['', 'x'.repeat(31), null])
 		expect(() => createIdentity(word as string)).toThrow(TypeError);
