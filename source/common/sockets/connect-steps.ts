@@ -18,6 +18,9 @@ const stalls = {
 /** The time allowed for a lookup. By default, the resolver tries up to three servers twice, for 5 s each. */
 export const lookupTimeoutMs = 30_000;
 
+/** How long a connection may take to close gracefully before its socket is destroyed. */
+export const closeTimeoutMs = 1000;
+
 /** Describes a step that has timed out, phrased to follow the replica's name. */
 export const describeStall = ({name, proxyNote}: ConnectStep): string =>
 	withProxyNote(`${noAnswer} ${stalls[name]}`, proxyNote);

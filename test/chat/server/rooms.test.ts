@@ -115,7 +115,8 @@ test.concurrent('read marks reach other devices and survive a restart, without b
 	]);
 	await untilRead(laptop, '@bob,9 #main,7');
 	expect(marksOf(stranger)).toBe('');
-	// The last change is still sent when the client closes right away.
+	// The last change is still sent when the client closes right away, even if it waits behind another event.
+	desktop.read({limit: 1}).catch(() => {});
 	desktop.setReadMarks([['#main', 10]]);
 	desktop.close();
 	await untilRead(laptop, '#main,10 @bob,9');
