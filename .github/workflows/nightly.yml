@@ -50,3 +50,34 @@ jobs:
           node-version: 24
       - run: npm ci
       - run: .ci/try-node ${{ matrix.node }}
+
+  # The npm package has no lock file, so its users get the newest versions of indirect dependencies.
+  updated-packages:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Trust the checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Install the programs that the tests drive
+        run: .ci/install-tools
+      - run: npm update
+      - run: .ci/run
+
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 24
+      # --include=prod overrides the include=dev of .npmrc.
+      - run: npm audit --omit=dev --include=prod

@@ -1,4 +1,4 @@
-# Build from the root of the repository: docker build -f examples/docker/Dockerfile -t paxos-chat .
+# Build from the root of the repository: docker build --pull -f examples/docker/Dockerfile -t paxos-chat .
 # The base needs Node 22.13 or later, npm and glibc.
 ARG BASE=node:24-slim
 
