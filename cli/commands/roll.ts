@@ -26,7 +26,9 @@ export async function roll(flags: Flags): Promise<number> {
 		const local = new LocalReplicas(monitor.cluster, flags, {leaveRunning: true});
 		const waiting = new Set(localReplicaIds(monitor.cluster, flags));
 		if (waiting.size === 0)
-			throw new UsageError(`no replica has storage in ${flags.data}; is it the right --data?`);
+			throw new UsageError(
+				`no replica has storage in ${flags.data}; select the cluster with --config and --data`,
+			);
 		await local.checkRestart([...waiting]);
 		const admin = await openAdminClient({...context, cluster: monitor.cluster}, 'roll');
 		while (waiting.size > 0) {

@@ -55,6 +55,24 @@ describe('the chats of a device', () => {
 		expect(await run('bob', ['chats', 'play'])).toEqual(failure(2, /you have joined local, work/));
 	});
 
+	test('an empty PAXOS_CHAT_CHAT does not mean the default chat', async () => {
+		const runWith = (variables: object, args: readonly string[] = [], input = 'hi\n') =>
+			runCommand(args, {cwd: root, environment: {HOME: join(root, 'una'), ...variables}, input});
+		const empty = {PAXOS_CHAT_CHAT: ''};
+		const {stdout: invitation} = await work.run(['invite', 'una']);
+		expect(await runWith(empty, ['join'], invitation)).toMatchObject({code: 0});
+		expect(await runWith(empty, ['chats'])).toEqual(success(/local +una +\(default\)/));
+		for (const variables of [empty, {...empty, PAXOS_CHAT_CONFIG: ''}])
+			expect(await runWith(variables)).toEqual(failure(2, /PAXOS_CHAT_CHAT is empty/));
+
+		const config = pathOf('una', 'chats/local/cluster.json');
+		const posted = success(/una: hi/);
+		expect(await runWith(empty, ['--chat', 'local'])).toEqual(posted);
+		expect(await runWith(empty, ['--config', config])).toEqual(posted);
+		expect(await runWith({...empty, PAXOS_CHAT_CONFIG: config})).toEqual(posted);
+		expect(await runWith({PAXOS_CHAT_CONFIG: '', PAXOS_CHAT_DATA: '', PAXOS_CHAT_ID: ''})).toEqual(posted);
+	});
+
 	test('flags come before variables, and those before the working directory', async () => {
 		await enter('pat', work, 'pat', '--chat', 'work');
 		const say = (variables: object, ...args: readonly string[]) =>

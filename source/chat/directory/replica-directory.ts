@@ -154,7 +154,7 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	const secret = await readSecret(location, disk);
 	if (!secret)
 		throw new UsageError(
-			`there is no ${secretPath(location)}: specify the replicas' directory with --data, or copy the cluster secret there first`,
+			`there is no ${secretPath(location)}: specify the replicas' directory with --data and their cluster.json with --config, or copy the cluster secret there first`,
 		);
 	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};
 	return {secret, expected};
