@@ -175,8 +175,12 @@ export async function readAll(
 	passes = (_message: ChatMessage) => true,
 ): Promise<MessageRange> {
 	let all: MessageRange | undefined;
-	for await (const {after, end, messages} of readParts(read, wanted)) {
+	let rejectedCount = 0;
+	// Pages double while `passes` rejects their messages, or a small limit would take thousands of requests.
+	const readPage: ReadPart = rest => read({...rest, limit: Math.max(rest.limit, rejectedCount)});
+	for await (const {after, end, messages} of readParts(readPage, wanted)) {
 		const [found, known] = [messages.filter(passes), all?.messages ?? []];
+		rejectedCount += messages.length - found.length;
 		if (wanted.by < 0) all = {after, end: all?.end ?? end, messages: [...found, ...known]};
 		else all = {after: all?.after ?? after, end, messages: [...known, ...found]};
 		if (all.messages.length >= wanted.limit) break;

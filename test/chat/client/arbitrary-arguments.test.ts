@@ -83,6 +83,7 @@ const target = fc.oneof(
 );
 const filters = objectOf({
 	room,
+	recipient: oneOf(undefined, '0'.repeat(32)),
 	text,
 	from: nick,
 	after: position,
@@ -192,7 +193,10 @@ test('with arbitrary arguments, every call ends, no event is malformed, and text
 	await cluster.connect().session('eve').submit('in public');
 	await cluster.connect().session('ann').submit('in private', {room: '@bot'});
 	await observer.session('bot').submit('its own', targetOf('@ann'));
-	const history = await observer.read({});
+	await until(() => cluster.messages(0).length === 4, 'the first messages in the log');
+	const fromAnn = await observer.read({room: '@ann', recipient: cluster.messages(0)[2]!.author});
+	const history = [...(await observer.read({})), ...fromAnn];
+	expect(history.map(roomOf)).toEqual(['#ops', '#main', '@bot', '@ann']);
 
 	// The address is never junk, which might be another valid one.
 	const addresses = [

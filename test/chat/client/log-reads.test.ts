@@ -1,5 +1,5 @@
-import {describe, expect, test} from '@jest/globals';
-import {findFirst, type ReadPart, readAll} from '../../../source/chat/client/log-reads.ts';
+import {describe, expect, jest, test} from '@jest/globals';
+import {findFirst, type ReadPart, readAll, readMatching} from '../../../source/chat/client/log-reads.ts';
 import {messagesFrom} from './fixtures.ts';
 
 /** Fails instead of letting a search run forever. */
@@ -7,6 +7,21 @@ function limited(read: ReadPart): ReadPart {
 	let count = 0;
 	return request => (++count > 100 ? Promise.reject(new Error('no progress')) : read(request));
 }
+
+test.each([-1, 1] as const)(
+	'a small limit passes 3,000 rejected messages in few requests, in direction %d',
+	async by => {
+		const read = jest.fn<ReadPart>(async ({after, before, limit}) => {
+			const count = Math.min(limit, before! - after - 1);
+			const start = by < 0 ? before! - 1 - count : after;
+			return {after: start, end: start + count, messages: messagesFrom(start + 1, count)};
+		});
+		const request = {after: 0, before: 6003, by, limit: 1};
+		const found = await readMatching(read, request, ({position}) => position === 3001 || position === 3002);
+		expect(found).toMatchObject([{position: by < 0 ? 3002 : 3001}]);
+		expect(read.mock.calls.length).toBeLessThan(15);
+	},
+);
 
 describe('reading from a replica that lies', () => {
 	test.each([-1, 1] as const)('ends if it repeats a page, in direction %d', async by => {

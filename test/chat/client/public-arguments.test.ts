@@ -2,12 +2,14 @@ import {describe, expect, test} from '@jest/globals';
 import {toJsonEvent, toJsonMessage} from '../../../cli/line-mode/json-lines.ts';
 import {
 	type ChatMessage,
+	type Client,
 	type ClusterConfig,
 	type ConnectOptions,
 	connect,
 	createIdentity,
 	type Destination,
 	replyTo,
+	type Session,
 	targetOf,
 } from '../../../source/chat/index.ts';
 import {createIdentity as deriveIdentity} from '../../../source/chat/protocol/identity.ts';
@@ -39,6 +41,20 @@ async function startChat(options: Options = {}) {
 	]);
 	await Promise.all([ann, eve, bot].map(({session}) => session.open()));
 	return {ann, eve, bot};
+}
+
+/** Starts a chat whose bot subscribes. `say` resolves with the message as the bot receives it. */
+async function startListening() {
+	const received: ChatMessage[] = [];
+	const people = await startChat({subscribeFrom: {after: 0}, onMessages: list => received.push(...list)});
+	const say = async ({session}: {readonly session: Session}, text: string, room: string) => {
+		await session.submit(text, targetOf(room));
+		await until(() => received.at(-1)?.text === text, text);
+		return received.at(-1)!;
+	};
+	const texts = async (filters: Parameters<Client['read']>[0]) =>
+		(await people.bot.client.read(filters)).map(({text}) => text);
+	return {...people, say, texts};
 }
 
 const invalid = (text: string) => ({code: 'invalid', message: expect.stringContaining(text)});
@@ -102,18 +118,25 @@ describe('replyTo', () => {
 		await ann.session.react(2, '+1');
 		await ann.session.delete(1);
 		await until(() => received.length === 5, 'all messages');
-		const messages = [...received, ...(await bot.client.read({}))];
+		const conversation = replyTo(received[0]!);
+		const messages = [...received, ...(await bot.client.read(conversation))];
+		expect(messages).toHaveLength(7);
 		for (const message of messages)
 			await bot.session.submit('answer', replyTo(JSON.parse(JSON.stringify({...message, due: 1}))));
-		const answers = await bot.client.read({text: 'answer'});
+		const answers = await bot.client.read({...conversation, text: 'answer'});
 		expect(answers.map(roomOf)).toEqual(messages.map(() => answered));
 		expect(replyTo(answers[0]!).room).toBe(room);
 	});
 
+	test("addresses a private message's author by id, because the name may change hands", async () => {
+		const {ann, say} = await startListening();
+		const message = await say(ann, 'psst', '@bot');
+		expect(replyTo(message)).toEqual({room: '@ann', recipient: message.author});
+	});
+
 	test('throws for anything but a whole message of the library', async () => {
-		const {ann, bot} = await startChat();
-		await ann.session.submit('psst', targetOf('@bot'));
-		const message = (await bot.client.read({}))[0]!;
+		const {ann, say} = await startListening();
+		const message = await say(ann, 'psst', '@bot');
 		const {author, nick, position, text} = message;
 		const printed = [toJsonEvent, toJsonMessage].map(print => print({...message, room: '@ann'}));
 		const damaged = [null, {}, {room: '@bot'}, JSON.stringify(message.target)].map(target => ({
@@ -127,19 +150,63 @@ describe('replyTo', () => {
 
 describe('read', () => {
 	test('has the filters of --json', async () => {
-		const {ann, eve, bot} = await startChat();
-		await bot.session.submit('to ann', targetOf('@ann'));
-		await ann.session.submit('from ann', targetOf('@bot'));
-		await eve.session.submit('from eve', targetOf('@bot'));
-		const texts = async (filters: Parameters<typeof bot.client.read>[0]) =>
-			(await bot.client.read(filters)).map(({text}) => text);
-		expect(await texts({room: '@Ann', limit: 2})).toEqual(['to ann', 'from ann']);
+		const {ann, eve, say, texts} = await startListening();
 		await Promise.all(Array.from({length: 51}, () => eve.session.submit('in ops', targetOf('#ops'))));
+		await say(ann, 'in main', '#main');
 		expect(await texts({room: '#Ops'})).toHaveLength(50);
 		expect(
-			await texts({room: '@', before: Number.POSITIVE_INFINITY, text: undefined, limit: undefined}),
-		).toEqual(['to ann', 'from ann', 'from eve']);
+			await texts({room: '#main', before: Number.POSITIVE_INFINITY, text: undefined, limit: undefined}),
+		).toEqual(['in main']);
 		expect(await texts({limit: 0})).toEqual([]);
+	});
+
+	test('finds only public messages without a recipient', async () => {
+		const {ann, bot, say, texts} = await startListening();
+		const inOps = await say(ann, 'the PIN pad is broken', '#ops');
+		const inPrivate = await say(ann, 'my PIN is 4711', '@bot');
+		await say(bot, 'PIN noted', '@ann');
+		for (const filters of [
+			{},
+			{text: 'PIN'},
+			{from: 'ann'},
+			{limit: 1},
+			{recipient: undefined},
+			replyTo(inOps),
+		])
+			expect(await texts(filters)).toEqual([inOps.text]);
+		expect(await texts({...replyTo(inPrivate), text: '4711'})).toEqual([inPrivate.text]);
+	});
+
+	test('finds the conversation with exactly one person, in both directions and under any nick', async () => {
+		const {ann, eve, bot, say, texts} = await startListening();
+		const fromAnn = await say(ann, 'from ann', '@bot');
+		const toAnn = await say(bot, 'to ann', '@ann');
+		await bot.session.reply(fromAnn.position, 'reply');
+		await ann.session.rename('anna');
+		await say(ann, 'from anna', '@bot');
+		await say(ann, 'in public', '#main');
+		const fromEve = await say(eve, 'from eve', '@bot');
+		await say(bot, 'note', '@bot');
+		expect(await texts(replyTo(fromAnn))).toEqual(['from ann', 'to ann', 'reply', 'from anna']);
+		expect(await texts({...replyTo(fromAnn), limit: 2})).toEqual(['reply', 'from anna']);
+		expect(await texts({room: '@ann', recipient: fromEve.author})).toEqual(['from eve']);
+		expect(await texts({room: '@ann', recipient: '0'.repeat(32)})).toEqual([]);
+		expect(await texts(replyTo(toAnn))).toEqual(['note']);
+	});
+
+	test.each<[unknown]>([
+		[{room: undefined}],
+		[{room: '@'}],
+		[{room: '@', recipient: '0'.repeat(32)}],
+		[{room: '@bob'}],
+		[{room: '@bob', recipient: undefined}],
+		[{room: '@bob', recipient: ''}],
+		[{room: '@bob', recipient: 'bob'}],
+		[{room: '#ops', recipient: '0'.repeat(32)}],
+		[{recipient: '0'.repeat(32)}],
+	])('refuses %j, and shows the right form', async filters => {
+		const {client} = await offlineBot();
+		await expect(client.read(filters as never)).rejects.toMatchObject(invalid('{...replyTo(message)'));
 	});
 
 	test.each<[unknown, string]>([
