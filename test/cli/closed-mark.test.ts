@@ -96,6 +96,7 @@ describe('a stopped, closed chat whose cluster.json is open by default', () => {
 	test.each([
 		'--plain',
 		'--replicas 3 --data moved',
+		'--data data/missing/..',
 		'cluster',
 		'replica',
 		'backup new',
