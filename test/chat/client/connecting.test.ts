@@ -15,6 +15,7 @@ import {HttpJoinChannel} from '../../../source/node/http-join-channel.ts';
 import {createSystemEnvironment} from '../../../source/replication/index.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {failLookup, newHostName, replaceResolver} from '../../support/resolver.ts';
+import {setVariable} from '../../support/set-variable.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {waitTimeoutMs} from '../../support/wait.ts';
 import {InProcessCluster, untilDescribed} from '../server/test-cluster.ts';
@@ -106,11 +107,6 @@ describe('slow steps', () => {
 });
 
 describe('HTTPS_PROXY', () => {
-	function setVariable(name: string, value: string): void {
-		process.env[name] = value;
-		onCleanup(() => delete process.env[name]);
-	}
-
 	/** Starts and selects a proxy that takes every name for this machine. Returns each request's credentials. */
 	async function startProxy(status: number | 'silent', prefix = 'http://') {
 		const requests: string[] = [];

@@ -11,6 +11,7 @@ import {dial} from '../../../source/common/sockets/dial.ts';
 import {connectWithProxy} from '../../../source/common/sockets/proxy.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {failLookup, newHostName, replaceResolver} from '../../support/resolver.ts';
+import {setVariable} from '../../support/set-variable.ts';
 import {pollUntil} from '../../support/wait.ts';
 
 const {cert, private: key} = await generate([{name: 'commonName', value: 'test'}], {
@@ -43,11 +44,8 @@ async function startProxy(scheme: string) {
 	const proxy = createWebServer(scheme === 'https');
 	const trusted = getCACertificates();
 	setDefaultCACertificates([cert]);
-	process.env.HTTPS_PROXY = `${scheme}://127.0.0.1:${await listen(proxy)}`;
-	onCleanup(() => {
-		delete process.env.HTTPS_PROXY;
-		setDefaultCACertificates(trusted);
-	});
+	onCleanup(() => setDefaultCACertificates(trusted));
+	setVariable('HTTPS_PROXY', `${scheme}://127.0.0.1:${await listen(proxy)}`);
 	replaceResolver(() => failLookup('ENOTFOUND'));
 	return proxy;
 }
