@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import {dirname, resolve} from 'node:path';
 import {canSyncDirectories} from './platform.ts';
-import {codeOf, lacksHardLinks} from './system-errors.ts';
+import {attempt, codeOf, lacksHardLinks} from './system-errors.ts';
 
 type WriteOptions = {
 	/** Whether the text must survive a power failure, and not only a crash. Defaults to true. */
@@ -75,12 +75,13 @@ function createExclusively(path: string, text: string, flush: boolean): void {
 	}
 }
 
-/** Creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */
+/** Durably creates a private directory and its parents. Node's `recursive` option would loop forever under /proc. */
 export function createUserDirectory(path: string): void {
 	if (lstatSync(path, {throwIfNoEntry: false})) return;
 	createUserDirectory(dirname(path));
 	try {
 		mkdirSync(path, 0o700);
+		tryFlushParent(path);
 	} catch (error) {
 		if (codeOf(error) !== 'EEXIST') throw error;
 	}
@@ -95,6 +96,14 @@ export function followLinks(path: string): string {
 		if (codeOf(error) !== 'ENOENT') throw error;
 		return followLinks(resolve(realpathSync(dirname(path)), readlinkSync(path)));
 	}
+}
+
+/**
+ * Makes the name of a new or renamed file or directory survive a power failure. Errors are ignored, because a user may
+ * create entries in a directory that they cannot open, and some file systems cannot sync directories.
+ */
+export function tryFlushParent(path: string): void {
+	attempt(() => flushDirectory(dirname(path)));
 }
 
 function flushDirectory(path: string): void {
