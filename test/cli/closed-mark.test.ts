@@ -89,7 +89,11 @@ describe('a stopped, closed chat whose cluster.json is open by default', () => {
 		chat = await createClosedChat();
 		await chat.run(['backup', 'monday']);
 		symlinkSync('data/replica-0/chat.jsonl', join(chat.path, 'link'));
+		symlinkSync('data/secret', join(chat.path, 'secret-link'));
+		cpSync(join(chat.path, 'data/secret'), join(chat.path, 'copies/secret'));
+		cpSync(join(chat.path, 'data/replica-0/chat.jsonl'), join(chat.path, 'copies/chat.jsonl'));
 		cpSync(join(chat.path, 'data/replica-0'), join(chat.path, 'moved/replica-7'), {recursive: true});
+		symlinkSync('../copies/secret', join(chat.path, 'moved/secret'));
 		setOpen(chat, undefined);
 	});
 
@@ -104,6 +108,12 @@ describe('a stopped, closed chat whose cluster.json is open by default', () => {
 		'restore data/replica-0 --data new',
 		'restore data/replica-0/chat.jsonl --data new',
 		'restore link --data new',
+		'--plain --data new --secret-file data/secret',
+		'replica --data new --secret-file data/secret',
+		'replace 0 --data new --secret-file data/secret',
+		'cluster --data new --secret-file secret-link',
+		'cluster --data new --secret-file moved/secret',
+		'restore copies/chat.jsonl --data new --secret-file data/secret',
 	])('refuses `%s`, and writes nothing', async command => {
 		const before = filesIn(chat);
 		expect(await chat.run(command.split(' '))).toEqual(refusal);
@@ -112,13 +122,28 @@ describe('a stopped, closed chat whose cluster.json is open by default', () => {
 
 	test('is refused with the built-in file too, without advice to edit that', async () => {
 		const data = join(chat.path, 'data');
-		for (const args of [
-			['restore', data],
-			['backup', 'new', '--data', data],
-		])
-			expect(await runCommand(args, {cwd: temporaryDirectory()})).toEqual(
-				failure(2, /the built-in cluster.json would let anybody in: .* with --config\n$/),
+		const run = (...args: readonly string[]) => runCommand(args, {cwd: temporaryDirectory()});
+		const message = `the chat in ${data} was closed, but the built-in cluster.json would let anybody in: select the chat's own cluster.json with --config`;
+		expect(await run('restore', data)).toEqual(failure(2, message));
+		expect(await run('backup', 'new', '--data', data)).toEqual(
+			failure(2, `${message}; a new chat needs another --data`),
+		);
+	});
+
+	test('says how to start a new chat, which has none of the old messages', async () => {
+		expect(await chat.run([])).toEqual(failure(2, /; a new chat needs another --data\n$/));
+		for (const data of ['data', 'other'])
+			expect(await chat.run(['--data', data, '--secret-file', 'data/secret'])).toEqual(
+				failure(2, /; a new chat needs another --data, and no --secret-file or PAXOS_CHAT_SECRET_FILE\n$/),
 			);
+		expect(await chat.run(['--data', 'other'], 'hello\n')).toEqual(success(/^#1 \S+ hello\n$/));
+	});
+
+	test('lends its secret to new storage under its own file', async () => {
+		const args = '--config monday/cluster.json --data apart --secret-file data/secret'.split(' ');
+		const replica = await chat.start(['replica', ...args]).untilListening();
+		expect(await replica.stop('SIGTERM')).toMatchObject({code: 0});
+		expect(marksIn(chat)).toContain('apart/replica-0/was-closed');
 	});
 
 	test('can be verified, and runs with the file that --config selects', async () => {
