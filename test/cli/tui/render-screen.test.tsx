@@ -24,6 +24,8 @@ function start(columns: number, rows: number, change: Parameters<typeof screenIn
 		},
 		size: () => ({columns: terminal.columns, rows: terminal.rows}),
 		runEffect: effect => effects.push(effect),
+		// The header's clock would otherwise change the frame once a minute.
+		now: () => input.now,
 	});
 	terminal.on('resize', () => screen.refresh());
 	const keyboard = new TerminalInput(terminal.streams.stdin);
