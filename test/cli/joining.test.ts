@@ -16,7 +16,7 @@ import type {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import type {ReplicaAddress} from '../../source/chat/cluster.ts';
-import {readConfig} from '../../source/chat/config.ts';
+import {isHost, readConfig} from '../../source/chat/config.ts';
 import {
 	createCertificate,
 	ensureCertificate,
@@ -185,8 +185,9 @@ function forge(
 	const [real] = cluster.replicas;
 	const isRelayed = forgeries.includes('relay') || failsAfter !== undefined;
 	const replicas = [isRelayed ? {...real!, port: chats[chat]!.relayPort} : real!];
-	if (forgeries.includes('host'))
-		replicas.unshift(...[1, 2].map(id => ({...real!, id, host: chats[(chat + id) % 3]!.derivedName})));
+	const others = [1, 2].map(id => ({...real!, id, host: chats[(chat + id) % 3]!.derivedName}));
+	// A derived name may consist only of digits, and `decodeInvitation` refuses such a host before a join begins.
+	if (forgeries.includes('host') && others.every(({host}) => isHost(host))) replicas.unshift(...others);
 	const forged = {
 		...invitation,
 		...(forgeries.includes('nick') && {nick: ownNick}),
