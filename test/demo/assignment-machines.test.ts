@@ -5,7 +5,7 @@ const explanationMs = 45_000;
 
 test(
 	'docs/assignment.md works on five machines, and leaves identical logs after each case',
-	() => followPage('five machines', explanationMs),
+	() => followPage(new Reader('five machines'), explanationMs),
 	timeoutMs,
 );
 

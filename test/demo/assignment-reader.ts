@@ -1,5 +1,5 @@
 import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {dirname, join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {expect} from '@jest/globals';
 import {waitUntil} from '../cli/test-process.ts';
@@ -9,8 +9,9 @@ import {Shell} from '../support/shell.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
 
-/** The tests run the commands of this page verbatim, in six interactive shells. */
-const page = textOf('docs/assignment.md');
+/** The tests run the commands of these pages verbatim, in six interactive shells. */
+const mainPage = 'docs/assignment.md';
+const machinesPage = 'docs/assignment-machines.md';
 const ids = [0, 1, 2, 3, 4];
 const shellNames = [...ids.map(id => `r${id}`), 'client'];
 const hostNames = [...ids.map(id => `host${id}`), 'laptop'];
@@ -21,34 +22,55 @@ export const test = testWithTools(
 );
 export const timeoutMs = 360_000;
 
-/** Returns the code blocks under a heading of docs/assignment.md. */
-function blocksOf(heading: string): ReadonlyArray<{readonly language: string; readonly text: string}> {
-	const section = page.split(/^#{2,3} /m).find(text => text.startsWith(`${heading}\n`)) ?? '';
+type Block = {readonly language: string; readonly text: string};
+
+/** Returns the code blocks under a heading of a page. */
+function blocksOf(page: string, heading: string): readonly Block[] {
+	const sections = textOf(page).split(/^#{2,3} /m);
+	const section = sections.find(text => text.startsWith(`${heading}\n`)) ?? '';
 	const blocks = [...section.matchAll(/^```(\w+)\n(.*?)\n```$/gms)];
-	if (blocks.length === 0) throw new Error(`docs/assignment.md has no commands under "${heading}"`);
+	if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
 	return blocks.map(([, language = '', text = '']) => ({language, text}));
 }
 
-/** The rest of a heading that starts with "Set up". */
-type Setup = 'one machine' | 'five machines' | 'a shared home folder';
+/** The page of each setup, the heading of its cluster.json, and the headings of the steps that create its cluster. */
+const setups = {
+	'one machine': {page: mainPage, config: 'Set up one machine', creation: []},
+	'five machines': {
+		page: machinesPage,
+		config: 'Set up five machines',
+		creation: ['With separate home folders'],
+	},
+	'a shared home folder': {
+		page: machinesPage,
+		config: 'Set up five machines',
+		creation: ['With a shared home folder'],
+	},
+};
+type Setup = keyof typeof setups;
 
-/** Acts as a reader who follows docs/assignment.md in six shells. */
+/** Acts as a reader who follows the pages of the assignment in six new shells. */
 export class Reader {
-	readonly #directory = temporaryDirectory();
+	readonly #homes: string;
 	readonly #setup: Setup;
 	readonly #shells: ReadonlyMap<string, Shell>;
 
-	/** Even a single machine gets a network namespace, because the documented commands use fixed ports. */
-	constructor(setup: Setup) {
+	/**
+	 * `homes` holds the machines' home folders. Even a single machine gets a network namespace, because the documented
+	 * commands use fixed ports.
+	 */
+	constructor(setup: Setup, homes = temporaryDirectory()) {
 		this.#setup = setup;
+		this.#homes = homes;
+		const tools = temporaryDirectory();
 		// The machines share a file system, so `ssh HOST COMMAND` only has to change to the home directory of
 		// HOST.
-		const bin = join(this.#directory, 'bin');
+		const bin = join(tools, 'bin');
 		mkdirSync(bin);
-		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${this.#directory}/$1" && shift && exec sh -c "$*"\n`, {
+		writeFileSync(join(bin, 'ssh'), `#!/bin/sh\ncd "${homes}/$1" && shift && exec sh -c "$*"\n`, {
 			mode: 0o755,
 		});
-		const checkout = join(this.#directory, "Sam's checkout");
+		const checkout = join(tools, "Sam's checkout");
 		symlinkSync(root, checkout);
 		const open = (shell: number) =>
 			new Shell({
@@ -61,16 +83,28 @@ export class Reader {
 		this.#shells = new Map(shellNames.map((name, shell) => [name, open(shell)]));
 	}
 
-	/** Follows the page up to the start of the replicas. */
-	async setUp(): Promise<void> {
-		await this.follow('With plain commands');
-		const [config] = blocksOf(this.#setup === 'one machine' ? 'Set up one machine' : 'Set up five machines');
-		writeFileSync(join(this.#homeOf(0), 'assignment/cluster.json'), config!.text);
-		await this.follow(`Set up ${this.#setup}`);
+	/** Follows the setup's page up to the start of the replicas. */
+	async setUp({hasRunBefore = false} = {}): Promise<void> {
+		const {page, config, creation} = setups[this.#setup];
+		await this.#followOn(page, ['Open the shells']);
+		writeFileSync(this.#configOf(0), blocksOf(page, config)[0]!.text);
+		if (hasRunBefore) await this.startOver();
+		else await this.#followOn(page, creation);
 	}
 
-	async follow(...headings: readonly string[]): Promise<void> {
-		for (const {language, text} of headings.flatMap(blocksOf))
+	/** Replaces the stopped cluster with a new one. */
+	startOver(): Promise<void> {
+		const {page, creation} = setups[this.#setup];
+		return this.#followOn(page, ['Start over', ...creation]);
+	}
+
+	/** Follows sections of the main page, which all setups share. */
+	follow(...headings: readonly string[]): Promise<void> {
+		return this.#followOn(mainPage, headings);
+	}
+
+	async #followOn(page: string, headings: readonly string[]): Promise<void> {
+		for (const {language, text} of headings.flatMap(heading => blocksOf(page, heading)))
 			if (language === 'console') await this.type(text);
 	}
 
@@ -83,7 +117,7 @@ export class Reader {
 	async commonLog(replicas: readonly number[]): Promise<ReadonlyArray<Record<string, unknown>>> {
 		const dataOf = (id: number) => (this.#setup === 'a shared home folder' && id > 0 ? `data-${id}` : 'data');
 		const logOf = (id: number) =>
-			readFileSync(join(this.#homeOf(id), `assignment/${dataOf(id)}/replica-${id}/chat.jsonl`), 'utf8');
+			readFileSync(join(dirname(this.#configOf(id)), dataOf(id), `replica-${id}/chat.jsonl`), 'utf8');
 		await waitUntil(() => new Set(replicas.map(logOf)).size === 1, 'identical logs');
 		return logOf(replicas[0]!)
 			.trimEnd()
@@ -104,8 +138,14 @@ export class Reader {
 		}
 	}
 
+	/** Returns the path at which the page has the reader save cluster.json, on the machine of a shell. */
+	#configOf(shell: number): string {
+		const [, path] = /Save this as `~\/(.+?)`/.exec(textOf(setups[this.#setup].page))!;
+		return join(this.#homeOf(shell), path!);
+	}
+
 	#homeOf(shell: number): string {
-		return join(this.#directory, hostNames[this.#setup === 'five machines' ? shell : 0]!);
+		return join(this.#homes, hostNames[this.#setup === 'five machines' ? shell : 0]!);
 	}
 }
 
@@ -116,17 +156,17 @@ const patternOf = (line: string): RegExp =>
 const acceptFaults = 'client$ paxos-chat heal';
 
 /** Follows the whole page, and checks the logs after each case. The hole of case 4 lasts at least `pauseMs`. */
-export async function followPage(where: Setup, pauseMs = 0): Promise<void> {
-	const reader = new Reader(where);
+export async function followPage(reader: Reader, pauseMs = 0): Promise<void> {
 	await reader.setUp();
 	await reader.follow('Start the replicas', 'Case 1: normal operation');
-	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5000);
+	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5600);
 	await reader.type(acceptFaults);
 	await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
-	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5000);
+	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5600);
 
-	await reader.follow('Start over', `Set up ${where}`);
-	const [untilHole, fromKill] = blocksOf('Case 4: the primary skips a slot');
+	await reader.follow('Before case 4');
+	await reader.startOver();
+	const [untilHole, fromKill] = blocksOf(mainPage, 'Case 4: the primary skips a slot');
 	await reader.type(untilHole!.text);
 	// Only a client with an explicit timeout gives up while the hole lasts.
 	const impatient = reader.type(`r2$ echo late | paxos-chat --nick bob --timeout 2

@@ -1,14 +1,34 @@
+import {expect} from '@jest/globals';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {followPage, Reader, test, timeoutMs} from './assignment-reader.ts';
 
 test(
 	'docs/assignment.md works on one machine, and leaves identical logs after each case',
-	() => followPage('one machine'),
+	() => followPage(new Reader('one machine')),
 	timeoutMs,
 );
 
 test(
-	'docs/assignment.md works in zsh, on five machines with a shared home folder',
-	() => followPage('a shared home folder'),
+	'docs/assignment.md works in zsh, on five machines that share the home folder of a rehearsal, and then on one again',
+	async () => {
+		const ids = [0, 1, 2, 3, 4];
+		const homes = temporaryDirectory();
+		const rehearsal = new Reader('one machine', homes);
+		await rehearsal.setUp();
+		await rehearsal.follow('Start the replicas', 'Case 1: normal operation');
+		const rehearsed = await rehearsal.commonLog(ids);
+		await rehearsal.type('client$ paxos-chat stop');
+
+		const demonstration = new Reader('a shared home folder', homes);
+		await followPage(demonstration);
+		const demonstrated = await demonstration.commonLog(ids);
+		expect(await rehearsal.commonLog(ids)).toEqual(rehearsed);
+
+		const encore = new Reader('one machine', homes);
+		await encore.setUp({hasRunBefore: true});
+		await encore.follow('Start the replicas', 'Case 1: normal operation');
+		expect(await demonstration.commonLog(ids)).toEqual(demonstrated);
+	},
 	timeoutMs,
 );
 

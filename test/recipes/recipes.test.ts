@@ -218,12 +218,12 @@ describe('the recipes for a host', () => {
 	for (const [document, words, target] of [
 		['docs/operating.md', 'ssh bee', 'cat'],
 		['docs/operating.md', 'ssh dog', 'dog'],
-		['docs/assignment.md', 'ssh $to', 'laptop/assignment'],
+		['docs/assignment-machines.md', 'ssh $to', 'laptop/assignment-machines'],
 		['docs/operating.md', 'sudo mv', 'service'],
 	] as const)
 		test(`never overwrite the secret or the certificate of a chat (${words})`, async () => {
 			const operator = new Operator({
-				ssh: 'mkdir -p $1/data $1/assignment && cd $1 && shift && exec sh -c "$*"',
+				ssh: 'mkdir -p $1/data $1/assignment-machines && cd $1 && shift && exec sh -c "$*"',
 				sudo: 'case $1 in mkdir | mv | test) exec "$@"; esac',
 			});
 			const recipe = recipeOf(document, words)
