@@ -5,7 +5,7 @@ import {exitCodes} from '../source/common/exit-codes.ts';
 import type {Logger, LogLevel} from '../source/common/logger.ts';
 import {openNonBlocking} from '../source/common/platform.ts';
 import {escapeLine, escapeUnprintable, toSafeJson} from '../source/common/safe-text.ts';
-import {adviceFor, isSystemError} from '../source/common/system-errors.ts';
+import {adviceFor, detailsOf, isSystemError} from '../source/common/system-errors.ts';
 import {LogWriter} from './log-writer.ts';
 
 /**
@@ -75,12 +75,17 @@ export function logError(error: unknown): number {
 	// A service's fatal error uses the same format as the rest of its log.
 	const write: Logger = hasTimestamps ? serviceLog : log;
 	// A system error, such as a permission failure, is never reported as an internal error.
-	if (!isUserError && isSystemError(error))
-		write(`paxos-chat: ${message}; ${adviceFor(error)}, then try again`, 'error');
+	if (!isUserError && isSystemError(error)) write(`paxos-chat: ${describeSystemError(error)}`, 'error');
 	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
 		for (const line of String(error.stack).split('\n')) log(`  ${line}`);
 	return isUserError ? error.exitCode : exitCodes.failure;
+}
+
+function describeSystemError(error: unknown): string {
+	const {path, message} = detailsOf(error);
+	const problem = path === undefined || message.includes(`'${path}'`) ? message : `${path}: ${message}`;
+	return `${problem}; ${adviceFor(error)}, then try again`;
 }
 
 /**

@@ -8,12 +8,13 @@ import {
 	readlinkSync,
 	realpathSync,
 	renameSync,
+	rmdirSync,
 	rmSync,
 	writeFileSync,
 } from 'node:fs';
 import {dirname, resolve} from 'node:path';
 import {canSyncDirectories} from './platform.ts';
-import {attempt, codeOf, lacksHardLinks} from './system-errors.ts';
+import {attempt, codeOf, isInaccessible, lacksHardLinks, lacksSync, withPath} from './system-errors.ts';
 
 type WriteOptions = {
 	/** Whether the text must survive a power failure, and not only a crash. Defaults to true. */
@@ -48,7 +49,7 @@ export function writeUserFile(
 		rmSync(temporary, {force: true});
 	}
 
-	if (flush && canSyncDirectories) flushDirectory(dirname(target));
+	if (flush) flushDirectory(dirname(target));
 }
 
 /** Makes a hard link, or returns false if the file system has none. */
@@ -81,7 +82,7 @@ export function createUserDirectory(path: string): void {
 	createUserDirectory(dirname(path));
 	try {
 		mkdirSync(path, 0o700);
-		tryFlushParent(path);
+		flushParentOrRemove(path);
 	} catch (error) {
 		if (codeOf(error) !== 'EEXIST') throw error;
 	}
@@ -99,17 +100,37 @@ export function followLinks(path: string): string {
 }
 
 /**
- * Makes the name of a new or renamed file or directory survive a power failure. Errors are ignored, because a user may
- * create entries in a directory that they cannot open, and some file systems cannot sync directories.
+ * Makes the name of a new or renamed file or directory survive a power failure. Does nothing if the user may create
+ * entries in the parent but not open it, or if its file system cannot sync directories. Throws any other system error.
  */
-export function tryFlushParent(path: string): void {
-	attempt(() => flushDirectory(dirname(path)));
+export function flushParent(path: string): void {
+	try {
+		flushDirectory(dirname(path));
+	} catch (error) {
+		if (!isInaccessible(error) && !lacksSync(error)) throw error;
+	}
+}
+
+/**
+ * Like `flushParent`, for a file or an empty directory that the caller has just created. It is removed if the sync
+ * fails, because the next attempt would otherwise find it in place, and sync nothing.
+ */
+export function flushParentOrRemove(path: string): void {
+	try {
+		flushParent(path);
+	} catch (error) {
+		attempt(() => (lstatSync(path).isDirectory() ? rmdirSync(path) : rmSync(path)));
+		throw error;
+	}
 }
 
 function flushDirectory(path: string): void {
+	if (!canSyncDirectories) return;
 	const directory = openSync(path, 'r');
 	try {
 		fsyncSync(directory);
+	} catch (error) {
+		throw withPath(error, path);
 	} finally {
 		closeSync(directory);
 	}

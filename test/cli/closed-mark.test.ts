@@ -139,6 +139,17 @@ describe('a stopped, closed chat whose cluster.json is open by default', () => {
 		expect(await chat.run(['--data', 'other'], 'hello\n')).toEqual(success(/^#1 \S+ hello\n$/));
 	});
 
+	test("names its secret file if that stops the restore of another chat's log", async () => {
+		const other = await TestDirectory.create(0);
+		await other.run([], 'hello\n');
+		const args = ['restore', 'data/replica-0', '--data', 'new'];
+		const environment = {PAXOS_CHAT_SECRET_FILE: join(chat.path, 'data/secret')};
+		expect(await runCommand(args, {cwd: other.path, environment})).toEqual(
+			failure(2, /the secret file \S+data.secret: .* without --secret-file or PAXOS_CHAT_SECRET_FILE\n$/),
+		);
+		expect(await other.run(args)).toEqual(success(/up to message 1/));
+	});
+
 	test('lends its secret to new storage under its own file', async () => {
 		const args = '--config monday/cluster.json --data apart --secret-file data/secret'.split(' ');
 		const replica = await chat.start(['replica', ...args]).untilListening();

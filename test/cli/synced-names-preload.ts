@@ -13,7 +13,7 @@ function report(fd: number): void {
 	const synced = fstatSync(fd);
 	if (!synced.isDirectory()) return;
 	if (import.meta.url.endsWith('?failing') && statSync('.').ino === synced.ino)
-		throw Object.assign(new Error('EINVAL: invalid argument, fsync'), {code: 'EINVAL'});
+		throw Object.assign(new Error('EINVAL: invalid argument, fsync'), {code: 'EINVAL', syscall: 'fsync'});
 	for (const path of readdirSync('.', {recursive: true, encoding: 'utf8'}))
 		if (statSync(dirname(path)).ino === synced.ino) writeSync(2, `synced ${path}\n`);
 }

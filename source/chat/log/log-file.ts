@@ -3,7 +3,7 @@ import {dirname} from 'node:path';
 import {TooNewError, UserError} from '../../common/errors.ts';
 import {exitCodes} from '../../common/exit-codes.ts';
 import {openRegular} from '../../common/regular-file.ts';
-import {unlessMissing} from '../../common/system-errors.ts';
+import {unlessMissing, withPath} from '../../common/system-errors.ts';
 import type {Slot} from '../../consensus/index.ts';
 import {
 	type LogFile,
@@ -105,6 +105,8 @@ export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
 		const log = withRedactions(file, path);
 		walk.redacted = log.redacted;
 		yield* walkFile(walk, log, toByte ?? (await file.stat()).size);
+	} catch (error) {
+		throw withPath(error, path);
 	} finally {
 		await file.close();
 	}

@@ -1,0 +1,146 @@
+import {cpSync, existsSync, globSync, mkdirSync, readdirSync, renameSync, symlinkSync} from 'node:fs';
+import {join, resolve} from 'node:path';
+import {pathToFileURL} from 'node:url';
+import {beforeAll, describe, expect, test} from '@jest/globals';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {TestTerminal} from '../support/terminal.ts';
+import type {DiskFault} from './failing-disk-preload.ts';
+import {failure, success} from './results.ts';
+import {runCommand, TestDirectory} from './test-process.ts';
+
+const preload = pathToFileURL(resolve('test/cli/failing-disk-preload.ts'));
+
+const environmentOf = (cwd: string, fault?: DiskFault) => ({
+	XDG_DATA_HOME: join(cwd, 'share'),
+	...(fault && {NODE_OPTIONS: `--import=${preload}?fault=${encodeURIComponent(JSON.stringify(fault))}`}),
+});
+const runIn = (cwd: string, args: readonly string[], fault?: DiskFault, input = '') =>
+	runCommand(args, {cwd, input, environment: environmentOf(cwd, fault)});
+
+describe("a failed sync of a new entry's parent", () => {
+	const chat = new TestDirectory();
+	const config = join(chat.path, 'cluster.json');
+	const data = join(chat.path, 'data');
+	const backup = join(chat.path, 'monday');
+	beforeAll(async () => {
+		await chat.writeConfig(0, {open: false});
+		await chat.run(['--leave-running'], 'hello\n');
+		await chat.run(['backup', backup]);
+	});
+
+	test.each([
+		['secret', ['secret', '--config', config, '--data', 'out/a/b']],
+		['backup', ['backup', '--config', config, '--data', data, 'out/new']],
+		['restore', ['restore', backup, '--data', 'out/new']],
+		['restore, for its cluster.json', ['restore', backup, '--config', 'out/cluster.json']],
+	])('fails %s until the disk works again', async (_name, args) => {
+		const cwd = temporaryDirectory();
+		mkdirSync(join(cwd, 'out'));
+		for (const errno of ['EIO', 'EDQUOT'] as const) {
+			const result = await runIn(cwd, args, {syscall: 'fsync', path: 'out', errno});
+			expect(result).toEqual(failure(1, /^paxos-chat: out: .*fsync; .*, then \w+ again\n$/));
+			expect(readdirSync(join(cwd, 'out'))).toEqual([]);
+		}
+
+		expect(await runIn(cwd, args)).toMatchObject({code: 0});
+	});
+
+	test.each([0, 1, 2])('fails `join` after %i good syncs, and the same line works later', async after => {
+		const cwd = temporaryDirectory();
+		const {stdout: line} = await chat.run(['invite', `person${after}`]);
+		const fault = {syscall: 'fsync', path: 'share/paxos-chat/chats', errno: 'EIO'} as const;
+		expect(await runIn(cwd, ['join'], {...fault, after}, line)).toEqual(failure(1, /chats: EIO/));
+		expect(await runIn(cwd, ['join'], fault, line)).toEqual(failure(1, /chats: EIO/));
+		expect(await runIn(cwd, ['join'], undefined, line)).toEqual(success(/you are a member/));
+		expect(await runIn(cwd, [], undefined, 'hi\n')).toEqual(success(new RegExp(`person${after}: hi`)));
+	});
+
+	test('is reported by the TUI, which keeps running', async () => {
+		const home = temporaryDirectory();
+		const environment = environmentOf(home, {syscall: 'fsync', path: home, errno: 'EIO'});
+		const screen = new TestTerminal(['--nick', 'tina'], {cwd: chat.path, environment});
+		await screen.waitUntil(text => text.includes('EIO') && text.includes('up 1/1'));
+		await screen.type('still here\r');
+		await screen.waitUntil(text => /still here.*#\d/.test(text));
+	});
+});
+
+describe('the search for the mark of a closed chat', () => {
+	const chat = new TestDirectory();
+	beforeAll(async () => {
+		await chat.writeConfig(0, {open: false});
+		await chat.run([], 'private\n');
+		await chat.writeConfig(0);
+		cpSync(join(chat.path, 'data/replica-0/chat.jsonl'), join(chat.path, 'copies/chat.jsonl'));
+		symlinkSync('data/secret', join(chat.path, 'link'));
+	});
+
+	test.each([
+		['scandir', 'data', 'EIO', 'backup'],
+		['scandir', 'data', 'ESTALE', 'backup'],
+		['stat', 'data/replica-0/was-closed', 'EIO', 'backup'],
+		['stat', 'data/replica-0/chat.jsonl', 'EIO', 'restore data/replica-0/chat.jsonl --data'],
+		['stat', 'data/secret', 'EIO', 'restore copies --secret-file data/secret --data'],
+		['realpath', 'link', 'EIO', 'restore copies --secret-file link --data'],
+	] as const)('fails the command if %s of %s fails with %s', async (syscall, path, errno, command) => {
+		const target = join(temporaryDirectory(), 'new');
+		const result = await runIn(chat.path, [...command.split(' '), target], {syscall, path, errno});
+		expect(result).toEqual(failure(1, new RegExp(`'${path}'; check the disk, then try again\n$`)));
+		expect(existsSync(target)).toBe(false);
+	});
+
+	test("tolerates a secret file's directory that the user may not list", async () => {
+		const open = await TestDirectory.create(0);
+		await open.run(['secret']);
+		cpSync(join(open.path, 'data/secret'), join(open.path, 'keys/secret'));
+		const fault = {syscall: 'scandir', path: 'keys', errno: 'EACCES'} as const;
+		expect(await runIn(open.path, ['--secret-file', 'keys/secret'], fault, 'hi\n')).toEqual(success(/hi/));
+	});
+});
+
+describe('an unreadable file in the source', () => {
+	const chat = new TestDirectory();
+	beforeAll(async () => {
+		await chat.writeConfig(1);
+		await chat.run([], 'hello\n');
+		await chat.run(['backup', 'monday']);
+	});
+
+	test.each(['chat.jsonl', 'journal/*.segment', 'meta'])(
+		'is named by `backup` and `restore`, which work once their advice is followed: %s',
+		async pattern => {
+			const cwd = temporaryDirectory();
+			cpSync(chat.path, cwd, {recursive: true});
+			const path = globSync(`data/replica-0/${pattern}`, {cwd}).sort().at(-1)!;
+			const commands = [
+				['backup', 'copy'],
+				['restore', 'data', '--data', 'new'],
+			];
+			const advice = new RegExp(
+				`^paxos-chat: ${path}: EIO.* rename data/replica-0 to data/replica-0.damaged,`,
+			);
+			for (const args of commands)
+				expect(await runIn(cwd, args, {syscall: 'read', path, errno: 'EIO'})).toEqual(failure(1, advice));
+
+			renameSync(join(cwd, 'data/replica-0'), join(cwd, 'data/replica-0.damaged'));
+			const fault = {syscall: 'read', path: path.replace('-0', '-0.damaged'), errno: 'EIO'} as const;
+			for (const args of commands)
+				expect(await runIn(cwd, args, fault)).toEqual(success(/up to message 1\n/));
+		},
+	);
+
+	test('leads to another copy if the source has no other replica', async () => {
+		const fault = {syscall: 'read', path: 'monday/replica-0/chat.jsonl', errno: 'EIO'} as const;
+		expect(await runIn(chat.path, ['restore', 'monday', '--data', 'new'], fault)).toEqual(
+			failure(1, /^paxos-chat: monday.replica-0.chat.jsonl: EIO.*; check the disk, or use another copy/),
+		);
+	});
+});
+
+test('a replica on a file system that cannot sync directories asks for another directory', async () => {
+	const {path} = await TestDirectory.create(0);
+	const fault = {syscall: 'fsync', path: 'data', errno: 'EINVAL'} as const;
+	expect(await runIn(path, ['replica'], fault)).toEqual(
+		failure(1, /data: EINVAL.*cannot sync directories, so choose a directory on a local disk/),
+	);
+});
