@@ -301,8 +301,8 @@ test('connect and read refuse a second argument, except the index that map passe
 	await expect(Promise.all([{room: '#ops'}].map(client.read))).rejects.toMatchObject({code: 'closed'});
 });
 
-test('createIdentity refuses a short word, and derives the usual key from any other', () => {
-	for (const word of ['', 'x'.repeat(31), null])
+test('createIdentity refuses a short or undefined word, and derives the usual key from any other', () => {
+	for (const word of ['', 'x'.repeat(31), null, undefined])
 		expect(() => createIdentity(word as string)).toThrow(TypeError);
 	const word = 'Any text of thirty-two letters !';
 	expect(createIdentity(word).publicKey).toBe(deriveIdentity(word).publicKey);
