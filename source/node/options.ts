@@ -77,7 +77,7 @@ export type NodeOptions<Command, Result, State> = {
 	/**
 	 * Encrypts connections with TLS. All values are in PEM. `ca` is the authority that signed the certificates
 	 * of all nodes, and defaults to `cert`, for nodes that share one certificate.
-	 * @default no encryption
+	 * @default no encryption, and a warning if other machines can reach the node
 	 */
 	readonly tls?: {readonly key: string; readonly cert: string; readonly ca?: string};
 	/**
@@ -172,7 +172,7 @@ export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Resul
  * forever. Calls none of the application's functions.
  */
 export function checkOptions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
-	const {address, bind, found, join, secret, tls} = options;
+	const {found, join, secret, tls} = options;
 	checkPath('directory', options.directory);
 	// A promise would become the secret `[object Promise]`, and the string 'false' would found a second cluster.
 	if (secret !== undefined && typeof secret !== 'string')
@@ -198,12 +198,23 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 
 	if (join && !Array.isArray(join)) throw new TypeError("`join` must be an array, such as ['HOST:PORT']");
 	for (const other of join ?? []) parseAddress(other);
-	const {host} = parseAddress(address);
-	const reachable = [host, bind ?? host].find(each => !isLoopback(each));
+	const reachable = findReachableHost(options);
 	if (!secret && reachable !== undefined)
 		throw new TypeError(
 			`${reachable} can be reached from other machines: give all nodes the same \`secret\``,
 		);
+}
+
+/** Returns the host of `address`, or else `bind`, if other machines can reach it. Throws a TypeError for a bad address. */
+export function findReachableHost({
+	address,
+	bind,
+}: {
+	readonly address: string;
+	readonly bind?: string;
+}): string | undefined {
+	const {host} = parseAddress(address);
+	return [host, bind ?? host].find(each => !isLoopback(each));
 }
 
 /** Throws a TypeError unless the argument `name` is a path. An empty one would mean the working directory. */

@@ -261,6 +261,28 @@ describe('startNode', () => {
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
 	});
 
+	test.each([
+		{host: '127.0.0.1', bind: '0.0.0.0', hasTls: false, warnings: 1},
+		{host: '192.0.2.1', bind: '127.0.0.1', hasTls: false, warnings: 1},
+		{host: '127.0.0.1', bind: '127.0.0.1', hasTls: false, warnings: 0},
+		{host: '127.0.0.1', bind: '0.0.0.0', hasTls: true, warnings: 0},
+	])(
+		'warns if other machines can reach it without encryption: %j',
+		async ({host, bind, hasTls, warnings}) => {
+			const [port] = await freePorts(1);
+			const lines: string[] = [];
+			await start(port!, {
+				address: `${host}:${port}`,
+				bind,
+				found: true,
+				secret: 'of the test',
+				...(hasTls && {tls: await ownCertificate(directory)}),
+				log: line => lines.push(line),
+			});
+			expect(lines.filter(line => line.includes('not encrypted'))).toHaveLength(warnings);
+		},
+	);
+
 	test('encrypts the connections if it gets a certificate', async () => {
 		const {key, cert} = await ownCertificate(directory);
 		const {nodes} = await startThree({tls: {key, cert}, secret: 'of the test'});
