@@ -28,6 +28,24 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		expect(existsSync(join(directory.path, 'copy'))).toBe(true);
 	});
 
+	test.each(['copy', 'copy/replica-0/chat.jsonl'])(
+		'makes a restore of %s warn, but leaves no mark in the new chat',
+		async source => {
+			await directory.run(['backup', 'copy']);
+			expect(await directory.run(['verify', '--data', 'copy'])).toMatchObject({code: 0, stderr: ''});
+			expect(await directory.run(['restore', source, '--data', 'new'])).toMatchObject({
+				code: 0,
+				stderr: expect.stringMatching(/^warning: the backup \S+ was not confirmed, .* revocations/),
+			});
+			await directory.run(['--data', 'new'], 'hello\n');
+			expect(await directory.run(['backup', 'good', '--data', 'new'])).toMatchObject({code: 0});
+			for (const sound of ['new', 'good']) {
+				const {code, stderr} = await directory.run(['restore', sound, '--data', `from-${sound}`]);
+				expect({code, stderr}).toEqual({code: 0, stderr: ''});
+			}
+		},
+	);
+
 	test('escapes a newline in the name of the folder, as do restore and verify', async () => {
 		const name = 'copy\nok: forged';
 		const backup = await directory.run(['backup', name]);
