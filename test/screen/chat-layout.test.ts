@@ -251,3 +251,24 @@ test('/list shows eleven rooms at 80×24, and its advice leads to those beyond i
 test('no jump to unread messages is offered before any have been loaded', () => {
 	expect(pictureOf(uiStateOf({firstUnread: 3}), inputOf([]))).not.toContain('new above');
 });
+
+describe('the notices before the first message', () => {
+	const dayMs = 86_400_000;
+
+	test.each([0, dayMs])(
+		'stand below the date if they are of that day, with a clock set back by %i ms',
+		setBackMs => {
+			const noticeOf = (text: string, at: number) => ({
+				text,
+				at: at + setBackMs,
+				afterPosition: 0,
+				conversation: '#main',
+				isError: false,
+			});
+			const notices = [noticeOf('yesterday', noon - dayMs), noticeOf('today', noon - 1000)];
+			const input = {...inputOf([{text: 'hello', at: noon}]), setBackMs};
+			const text = paneText('chat', {...chat, notices}, input);
+			expect(text.match(/yesterday|2026|today|hello/g)).toEqual(['yesterday', '2026', 'today', 'hello']);
+		},
+	);
+});
