@@ -81,6 +81,13 @@ describe('LogReader', () => {
 		expect(JSON.stringify(messages).length).toBeLessThan(270_000);
 	});
 
+	test('ends a page at the size that the client has asked for', async () => {
+		await start();
+		fixture.log.write(10, 'x'.repeat(4096));
+		client.socket.emit('read', {id: 0, after: 0, by: 1, limit: 1000, bytes: 4096});
+		expect(await client.next('read')).toMatchObject({after: 0, end: 1});
+	});
+
 	test('ignores the requests of a connection that has too many in progress', async () => {
 		await start();
 		fixture.log.write(10);
@@ -192,6 +199,15 @@ describe('LogReader', () => {
 		const {target} = await connectReader(fixture.port);
 		fixture.log.messages.push(messageAt(1), messageAt(2, {target}));
 		expect(await read({limit: 1})).toMatchObject({positions: [1]});
+	});
+
+	test("finds a message that is followed by many of other people's private messages", async () => {
+		await start();
+		const {target} = await connectReader(fixture.port);
+		fixture.log.write(1);
+		for (let position = 2; position <= 50; position++)
+			fixture.log.messages.push(messageAt(position, {target}));
+		expect(await read({})).toEqual({after: 0, end: 50, positions: [1]});
 	});
 
 	test("shows a slot without other people's private messages, or those of the next slot", async () => {

@@ -81,6 +81,11 @@ const messages: readonly ChatPeerMessage[] = [
 	{type: 'logBytes', fromByte: 7, data: '{"position":8\u00c3', hash: null, logBytes: 1000, restoredAt: 0},
 	{type: 'logBytes', fromByte: 0, data: '', hash: 'ab'.repeat(32), logBytes: 0, restoredAt: 12},
 	{type: 'logHash', slot: 9, hash: 'ab'.repeat(32)},
+	{type: 'acceptedRequest', round: 3},
+	{type: 'acceptedSlot', round: 3, epoch: 2, slot: 0},
+	{type: 'ping', number: 0},
+	{type: 'pong', number: 5},
+	{type: 'receipt', bytes: 4096},
 ];
 
 /** Round-trips data through JSON, as the wire does. */

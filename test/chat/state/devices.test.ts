@@ -105,6 +105,15 @@ function testDevices(kind: 'open' | 'closed'): void {
 		expect(chat.open('desk', 'ann').say('@bob')?.target?.readers).toEqual([ann, bob]);
 	});
 
+	test('have the people of a private message resolved before it is proposed', () => {
+		const chat = createChat(kind);
+		const {message} = chat.open('phone', 'bob');
+		expect(chat.complete('phone', message('@ann'))).toMatchObject({target: {readers: [bob, ann]}});
+		expect(chat.complete('phone', message('@nobody'))).toBe('nameUnknown');
+		const reply = {...message(), target: {room: '@ann', reference: {kind: 'reply', position: 1}}} as const;
+		expect(chat.complete('phone', reply)).toMatchObject({target: {nameKey: nameKeyOf('ann')}});
+	});
+
 	test('keep their private messages even if a lagging replica took the device for a person', () => {
 		const chat = createChat(kind);
 		const request = createChat(kind).complete('tablet', chat.open('phone', 'bob').message('@ann'));
