@@ -116,6 +116,18 @@ describe('a snapshot transfer', () => {
 		expect(installed).toEqual(['1'.repeat(50)]);
 	});
 
+	test('fetches a snapshot from its start again if it has arrived damaged from the only peer', async () => {
+		const {answer, clock, fetcher, installed, requests, takeSnapshot} = createTransfer();
+		await takeSnapshot(0, 1);
+		fetcher.requestFrom(0);
+		while (requests.length > 0) await answer(data => data.replace('1', '7'));
+		clock.advance(6000);
+		fetcher.requestFrom(0);
+		expect(requests).toMatchObject([[0, {fromByte: 0}]]);
+		while (requests.length > 0) await answer();
+		expect(installed).toEqual(['1'.repeat(50)]);
+	});
+
 	test('switches to another peer if a snapshot is damaged', async () => {
 		const {answer, fetcher, installed, lines, requests, takeSnapshot} = createTransfer();
 		await Promise.all([takeSnapshot(0, 1), takeSnapshot(1, 2)]);

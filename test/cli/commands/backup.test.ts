@@ -78,6 +78,13 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		);
 	});
 
+	test('advises a new name, not a restore, if the target is in use', async () => {
+		await directory.run(['backup', 'copy']);
+		expect(await directory.run(['backup', 'copy'])).toEqual(
+			failure(2, 'copy is not empty: choose a new name for the backup'),
+		);
+	});
+
 	test('fails and creates nothing if part of the log is zeroed', async () => {
 		const log = readFileSync(chatLog);
 		const at = log.indexOf('{"position":4,');

@@ -249,6 +249,13 @@ describe('ReplicaDriver', () => {
 		]);
 	});
 
+	test("writes the view of a fetched state's epoch after the rotation, without waiting for another input", () => {
+		const {driver, writes} = startDriver();
+		const configuration = {...firstVoters(3), epoch: 1};
+		expect(driver.compact({slot: 5, configuration}, () => writes.length)).toBe(0);
+		expect(writes.map(({entries}) => entries)).toEqual([[{type: 'view', view: driver.replica.view}]]);
+	});
+
 	test('does not suspect a leader that is ahead while its state is arriving', () => {
 		const {driver} = startDriver();
 		for (let tick = 0; tick < 4 * options.suspicionTimeoutTicks; tick++) {

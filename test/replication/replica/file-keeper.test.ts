@@ -135,6 +135,17 @@ describe('FileKeeper', () => {
 		expect(segments.map(path => disk.durableContentOf(path)?.toString())).toEqual(segments);
 	});
 
+	test('writes nothing into a new directory that has taken the place of its lost one', async () => {
+		const disk = new SimulatedDisk(new Random(1), new Map());
+		const {keeper, path} = await keepLog(disk, '/data');
+		await disk.removeAll('/data');
+		await keeper.check();
+		await disk.makeDirectory('/data');
+		await disk.create('/data/other');
+		await keeper.close();
+		expect(await disk.exists(path)).toBe(false);
+	});
+
 	test.each<[string, (disk: Disk) => Promise<unknown>]>([
 		['was removed', disk => disk.removeAll('/data')],
 		[
