@@ -173,3 +173,28 @@ test('a gateway disconnects a reader once the chat is closed, since it would rel
 	await cluster.start(0, {cluster: {...cluster.config, open: false}});
 	await eve.waitFor(/ERROR :you no longer have access/);
 });
+
+test("a name's new owner cannot log in while its revoked owner is still connected under it", async () => {
+	const cluster = await startCluster(0);
+	const credentials = await cluster.operator();
+	const gateway = closeAfterTest(new IrcGateway({cluster: cluster.config, credentials, log() {}}));
+	const port = await gateway.listen('127.0.0.1', 0);
+	await new TestIrcClient(port).join('bob');
+	const operator = cluster.connect({credentials});
+	const word = newWord();
+	await operator.administer({type: 'revoke'}, 'bob');
+	await operator.administer(
+		{
+			type: 'invite',
+			invitation: invitationHashOf(word),
+			access: 'write',
+			validForMs: 600_000,
+			reissues: true,
+		},
+		'bob',
+	);
+	const successor = new TestIrcClient(port);
+	successor.send(`PASS ${shortPasswordOf(word)}`, 'NICK bob', 'USER u 0 * :u');
+	await successor.waitFor(/ 001 | 433 |ERROR/);
+	expect(successor.text).toContain(' 433 ');
+});
