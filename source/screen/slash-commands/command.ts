@@ -100,11 +100,12 @@ export type LineContext = {
 	/** The answer to /status. */
 	readonly statusText: string;
 };
-type LineMessage = {
+export type LineMessage = {
 	readonly text: string;
 	readonly room?: string;
 	readonly kind?: MessageKind | undefined;
 };
+/** The result of a line in line mode. Apart from `lines`, it has at most one field. */
 export type LineResult = {
 	readonly state?: Partial<LineState>;
 	/** Messages to read from the history; undefined if the command was invalid. */
