@@ -8,7 +8,14 @@ import {
 } from '../protocol/events.ts';
 import {estimateBytes} from '../protocol/slow-links.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
-import {createEditTest, createPattern, createTest, decodeCandidates} from '../state/message-filter.ts';
+import {
+	createEditTest,
+	createPattern,
+	createTest,
+	decodeCandidates,
+	type MessageTest,
+	type ResolvedFilter,
+} from '../state/message-filter.ts';
 import {type ReadableLines, readableLines} from '../state/readable-lines.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
@@ -18,11 +25,16 @@ import type {MessageGate} from './message-gate.ts';
 import type {ReadMessages} from './subscriptions.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
-/** The raw lines of the messages at the positions in (`after`, `end`]. */
-type Section = {readonly after: number; readonly end: number; readonly bytes: Buffer};
+/** The positions in (`after`, `end`]. */
+type Positions = {readonly after: number; readonly end: number};
+
+const positionsOf = ({position}: ChatMessage): Positions => ({after: position - 1, end: position});
+
+/** The raw lines of the messages at a range of positions. */
+type Section = Positions & {readonly bytes: Buffer};
 
 /** A section as one connection may see it. Its lines are filtered on first use, within a scheduler turn. */
-type ReadableSection = Omit<Section, 'bytes'> & {readonly lines: () => ReadableLines};
+type ReadableSection = Positions & {readonly lines: () => ReadableLines};
 
 /** A lower bound on the length of a message's line. */
 const minLineBytes = 64;
@@ -42,7 +54,7 @@ export type LogHandlers = {
 	readonly onError: (error: unknown) => void;
 };
 
-export type LogReaderOptions = LogHandlers & {
+export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 	readonly gate: MessageGate;
 	readonly scheduler: Pick<WorkScheduler, 'add'>;
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
@@ -116,87 +128,44 @@ export class LogReader {
 	): Promise<MessageRange> {
 		const {lastEditOf, limits, ownerOf, readSection} = this.#options;
 		const filter = {...wanted, author: wanted.from === undefined ? undefined : ownerOf(wanted.from)};
-		const [pattern, passes, editPasses] = [createPattern(filter), createTest(filter), createEditTest(filter)];
-		const messages: ChatMessage[] = [];
-		let [messageBytes, searchedBytes] = [0, 0];
-		/** The bytes that JSON adds to the texts, up to five per character. They count against the send queue. */
-		let escapeBytes = 0;
-		const isFull = () =>
-			messages.length >= limit || messageBytes >= Math.min(maxBytes, limits.pageBytes - escapeBytes);
+		const passes = createTest(filter);
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
 		const scanned = new SectionBuffer(readSection, connection);
 		const edits = new SectionBuffer(readSection, connection);
+		const finder = new CandidateFinder(filter, edits, lastEditOf, work => this.#inTurn(connection, work));
+		const page = new Page({limit, maxBytes, pageBytes: limits.pageBytes});
+		const isBackward = by < 0;
+		/** Returns the part of the requested range that comes after `searched` in the direction of the read. */
+		const beyond = (searched: Positions): Positions =>
+			isBackward ? {after, end: searched.after} : {after: searched.end, end};
 
-		/** Whether an edit may make its message match. Also true if its line is damaged or not written yet. */
-		const mayEditMatch = (edit: ChatMessage | undefined) => !edit || editPasses(edit);
-
-		/** Returns the positions in (`from`, `to`] that may match, in any order. */
-		const findCandidates = async (
-			section: ReadableSection,
-			from: number,
-			to: number,
-		): Promise<readonly number[]> => {
-			/** The edited messages whose latest edit is in a later section. */
-			const distant: Array<{position: number; edit: number}> = [];
-			const candidates = await this.#inTurn(connection, () => {
-				const {bytes, hidden} = section.lines();
-				// The first section of a trimmed log may span millions of positions that it does not hold.
-				const first = Math.max(from + 1, section.end - hidden.size - Math.ceil(bytes.length / minLineBytes));
-				const lines = pattern && decodeCandidates(bytes.toString(), pattern);
-				if (!lines) return Array.from({length: to - first + 1}, (_, index) => first + index);
-				for (let position = first; filter.text && position <= to; position++) {
-					const edit = hidden.has(position) ? undefined : lastEditOf(position);
-					if (edit !== undefined && edit > section.end) distant.push({position, edit});
-				}
-
-				return lines
-					.flatMap(line => {
-						const reference = line.target?.reference;
-						if (reference?.kind === 'edit') return mayEditMatch(line) ? [reference.position] : [];
-						return passes(line) ? [line.position] : [];
-					})
-					.filter(position => position > from && position <= to);
-			});
-			for (const {position, edit} of distant.sort((one, other) => one.edit - other.edit)) {
-				const later = await edits.read(edit);
-				if (await this.#inTurn(connection, () => mayEditMatch(messageIn(later.lines(), edit))))
-					candidates.push(position);
-			}
-
-			return candidates;
-		};
-
-		/** The range of positions that remains to be searched. */
-		let rest = {after, end};
+		let rest: Positions = {after, end};
 		/** How many candidates to read at once. It doubles as long as too few of them match. */
 		let batchSize = limit;
-		while (rest.after < rest.end && searchedBytes < limits.searchedBytes && !isFull()) {
-			const next = by < 0 ? rest.end : rest.after + 1;
+		while (rest.after < rest.end && !page.isFull) {
+			if (scanned.bytesRead + edits.bytesRead >= limits.searchedBytes) break;
+			const next = isBackward ? rest.end : rest.after + 1;
 			const section = await scanned.read(next);
 			// Stop if this replica has not applied that part of the log yet, or if the client has disconnected.
 			if (section.end < next || connection.isClosed) break;
-			const from = Math.max(rest.after, section.after);
-			const to = Math.min(rest.end, section.end);
-			const candidates = [...new Set(await findCandidates(section, from, to))];
+
+			const range = {after: Math.max(rest.after, section.after), end: Math.min(rest.end, section.end)};
+			const candidates = await finder.find(section, range);
 			candidates.sort((one, other) => by * (one - other));
-			searchedBytes = scanned.bytesRead + edits.bytesRead;
-			rest = by < 0 ? {after, end: from} : {after: to, end};
-			for (; candidates.length > 0 && !isFull(); batchSize *= 2) {
+			for (; candidates.length > 0 && !page.isFull; batchSize *= 2) {
 				const current = await this.#readCurrent(connection, candidates.splice(0, batchSize));
 				const found = await this.#inTurn(connection, () => current.filter(passes));
-				for (const message of by < 0 ? found.reverse() : found) {
-					messageBytes += estimateBytes(message);
-					escapeBytes += JSON.stringify(message.text).length - message.text.length;
-					messages.push(message);
-					if (!isFull()) continue;
-					const {position} = message;
-					rest = by < 0 ? {after, end: position - 1} : {after: position, end};
-					break;
-				}
+				page.fill(isBackward ? found.reverse() : found);
 			}
+
+			// A full page ends at its last message, because the section may have further matches.
+			rest = beyond(page.isFull ? positionsOf(page.messages.at(-1)!) : range);
 		}
 
-		return by < 0 ? {after: rest.end, end, messages: messages.reverse()} : {after, end: rest.after, messages};
+		const {messages} = page;
+		return isBackward
+			? {after: rest.end, end, messages: messages.reverse()}
+			: {after, end: rest.after, messages};
 	}
 
 	/**
@@ -220,6 +189,128 @@ export class LogReader {
 		}
 
 		return messages;
+	}
+}
+
+type PageLimits = {
+	/** The number of messages, and the bytes, that the client has asked for at most. */
+	readonly limit: number;
+	readonly maxBytes: number;
+	/** The replica's own limit, which protects its send queue. */
+	readonly pageBytes: number;
+};
+
+/** Collects the messages of one answer, in the order in which they are found. */
+class Page {
+	readonly messages: ChatMessage[] = [];
+	readonly #limits: PageLimits;
+	#bytes = 0;
+	/** The bytes that JSON adds to the texts, up to five per character. They count against the send queue. */
+	#escapeBytes = 0;
+
+	constructor(limits: PageLimits) {
+		this.#limits = limits;
+	}
+
+	get isFull(): boolean {
+		const {limit, maxBytes, pageBytes} = this.#limits;
+		return (
+			this.messages.length >= limit || this.#bytes >= maxBytes || this.#bytes + this.#escapeBytes >= pageBytes
+		);
+	}
+
+	/** Adds messages until the page is full. */
+	fill(messages: readonly ChatMessage[]): void {
+		for (const message of messages) {
+			if (this.isFull) return;
+			this.#bytes += estimateBytes(message);
+			this.#escapeBytes += JSON.stringify(message.text).length - message.text.length;
+			this.messages.push(message);
+		}
+	}
+}
+
+/** Runs `work` as one turn of the scheduler. */
+type InTurn = <Result>(work: () => Result) => Promise<Result>;
+
+/** The positions of a message, and of its latest edit, which is in a later section. */
+type DistantEdit = {readonly position: number; readonly edit: number};
+
+/** Finds the messages that may pass a filter, as written or as edited, without verifying their lines. */
+class CandidateFinder {
+	readonly #pattern: RegExp | undefined;
+	readonly #passes: MessageTest;
+	readonly #editPasses: MessageTest;
+	readonly #searchesText: boolean;
+	readonly #edits: SectionBuffer;
+	readonly #lastEditOf: LogHandlers['lastEditOf'];
+	readonly #inTurn: InTurn;
+
+	/** `edits` reads the later sections in which messages were edited. */
+	constructor(
+		filter: ResolvedFilter,
+		edits: SectionBuffer,
+		lastEditOf: LogHandlers['lastEditOf'],
+		inTurn: InTurn,
+	) {
+		this.#pattern = createPattern(filter);
+		this.#passes = createTest(filter);
+		this.#editPasses = createEditTest(filter);
+		this.#searchesText = Boolean(filter.text);
+		this.#edits = edits;
+		this.#lastEditOf = lastEditOf;
+		this.#inTurn = inTurn;
+	}
+
+	/** Resolves with the positions in a range of the section that may match, once each and in any order. */
+	async find(section: ReadableSection, range: Positions): Promise<number[]> {
+		const {candidates, distantEdits} = await this.#inTurn(() => this.#scan(section, range));
+		for (const {position, edit} of distantEdits.sort((one, other) => one.edit - other.edit)) {
+			const later = await this.#edits.read(edit);
+			if (await this.#inTurn(() => this.#mayEditMatch(later, edit))) candidates.push(position);
+		}
+
+		return [...new Set(candidates)];
+	}
+
+	/** Returns the candidates that the section itself shows, and the edits that remain to be looked up. */
+	#scan(
+		section: ReadableSection,
+		{after, end}: Positions,
+	): {candidates: number[]; distantEdits: DistantEdit[]} {
+		const {bytes, hidden} = section.lines();
+		// The first section of a trimmed log may span millions of positions that it does not hold.
+		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
+		const first = Math.max(after + 1, section.end - maxMessages);
+		const lines = this.#pattern && decodeCandidates(bytes.toString(), this.#pattern);
+		// Without a pattern, or with a damaged line, no message can be ruled out.
+		if (!lines)
+			return {
+				candidates: Array.from({length: end - first + 1}, (_, index) => first + index),
+				distantEdits: [],
+			};
+
+		const distantEdits: DistantEdit[] = [];
+		for (let position = first; this.#searchesText && position <= end; position++) {
+			const edit = hidden.has(position) ? undefined : this.#lastEditOf(position);
+			if (edit !== undefined && edit > section.end) distantEdits.push({position, edit});
+		}
+
+		const matches = lines.flatMap(line => this.#matchOf(line) ?? []);
+		return {candidates: matches.filter(position => position > after && position <= end), distantEdits};
+	}
+
+	/** If a line passes the filter, returns its position or, for an edit, that of the edited message. */
+	#matchOf(line: ChatMessage): number | undefined {
+		const reference = line.target?.reference;
+		if (reference?.kind === 'edit') return this.#editPasses(line) ? reference.position : undefined;
+		return this.#passes(line) ? line.position : undefined;
+	}
+
+	/** Whether an edit may make its message match. Also true if its line is damaged or not written yet. */
+	#mayEditMatch(section: ReadableSection, position: number): boolean {
+		const edit = messageIn(section.lines(), position);
+		return !edit || this.#editPasses(edit);
 	}
 }
 
