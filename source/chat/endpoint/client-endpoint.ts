@@ -221,40 +221,75 @@ export class ClientEndpoint {
 	#isClosed = false;
 
 	constructor(options: EndpointOptions) {
-		this.#options = options;
-		this.#handlers = options.handlers;
+		const {certificate, handlers, host, id, identity, isOpen, network, secret} = options;
+		const {chat} = handlers;
 		const limits = {...defaultEndpointLimits, ...options.limits};
+		this.#options = options;
+		this.#handlers = handlers;
 		this.#limits = limits;
-		const {host, network} = options;
 		const scheduler = new WorkScheduler(host.clock, () => network.dispatched());
-		this.#admission = new Admission({...options, ...this.#handlers, newSalt: () => randomId(host)});
-		const gate = new MessageGate(network, this.#handlers.onPrivacyViolation);
-		this.#subscriptions = new SubscriberGroups({gate, ...this.#handlers, scheduler, limits});
-		this.#logReader = new LogReader({
+		this.#admission = new Admission({
+			id,
+			identity,
+			secret,
+			isOpen,
+			certificate,
+			chat,
+			readDenial: handlers.readDenial,
+			isUpToDate: handlers.isUpToDate,
+			newSalt: () => randomId(host),
+		});
+		const gate = new MessageGate(network, handlers.onPrivacyViolation);
+		this.#subscriptions = new SubscriberGroups({
 			gate,
-			...this.#handlers,
 			scheduler,
 			limits,
-			ownerOf: nick => this.#handlers.chat().members.ownerOf(nameKeyOf(nick)),
+			readMessages: handlers.readMessages,
+			lastPosition: handlers.lastPosition,
+			onError: handlers.onError,
+		});
+		this.#logReader = new LogReader({
+			gate,
+			scheduler,
+			limits,
+			readMessages: handlers.readMessages,
+			readSection: handlers.readSection,
+			readSlot: handlers.readSlot,
+			lastEditOf: handlers.lastEditOf,
+			onError: handlers.onError,
+			ownerOf: nick => chat().members.ownerOf(nameKeyOf(nick)),
 		});
 		this.#presence = new PresenceExchange({
-			...options.handlers,
 			network,
 			scheduler,
 			limits,
+			chat,
 			clock: host.clock,
 			admission: this.#admission,
+			sendToPeers: handlers.sendToPeers,
 			subscribers: () => this.#subscriptions.connections,
 		});
 		this.#profiles = new ProfilePublisher({
 			network,
 			limits,
-			isOpen: options.isOpen,
-			chat: this.#handlers.chat,
-			appliedSlot: () => this.#handlers.serviceState().appliedSlot,
+			isOpen,
+			chat,
+			appliedSlot: () => handlers.serviceState().appliedSlot,
 		});
-		this.readMarks = new ReadMarkExchange({...options.handlers, limits});
-		this.publisher = new Publisher({...this.#handlers, network, limits, connections: this.#connections});
+		this.readMarks = new ReadMarkExchange({
+			limits,
+			chat,
+			lastPosition: handlers.lastPosition,
+			saveReadMarks: handlers.saveReadMarks,
+			sendToPeers: handlers.sendToPeers,
+		});
+		this.publisher = new Publisher({
+			network,
+			limits,
+			chat,
+			status: handlers.status,
+			connections: this.#connections,
+		});
 		this.#sessionRouter = new SessionRouter(limits, this.#admission);
 		network.listen(socket => this.#accept(socket), scheduler, limits);
 		this.#scheduleSweep();
