@@ -52,28 +52,54 @@ function unreadAmong({messages, edited = []}: Arrivals, state: UiState, input: S
 export function withUnread(state: UiState, {messages, edited = []}: Arrivals, input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
 	const unread = new Set(unreadAmong({messages, edited}, state, input));
+	/** `since` is the position at which the message became news: its own, or that of its edit. */
 	const count = (message: ChatMessage, since: number): void => {
 		const name = conversationOf(message, state);
 		if (name === null || message.target?.isTopic || message.isDeleted) return;
-		if (!open.has(name) && !isPrivate(message) && !isMentionOf(message, state.ownNicks)) return;
+		const isFollowed = open.has(name) || isPrivate(message) || isMentionOf(message, state.ownNicks);
+		if (!isFollowed) return;
 		const known = open.get(name) ?? {...newConversation(name), isJoined: false};
-		const before = isPrivate(message)
+		const labeled = isPrivate(message)
 			? {...known, label: labelFrom(message, known.label, input.client)}
 			: known;
 		if (isByUser(message, state, input)) {
-			const isJoined = before.isJoined || isPrivate(message);
-			if (name === state.conversation)
-				open.set(name, {...before, mentions: before.mentions.filter(each => each.since > since)});
-			else if (message.position >= (before.firstUnread ?? 0))
-				open.set(name, {...before, unreadCount: 0, mentions: [], firstUnread: null, isJoined});
-		} else if (!unread.has(message)) open.set(name, before);
-		else if (name !== state.conversation)
-			open.set(name, withMention(withMessage(before, message, since), message, since, state));
-		else open.set(name, withMention(before, message, since, state));
+			const read = withOwnMessage(labeled, message, since, state);
+			if (read) open.set(name, read);
+		} else open.set(name, unread.has(message) ? withUnreadMessage(labeled, message, since, state) : labeled);
 	};
+
 	for (const message of edited) count(message, message.lastEdit!);
 	for (const message of messages) count(message, message.position);
 	return {...state, conversations: withoutSurplus([...open.values()])};
+}
+
+/**
+ * Marks what precedes one of the user's own messages as read. Returns undefined for a message that is older than the
+ * unread ones of a background conversation, and so must not change it.
+ */
+function withOwnMessage(
+	conversation: Conversation,
+	message: ChatMessage,
+	since: number,
+	state: UiState,
+): Conversation | undefined {
+	if (conversation.name === state.conversation)
+		return {...conversation, mentions: conversation.mentions.filter(each => each.since > since)};
+	if (message.position < (conversation.firstUnread ?? 0)) return undefined;
+	const isJoined = conversation.isJoined || isPrivate(message);
+	return {...conversation, unreadCount: 0, mentions: [], firstUnread: null, isJoined};
+}
+
+/** Counts somebody else's unread message. In the current conversation, only a mention is recorded. */
+function withUnreadMessage(
+	conversation: Conversation,
+	message: ChatMessage,
+	since: number,
+	state: UiState,
+): Conversation {
+	const isInBackground = conversation.name !== state.conversation;
+	const counted = isInBackground ? withMessage(conversation, message, since) : conversation;
+	return withMention(counted, message, since, state);
 }
 
 /** Like `withUnread`, for a page of missed messages, which are older than the live ones that are already counted. */
