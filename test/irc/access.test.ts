@@ -198,3 +198,16 @@ test("a name's new owner cannot log in while its revoked owner is still connecte
 	await successor.waitFor(/ 001 | 433 |ERROR/);
 	expect(successor.text).toContain(' 433 ');
 });
+
+test("a client without a password is a person of its own if the gateway's owner has another nick", async () => {
+	const cluster = await startCluster(0);
+	const credentials = newCredentials();
+	await cluster.connect({credentials}).session('zoe').open();
+	const gateway = closeAfterTest(
+		new IrcGateway({cluster: cluster.config, credentials, nick: 'ann', log() {}}),
+	);
+	const client = new TestIrcClient(await gateway.listen('127.0.0.1', 0));
+	client.send('NICK ann', 'USER u 0 * :u');
+	await client.waitFor(/ 001 .*\r\n| 433 |ERROR/);
+	expect(client.text).toContain(' 001 ann ');
+});
