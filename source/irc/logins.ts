@@ -206,45 +206,72 @@ export class Logins {
 			connection.notify('waiting: the gateway is still finding out what its users have missed');
 	}
 
+	/**
+	 * Opens a session under `nick` with each of the candidate credentials in turn, and gives the first that is accepted to
+	 * the connection. `own` are the credentials of the client's password, if it has one.
+	 */
 	async #open(
 		connection: IrcConnection,
 		nick: string,
 		own: Credentials | undefined,
 	): Promise<OpenFailure | undefined> {
 		const delivery = this.#deliveries.get(connection);
-		const speaker = delivery?.speaker;
+		const previous = delivery?.speaker;
 		// The new nick gets a new session. Wait for the old session's pending messages first, to preserve their
 		// order.
-		await speaker?.session.open();
-		let failure: OpenFailure | undefined;
+		await previous?.session.open();
+		let refusal: OpenFailure | undefined;
 		for (const credentials of this.#candidatesFor(nick, own)) {
 			const session = this.#client.session(nick, {credentials});
 			// Remove the session on disconnect, so that repeated reconnects without a quorum do not leak sessions.
 			const onClose = () => this.#client.remove(session);
 			connection.socket.once('close', onClose);
-			failure = await session.open();
+			const failure = await session.open();
 			if (!failure) await this.#untilReadyFor(session);
 			connection.socket.off('close', onClose);
-			const next = this.#createSpeaker(session);
-			if (failure?.denial === 'otherName') failure = own ? this.#explainOtherName(next) : nameTaken;
-			// Look for rivals only now, so that a stranger does not learn who is connected.
-			if (!failure && own && this.#hasRival(next, nick)) failure = nameTaken;
-			if (!failure && !this.#connections.has(connection)) this.retire(session);
-			else if (!failure) {
-				if (delivery && speaker?.person === next.person) delivery.speaker = next;
-				else await this.#addDelivery(connection, next, nick);
-				if (speaker) this.retire(speaker.session);
-			} else this.#client.remove(session);
-			// Fall back only if the nick is taken, which a closed chat does not tell a stranger. Any other refusal
-			// must not let the client act as the gateway's owner.
-			const isOwnerNick = failure?.denial === 'notMember' && this.#isNickOfOwner(nick);
-			if (failure?.denial !== 'nameTaken' && !isOwnerNick) break;
+
+			// Nothing may be awaited between this check and `#addDelivery`, or a rival could log in meanwhile.
+			const speaker = this.#createSpeaker(session);
+			refusal = this.#refusalOf(failure, speaker, nick, own);
+			if (refusal) {
+				this.#client.remove(session);
+				if (this.#mayFallBack(refusal, nick)) continue;
+				break;
+			}
+
+			if (!this.#connections.has(connection)) {
+				this.retire(session);
+				return undefined;
+			}
+
+			if (delivery && previous?.person === speaker.person) delivery.speaker = speaker;
+			else await this.#addDelivery(connection, speaker, nick);
+			if (previous) this.retire(previous.session);
+			return undefined;
 		}
 
-		if (own || failure?.denial !== 'notMember') return failure;
-		const ownerNick = this.#client.store.renames.nickOf(this.#nick);
-		const reason = `${failure.reason}; on this gateway, only the nick ${ownerNick} can connect without an invitation`;
-		return {...failure, reason};
+		return !own && refusal?.denial === 'notMember' ? this.#explainNotMember(refusal) : refusal;
+	}
+
+	/** Returns why the gateway refuses a login, given the chat's `failure` to open its session, if any. */
+	#refusalOf(
+		failure: OpenFailure | undefined,
+		speaker: Speaker,
+		nick: string,
+		own: Credentials | undefined,
+	): OpenFailure | undefined {
+		if (failure?.denial === 'otherName') return own ? this.#explainOtherName(speaker) : nameTaken;
+		if (failure) return failure;
+		// Look for rivals only now, so that a stranger does not learn who is connected.
+		return own && this.#hasRival(speaker, nick) ? nameTaken : undefined;
+	}
+
+	/**
+	 * Whether a refused login may try the next credentials. It may only if the nick is taken, which a closed chat does not
+	 * tell a stranger. Any other refusal must not let the client act as the gateway's owner.
+	 */
+	#mayFallBack({denial}: OpenFailure, nick: string): boolean {
+		return denial === 'nameTaken' || (denial === 'notMember' && this.#isNickOfOwner(nick));
 	}
 
 	/** Returns the credentials to try for a login, in order. `undefined` stands for the gateway's own. */
@@ -254,6 +281,12 @@ export class Logins {
 		if (own) return [!secret && own.identity.word === identity.word ? undefined : own];
 		const derived = credentialsOfNick(identity.word, nick);
 		return toRoomName(nick) === this.#nick ? [undefined, derived] : [derived, undefined];
+	}
+
+	#explainNotMember(refusal: OpenFailure): OpenFailure {
+		const ownerNick = this.#client.store.renames.nickOf(this.#nick);
+		const reason = `${refusal.reason}; on this gateway, only the nick ${ownerNick} can connect without an invitation`;
+		return {...refusal, reason};
 	}
 
 	#explainOtherName({device}: Speaker): OpenFailure {
