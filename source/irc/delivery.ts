@@ -75,7 +75,20 @@ type MissedPart = {readonly end: number; readonly isLast: boolean; readonly mess
 /** An IRCv3 batch. `id` is undefined if the client does not support batches. */
 type Batch = {readonly id: string | undefined; readonly enclose: (lines: string) => string};
 
-/** Delivers chat messages to one IRC client: first the ones it missed, then live ones. */
+/**
+ * Delivers chat messages to one IRC client: first the ones it missed, then live ones.
+ *
+ * The private messages count as one more room, which the client enters with `beginPrivateMessages`. Between
+ * calls:
+ *
+ * - A room is live if the client is in it and it has no entry in `#backlogs`; see `isCurrent`. While it has
+ *   one, its new messages are left to the replay, which reads on to the end of the log and only then removes
+ *   the entry. That keeps the messages of a room in order.
+ * - A replay owns its room for as long as `#backlogs` holds its own `Backlog` object. Leaving the room,
+ *   closing and starting another replay remove or replace that object. Nothing else tells the earlier replay,
+ *   so it compares the two after a wait, before it sends a message or goes live.
+ * - A closed delivery has no backlog and no live room, so a later connection can take over its device.
+ */
 export class Delivery {
 	readonly device: Device;
 	readonly written: WrittenLines;

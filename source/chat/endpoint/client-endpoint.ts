@@ -117,6 +117,18 @@ function createEventHandler<Event>(
 /**
  * Serves clients, monitors and administrators. All input is untrusted: events are validated
  * by `../protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
+ *
+ * A connection is in `#connections` from its challenge until it disconnects, and gets its visitor and its
+ * role with the welcome. Between calls:
+ *
+ * - A connection without a role has no session and no subscription, so it receives nothing of the chat. It
+ *   can only say hello, and any other known event is a protocol error. If it still has no role after
+ *   `helloTimeoutMs`, the sweep closes it.
+ * - `#clients` is the number of connections whose role is `client`.
+ * - Every removal that `#checked` counts has been enforced on all connections. Later removals are enforced
+ *   right after results are sent, and before an event is handled or a message is published, so a removed
+ *   device gets no message that follows its removal. An invitation expires without any removal, so its reader
+ *   stays connected until the next sweep.
  */
 export class ClientEndpoint {
 	readonly #options: EndpointOptions;

@@ -90,6 +90,19 @@ export const noMembers: MembersState = {
 /**
  * The part of the replicated state that tracks people. It applies their requests to the tables of names,
  * invitations and devices.
+ *
+ * A person's id is that of their first device. Between calls:
+ *
+ * - A person owns a name exactly if they are in `#members` or in `#strangers`, and nobody is in both. `#find`
+ *   therefore also tells whether somebody has a nick. All `#gateways` are members.
+ * - A name has at most one owner, and a retired name has none. A rename keeps the former names, so that
+ *   messages to them reach the same person.
+ * - A device acts as at most one person. One that is not listed is a person of its own, and an unlinked one
+ *   is nobody for as long as `DeviceTable` remembers it. After `revoke`, the first device still acts as the
+ *   former member. Rights belong to people, so a device must go through `personOf` before any check.
+ * - There are at most `maxStrangers` strangers. Only they are evicted, which frees their names, whereas a
+ *   member leaves only by `revoke`, which retires them. Eviction follows the order of `#strangers`, so
+ *   `state` must keep that order, or replicas would evict different people.
  */
 export class Members {
 	readonly #members: Map<string, Person>;

@@ -70,6 +70,16 @@ type PendingRecord = {
  * A crash can tear only the last record, and recovery discards it. To tell damage to an acknowledged record
  * from a torn write, every such record is soon followed by another, which is empty if the journal is idle or
  * closing. `JournalLengths` also tracks, with some delay, which records were durable.
+ *
+ * A record collects entries in `#queue`, becomes `#writing` while it is written and synced, and is then
+ * durable. Only then do its callbacks run. Between calls:
+ *
+ * - `#lastRecord` is one ahead of `#lastDurableRecord` while `#writing` is set, and equal to it otherwise. At
+ *   most one record is therefore unsynced, and recovery can treat a bad record before it as damage.
+ * - `#writing` is no longer in the queue, so no entry can join it after its checksum has been computed.
+ * - Every queued record but the first is a rotation. Other entries join the last one, and share its sync.
+ * - Once `#error` is set, no further record is started or counted as durable, because a retried sync can
+ *   succeed although the data is lost.
  */
 export class Journal<Command> implements DurableLog<Command> {
 	/** A number that increases with every start of the replica. */

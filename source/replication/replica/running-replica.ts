@@ -105,6 +105,21 @@ type Recovered<Command, Machine> = OpenMachine<Machine> & {
 /**
  * The run loop of a replica. It connects the consensus core with the journal, the peers, the clock and the
  * state machine. Created by `startReplica`; once it has stopped, its methods have no effect.
+ *
+ * A replica passes through three stages, and never returns to an earlier one:
+ *
+ * 1. It recovers while `#earlyEvents` is set. The state machine applies decisions and the core may write to
+ *    the journal, but the tick timer has not started, and observers get no protocol event. `#replicaSet` is
+ *    undefined until `connect` lets peers in, so a replica set that the replay only passes through cannot
+ *    release the replica.
+ * 2. It runs. Timers, the peers' messages and completed writes reach the core through `guard`, which first
+ *    delivers the ticks that an idle core has slept through, and turns an exception into a failure.
+ * 3. It has stopped once `isStopped` is true: after `stop` or a failure, and already while a verdict is being
+ *    written. Guarded callbacks then do nothing, so a write that completes late sends no vote.
+ *
+ * `stop` waits for the checkpoint in progress, the release marker and the verdict, and then for the last
+ * writes of the state machine and the journal. It unlocks the directory last, so that no successor opens a
+ * file that is still being written.
  */
 export class RunningReplica<
 	Command,
