@@ -44,7 +44,7 @@ export function writeUserFile(
 		if (!keepExisting) renameSync(temporary, target);
 		else if (!tryLink(temporary, target)) createExclusively(target, text, flush);
 	} catch (error) {
-		if (!keepExisting || codeOf(error) !== 'EEXIST') throw error;
+		if (!keepExisting || codeOf(error) !== 'EEXIST') throw withPath(error, target);
 	} finally {
 		rmSync(temporary, {force: true});
 	}

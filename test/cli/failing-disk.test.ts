@@ -1,4 +1,13 @@
-import {cpSync, existsSync, globSync, mkdirSync, readdirSync, renameSync, symlinkSync} from 'node:fs';
+import {
+	cpSync,
+	existsSync,
+	globSync,
+	mkdirSync,
+	readdirSync,
+	renameSync,
+	symlinkSync,
+	writeFileSync,
+} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {pathToFileURL} from 'node:url';
 import {beforeAll, describe, expect, test} from '@jest/globals';
@@ -42,6 +51,16 @@ describe("a failed sync of a new entry's parent", () => {
 			expect(readdirSync(join(cwd, 'out'))).toEqual([]);
 		}
 
+		expect(await runIn(cwd, args)).toMatchObject({code: 0});
+	});
+
+	test('fails `secret --secret-file` again, although the file then exists', async () => {
+		const {path: cwd} = await TestDirectory.create(0);
+		mkdirSync(join(cwd, 'keys'));
+		const args = ['secret', '--secret-file', 'keys/secret'];
+		const fault = {syscall: 'fsync', path: 'keys', errno: 'EIO'} as const;
+		for (let attempt = 0; attempt < 2; attempt++)
+			expect(await runIn(cwd, args, fault)).toEqual(failure(1, /^paxos-chat: keys.*: EIO/));
 		expect(await runIn(cwd, args)).toMatchObject({code: 0});
 	});
 
@@ -143,4 +162,22 @@ test('a replica on a file system that cannot sync directories asks for another d
 	expect(await runIn(path, ['replica'], fault)).toEqual(
 		failure(1, /data: EINVAL.*cannot sync directories, so choose a directory on a local disk/),
 	);
+});
+
+describe("a disk's error is not taken for a missing file", () => {
+	test('in the search for cluster.json, whose built-in substitute is open', async () => {
+		const {path} = await TestDirectory.create(0, {open: false});
+		const fault = {syscall: 'stat', path: 'cluster.json', errno: 'EIO'} as const;
+		expect(await runIn(path, ['secret'], fault)).toEqual(failure(1, /EIO.*'cluster.json'/));
+	});
+
+	test.each(['diverged', 'redactions'])("in a backup's search for the file `%s`", async name => {
+		const chat = await TestDirectory.create(0);
+		await chat.run([], 'hello\n');
+		const path = `data/replica-0/${name}`;
+		writeFileSync(join(chat.path, path), '');
+		expect(await runIn(chat.path, ['backup', 'copy'], {syscall: 'stat', path, errno: 'EIO'})).toEqual(
+			failure(1, new RegExp(`${path}: EIO`)),
+		);
+	});
 });
