@@ -62,10 +62,10 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 		const labeled = isPrivate(message)
 			? {...known, label: labelFrom(message, known.label, input.client)}
 			: known;
-		if (isByUser(message, state, input)) {
-			const read = withOwnMessage(labeled, message, since, state);
-			if (read) open.set(name, read);
-		} else open.set(name, unread.has(message) ? withUnreadMessage(labeled, message, since, state) : labeled);
+		let counted: Conversation | undefined = labeled;
+		if (isByUser(message, state, input)) counted = withOwnMessage(labeled, message, since, state);
+		else if (unread.has(message)) counted = withUnreadMessage(labeled, message, since, state);
+		if (counted) open.set(name, counted);
 	};
 
 	for (const message of edited) count(message, message.lastEdit!);
