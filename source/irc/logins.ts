@@ -230,8 +230,8 @@ export class Logins {
 			if (!failure) await this.#untilReadyFor(session);
 			connection.socket.off('close', onClose);
 
-			// Nothing may be awaited between this check and `#addDelivery`, or a rival could log in meanwhile.
 			const speaker = this.#createSpeaker(session);
+			// `#refusalOf` looks for rivals. Await nothing from here to `#addDelivery`, or one could log in meanwhile.
 			refusal = this.#refusalOf(failure, speaker, nick, own);
 			if (refusal) {
 				this.#client.remove(session);
@@ -262,13 +262,14 @@ export class Logins {
 	): OpenFailure | undefined {
 		if (failure?.denial === 'otherName') return own ? this.#explainOtherName(speaker) : nameTaken;
 		if (failure) return failure;
-		// Look for rivals only now, so that a stranger does not learn who is connected.
+		// Look for rivals only once the chat has accepted the login, so that a stranger does not learn who is connected.
 		return own && this.#hasRival(speaker, nick) ? nameTaken : undefined;
 	}
 
 	/**
-	 * Whether a refused login may try the next credentials. It may only if the nick is taken, which a closed chat does not
-	 * tell a stranger. Any other refusal must not let the client act as the gateway's owner.
+	 * Whether a refused login may try the next credentials, which it may only if the nick is taken. A closed chat
+	 * answers a stranger with `notMember` instead, so that counts too for a nick of the gateway's owner. Any other
+	 * refusal must not let the client act as the owner.
 	 */
 	#mayFallBack({denial}: OpenFailure, nick: string): boolean {
 		return denial === 'nameTaken' || (denial === 'notMember' && this.#isNickOfOwner(nick));

@@ -193,10 +193,11 @@ export class LogReader {
 }
 
 type PageLimits = {
-	/** The number of messages, and the bytes, that the client has asked for at most. */
+	/** The maximum number of messages that the client has asked for. */
 	readonly limit: number;
+	/** The size that the client has asked for. The message that reaches it is the last of the page. */
 	readonly maxBytes: number;
-	/** The replica's own limit, which protects its send queue. */
+	/** The replica's own limit on the size, which protects its send queue. */
 	readonly pageBytes: number;
 };
 
