@@ -82,11 +82,11 @@ type Batch = {readonly id: string | undefined; readonly enclose: (lines: string)
  * calls:
  *
  * - A room is live if the client is in it and it has no entry in `#backlogs`; see `isCurrent`. While it has
- *   one, its new messages are left to the replay, which reads on to the end of the log and only then removes
- *   the entry. That keeps the messages of a room in order.
- * - A replay owns its room for as long as `#backlogs` holds its own `Backlog` object. Leaving the room,
- *   closing and starting another replay remove or replace that object. Nothing else tells the earlier replay,
- *   so it compares the two after a wait, before it sends a message or goes live.
+ *   one, its new messages are left to the replay, which keeps them in order. The replay removes the entry
+ *   when it reaches the end of the log, or when it gives up because the history cannot be read.
+ * - A replay owns its room for as long as `#backlogs` holds its `Backlog` object. Leaving the room, closing
+ *   or starting another replay removes or replaces that object. The replay is not notified, so after a wait
+ *   it checks that it still owns the room before it sends a message or goes live.
  * - A closed delivery has no backlog and no live room, so a later connection can take over its device.
  */
 export class Delivery {

@@ -126,9 +126,10 @@ function createEventHandler<Event>(
  *   `helloTimeoutMs`, the sweep closes it.
  * - `#clients` is the number of connections whose role is `client`.
  * - Every removal that `#checked` counts has been enforced on all connections. Later removals are enforced
- *   right after results are sent, and before an event is handled or a message is published, so a removed
- *   device gets no message that follows its removal. An invitation expires without any removal, so its reader
- *   stays connected until the next sweep.
+ *   right after results are sent, and before an event is handled or a message is published, so a device that
+ *   loses access gets no later message. In an open chat, or with the cluster secret, a removed device stays
+ *   connected, and can still read public messages.
+ * - The expiry of an invitation is not a removal, so its holder may stay connected until the next sweep.
  */
 export class ClientEndpoint {
 	readonly #options: EndpointOptions;

@@ -97,12 +97,13 @@ export const noMembers: MembersState = {
  *   therefore also tells whether somebody has a nick. All `#gateways` are members.
  * - A name has at most one owner, and a retired name has none. A rename keeps the former names, so that
  *   messages to them reach the same person.
- * - A device acts as at most one person. One that is not listed is a person of its own, and an unlinked one
- *   is nobody for as long as `DeviceTable` remembers it. After `revoke`, the first device still acts as the
- *   former member. Rights belong to people, so a device must go through `personOf` before any check.
- * - There are at most `maxStrangers` strangers. Only they are evicted, which frees their names, whereas a
- *   member leaves only by `revoke`, which retires them. Eviction follows the order of `#strangers`, so
- *   `state` must keep that order, or replicas would evict different people.
+ * - A device acts as at most one person. One that `DeviceTable` does not know is a person of its own, and a
+ *   removed one is nobody for as long as the table remembers it, which for a first device is forever.
+ *   `revoke` does not mark devices as removed: each remaining one becomes a person of its own, without a
+ *   name. Rights belong to people, so a device must go through `personOf` before any check.
+ * - There are at most `maxStrangers` strangers. Only strangers are evicted, which frees their names. A member
+ *   leaves only by `revoke`, which retires the names instead. The order of `#strangers` decides who is exempt
+ *   from eviction and breaks ties, so `state` must keep it, or replicas would evict different people.
  */
 export class Members {
 	readonly #members: Map<string, Person>;

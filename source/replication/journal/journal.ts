@@ -77,7 +77,8 @@ type PendingRecord = {
  * - `#lastRecord` is one ahead of `#lastDurableRecord` while `#writing` is set, and equal to it otherwise. At
  *   most one record is therefore unsynced, and recovery can treat a bad record before it as damage.
  * - `#writing` is no longer in the queue, so no entry can join it after its checksum has been computed.
- * - Every queued record but the first is a rotation. Other entries join the last one, and share its sync.
+ * - Only a rotation adds a record to a queue that is not empty. Other entries join the last queued record,
+ *   and share its sync.
  * - Once `#error` is set, no further record is started or counted as durable, because a retried sync can
  *   succeed although the data is lost.
  */

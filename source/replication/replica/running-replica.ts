@@ -108,10 +108,10 @@ type Recovered<Command, Machine> = OpenMachine<Machine> & {
  *
  * A replica passes through three stages, and never returns to an earlier one:
  *
- * 1. It recovers while `#earlyEvents` is set. The state machine applies decisions and the core may write to
- *    the journal, but the tick timer has not started, and observers get no protocol event. `#replicaSet` is
- *    undefined until `connect` lets peers in, so a replica set that the replay only passes through cannot
- *    release the replica.
+ * 1. It recovers until it clears `#earlyEvents` or stops. The state machine applies decisions and the core
+ *    may write to the journal, but the tick timer has not started, and protocol events are held back.
+ *    `#replicaSet` is undefined until `connect`, so an intermediate replica set in the replayed journal
+ *    cannot release the replica.
  * 2. It runs. Timers, the peers' messages and completed writes reach the core through `guard`, which first
  *    delivers the ticks that an idle core has slept through, and turns an exception into a failure.
  * 3. It has stopped once `isStopped` is true: after `stop` or a failure, and already while a verdict is being
