@@ -75,6 +75,15 @@ describe('paxos-chat secret after a trial on one machine', () => {
 		expect(await chatOnMachines(operator.home)).toEqual(success(/^#2 \S+ moved$/m));
 	});
 
+	test('names the variables that would lead from an empty folder back to this chat', async () => {
+		const folder = temporaryDirectory();
+		await runTrial(folder);
+		await moveTo(folder, hosts);
+		const environment = {PAXOS_CHAT_DATA: join(folder, 'data')};
+		const {stderr} = await runCommand(['secret'], {cwd: folder, environment});
+		expect(stderr).toMatch(/^for a new chat, unset PAXOS_CHAT_DATA, copy cluster.json to an empty folder/m);
+	});
+
 	test('does not warn while the replicas stay on one machine', async () => {
 		const folder = temporaryDirectory();
 		await runTrial(folder);
