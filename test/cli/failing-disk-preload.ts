@@ -10,6 +10,7 @@ import {getSystemErrorName} from 'node:util';
 
 export type DiskFault = {
 	readonly syscall: 'fsync' | 'read' | 'realpath' | 'scandir' | 'stat';
+	/** A glob pattern, of which the first match fails. */
 	readonly path: string;
 	readonly errno: keyof typeof constants.errno;
 	/** The number of calls that succeed before all others fail. */
@@ -17,7 +18,7 @@ export type DiskFault = {
 };
 
 const fault: DiskFault = JSON.parse(new URL(import.meta.url).searchParams.get('fault')!);
-const {existsSync, fstatSync, statSync} = fs;
+const {existsSync, fstatSync, globSync, statSync} = fs;
 let calls = 0;
 
 function inodeOf(file: string | number): number | undefined {
@@ -26,8 +27,9 @@ function inodeOf(file: string | number): number | undefined {
 }
 
 function isFailing(syscall: string, file: string | number): boolean {
-	if (syscall !== fault.syscall || !existsSync(fault.path)) return false;
-	return inodeOf(file) === inodeOf(fault.path) && calls++ >= (fault.after ?? 0);
+	if (syscall !== fault.syscall) return false;
+	const [path] = globSync(fault.path);
+	return path !== undefined && inodeOf(file) === inodeOf(path) && calls++ >= (fault.after ?? 0);
 }
 
 /** Throws if the call is to fail. Like Node's, the error has no path if the call was given a descriptor. */

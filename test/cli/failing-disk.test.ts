@@ -74,6 +74,30 @@ describe("a failed sync of a new entry's parent", () => {
 		expect(await runIn(cwd, [], undefined, 'hi\n')).toEqual(success(new RegExp(`person${after}: hi`)));
 	});
 
+	test.each([
+		["the chat's folder", 'share/paxos-chat/chats/work', ['--chat', 'work'], 'ann'],
+		['the choice of the default chat', 'share/paxos-chat', [], 'bob'],
+	])('fails every `join` that cannot sync %s', async (_name, path, flags, nick) => {
+		const cwd = temporaryDirectory();
+		mkdirSync(join(cwd, 'share/paxos-chat/chats'), {recursive: true});
+		const {stdout: line} = await chat.run(['invite', nick]);
+		const fault = {syscall: 'fsync', path, errno: 'EIO'} as const;
+		for (let attempt = 0; attempt < 2; attempt++)
+			expect(await runIn(cwd, ['join', ...flags], fault, line)).toEqual(
+				failure(1, new RegExp(`${path}: EIO`)),
+			);
+		expect(await runIn(cwd, ['join', ...flags], undefined, line)).toEqual(success(new RegExp(nick)));
+	});
+
+	test('keeps `join` from using up the invitation with a key that is not synced', async () => {
+		const cwd = temporaryDirectory();
+		const {stdout: line} = await chat.run(['invite', 'cy']);
+		const fault = {syscall: 'fsync', path: 'share/paxos-chat/chats/.joining-*', errno: 'EIO'} as const;
+		for (let attempt = 0; attempt < 2; attempt++)
+			expect(await runIn(cwd, ['join'], fault, line)).toEqual(failure(1, /joining-\w+: EIO/));
+		expect(await runIn(temporaryDirectory(), ['join'], undefined, line)).toEqual(success(/you are a member/));
+	});
+
 	test('is reported by the TUI, which keeps running', async () => {
 		const home = temporaryDirectory();
 		const environment = environmentOf(home, {syscall: 'fsync', path: home, errno: 'EIO'});
@@ -148,12 +172,15 @@ describe('an unreadable file in the source', () => {
 		},
 	);
 
-	test('leads to another copy if the source has no other replica', async () => {
-		const fault = {syscall: 'read', path: 'monday/replica-0/chat.jsonl', errno: 'EIO'} as const;
-		expect(await runIn(chat.path, ['restore', 'monday', '--data', 'new'], fault)).toEqual(
-			failure(1, /^paxos-chat: monday.replica-0.chat.jsonl: EIO.*; check the disk, or use another copy/),
-		);
-	});
+	test.each(['EIO', 'EBADMSG'] as const)(
+		'leads to another copy if the only replica fails with %s',
+		async errno => {
+			const fault = {syscall: 'read', path: 'monday/replica-0/chat.jsonl', errno} as const;
+			expect(await runIn(chat.path, ['restore', 'monday', '--data', 'new'], fault)).toEqual(
+				failure(1, /^paxos-chat: monday.replica-0.chat.jsonl: .*; check the disk, or use another copy/),
+			);
+		},
+	);
 });
 
 test('a replica on a file system that cannot sync directories asks for another directory', async () => {
@@ -169,6 +196,14 @@ describe("a disk's error is not taken for a missing file", () => {
 		const {path} = await TestDirectory.create(0, {open: false});
 		const fault = {syscall: 'stat', path: 'cluster.json', errno: 'EIO'} as const;
 		expect(await runIn(path, ['secret'], fault)).toEqual(failure(1, /EIO.*'cluster.json'/));
+	});
+
+	test('nor is a loop of symbolic links, which is not blamed on the disk', async () => {
+		const cwd = temporaryDirectory();
+		symlinkSync('cluster.json', join(cwd, 'cluster.json'));
+		expect(await runIn(cwd, ['secret'])).toEqual(
+			failure(1, /ELOOP.*'cluster.json'; check the symbolic links/),
+		);
 	});
 
 	test.each(['diverged', 'redactions'])("in a backup's search for the file `%s`", async name => {
