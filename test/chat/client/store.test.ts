@@ -245,6 +245,17 @@ describe('ClientStore', () => {
 		expect(store.getSnapshot().pending[1]!.text).toBe('m300');
 	});
 
+	test('shows the result of a message that has waited for 200 later ones', () => {
+		const store = new ClientStore();
+		const waiting = store.addPending('a'.repeat(32), 'alice', 'waits');
+		for (let count = 0; count < 200; count++)
+			store.complete(store.addPending('b'.repeat(32), 'bob', 'later'), {state: 'failed', reason: 'x'});
+		store.complete(waiting, {state: 'failed', reason: 'x'});
+		const {pending} = store.getSnapshot();
+		expect(pending).toHaveLength(200);
+		expect(pending[0]).toMatchObject({key: waiting, state: 'failed'});
+	});
+
 	test('keeps known users that are missing from an incomplete presence list', () => {
 		const store = new ClientStore();
 		const nicksAfter = (nicks: string, isComplete: boolean) => {
