@@ -145,6 +145,23 @@ describe('LogReader', () => {
 		}
 	});
 
+	test('counts the sections with distant edits toward the limit of a search', async () => {
+		const sectionBytes = 100 * encodeChatMessage(messageAt(500, {at: 500, text: 'hi'})).length;
+		const lastEditOf = (position: number) => (position === 5 ? 950 : undefined);
+		await start({handlers: {lastEditOf}, limits: {searchedBytes: 1.5 * sectionBytes}});
+		fixture.log.write(1000);
+		expect(await read({text: 'zebra', by: 1})).toMatchObject({end: 100});
+	});
+
+	test('does not visit the positions that a trimmed log has dropped', async () => {
+		const end = 100_000;
+		const bytes = Buffer.from(`${JSON.stringify(messageAt(end))}\n`);
+		const lastEditOf = jest.fn(() => undefined);
+		await start({handlers: {lastEditOf, readSection: async () => ({after: 0, end, bytes})}});
+		expect(await read({text: 'zebra'})).toEqual({after: 0, end, positions: []});
+		expect(lastEditOf.mock.calls.length).toBeLessThan(10);
+	});
+
 	test('skips no edited match when it pages, not even at the end of the range', async () => {
 		await start({handlers: {lastEditOf: position => ({5: 50, 30: 150})[position]}});
 		const {log} = fixture;

@@ -111,7 +111,10 @@ function testDevices(kind: 'open' | 'closed'): void {
 		expect(chat.complete('phone', message('@ann'))).toMatchObject({target: {readers: [bob, ann]}});
 		expect(chat.complete('phone', message('@nobody'))).toBe('nameUnknown');
 		const reply = {...message(), target: {room: '@ann', reference: {kind: 'reply', position: 1}}} as const;
-		expect(chat.complete('phone', reply)).toMatchObject({target: {nameKey: nameKeyOf('ann')}});
+		expect(chat.complete('phone', reply)).toEqual({
+			...reply,
+			target: {...reply.target, nameKey: nameKeyOf('ann'), salt: expect.any(String)},
+		});
 	});
 
 	test('keep their private messages even if a lagging replica took the device for a person', () => {
