@@ -3,7 +3,7 @@ import {textOf} from '../../source-files.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory} from '../test-process.ts';
 
-const [, section = ''] = textOf('docs/assignment.md').split('## In the TUI\n');
+const [, section = ''] = /^## In the TUI$(.*?)^## /ms.exec(textOf('docs/assignment.md')) ?? [];
 const codeSpansOf = (text: string): readonly string[] =>
 	[...text.matchAll(/`([^`]+)`/g)].map(([, code]) => code!);
 
