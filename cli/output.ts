@@ -1,11 +1,11 @@
 import {explainError} from '../source/chat/advice.ts';
 import {countOf} from '../source/common/count-of.ts';
-import {UserError} from '../source/common/errors.ts';
+import {messageOf, UserError} from '../source/common/errors.ts';
 import {exitCodes} from '../source/common/exit-codes.ts';
 import type {Logger, LogLevel} from '../source/common/logger.ts';
 import {openNonBlocking} from '../source/common/platform.ts';
 import {escapeLine, escapeUnprintable, toSafeJson} from '../source/common/safe-text.ts';
-import {adviceFor, detailsOf, isSystemError} from '../source/common/system-errors.ts';
+import {isSystemError} from '../source/common/system-errors.ts';
 import {LogWriter} from './log-writer.ts';
 
 /**
@@ -75,17 +75,11 @@ export function logError(error: unknown): number {
 	// A service's fatal error uses the same format as the rest of its log.
 	const write: Logger = hasTimestamps ? serviceLog : log;
 	// A system error, such as a permission failure, is never reported as an internal error.
-	if (!isUserError && isSystemError(error)) write(`paxos-chat: ${describeSystemError(error)}`, 'error');
-	else write(`paxos-chat: ${isUserError ? '' : 'internal error: '}${message || 'no reason given'}`, 'error');
+	const prefix = isUserError || isSystemError(error) ? '' : 'internal error: ';
+	write(`paxos-chat: ${prefix}${message || 'no reason given'}`, 'error');
 	if (process.env.PAXOS_CHAT_DEBUG === '1' && error instanceof Error)
 		for (const line of String(error.stack).split('\n')) log(`  ${line}`);
 	return isUserError ? error.exitCode : exitCodes.failure;
-}
-
-function describeSystemError(error: unknown): string {
-	const {path, message} = detailsOf(error);
-	const problem = path === undefined || message.includes(`'${path}'`) ? message : `${path}: ${message}`;
-	return `${problem}; ${adviceFor(error)}, then try again`;
 }
 
 /**
@@ -111,7 +105,7 @@ export function exitWithoutReader(): void {
 export function handleClosedOutput(exit: (code: number) => void): void {
 	process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 		if (error.code !== 'EPIPE')
-			process.exitCode ??= logError(new UserError(`standard output: ${error.message}`));
+			process.exitCode ??= logError(new UserError(`standard output: ${messageOf(error)}`));
 		if (needsReader) exit(0);
 	});
 	process.stderr.on('error', () => {});

@@ -6,6 +6,7 @@ import {suggestion} from '../../source/common/suggestion.ts';
 import {argumentsOf, type Command, flagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {
+	type ChatUse,
 	type FlagName,
 	type Flags,
 	type FlagTexts,
@@ -60,7 +61,13 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const command: Command = commands[name];
 	checkFlags(name, command, given);
 	checkArgumentCount(name, command, args);
-	return {type: 'run', name, args, flags: parseFlags(given, name !== 'join' && !command.isStandalone)};
+	return {type: 'run', name, args, flags: parseFlags(given, chatUseOf(name, command))};
+}
+
+function chatUseOf(name: CommandName, {isStandalone}: Command): ChatUse {
+	if (name === 'join') return 'joins';
+	// `stop` finds the replicas in DATA.
+	return isStandalone || name === 'stop' ? 'ignores' : 'selects';
 }
 
 const isCommand = (word: string): word is CommandName => Object.hasOwn(commands, word);

@@ -1,5 +1,6 @@
 import {readConfig} from '../../source/chat/config.ts';
 import {chooseConfig, defaultChat, joinedChats, setDefaultChat} from '../../source/common/config-path.ts';
+import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {attempt} from '../../source/common/system-errors.ts';
@@ -9,17 +10,28 @@ import {formatTable} from './helpers/table.ts';
 /** `paxos-chat chats [NAME]`: lists the joined chats, after making NAME the default. */
 export function chats([wanted]: readonly string[]): number {
 	if (wanted !== undefined) setDefaultChat(wanted);
+	const defaultName = findDefaultName();
 	const rows = joinedChats().map(({name, config}) => {
 		const cluster = attempt(() => readConfig(config));
 		const nick = cluster ? (cluster.invitation?.nick ?? '-') : '(damaged)';
-		return [name, nick, name === defaultChat()?.name ? '(default)' : ''];
+		return [name, nick, name === defaultName ? '(default)' : ''];
 	});
 	if (rows.length === 0) printLine(`you have joined no chat; with an invitation, run: ${programName} join`);
 	else printLines(formatTable([['CHAT', 'JOINED AS', ''], ...rows]));
 	const choice = attempt(chooseConfig);
-	if (choice && defaultChat() && choice.chosenBy !== 'default')
+	if (choice && defaultName !== undefined && choice.chosenBy !== 'default')
 		log(
 			`the default does not apply here: ${choice.chosenBy === 'directory' ? 'this directory has a' : 'the environment selects'} ${choice.config}`,
 		);
 	return exitCodes.success;
+}
+
+/** Warns if the default cannot be read, since the list is still needed to choose another. */
+function findDefaultName(): string | undefined {
+	try {
+		return defaultChat()?.name;
+	} catch (error) {
+		log(`warning: ${messageOf(error)}`);
+		return undefined;
+	}
 }

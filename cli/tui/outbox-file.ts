@@ -81,7 +81,7 @@ async function claimFile(
 		for (let number = 1; number <= highest || files.length === 0; number++) {
 			if (!adopts && names.includes(`${number}.json`)) continue;
 			// Lock files are never deleted, since another process may have them open.
-			const unlock = await lockDirectory(directory, `${number}.lock`);
+			const unlock = await lockDirectory(directory, {name: `${number}.lock`});
 			if (!unlock) continue;
 			unlocks.push(unlock);
 			// A process that is killed while writing leaves texts in a temporary file.

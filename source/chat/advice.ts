@@ -7,6 +7,7 @@ import type {StorageErrorKind} from '../common/errors.ts';
 import {messageOf, StorageError} from '../common/errors.ts';
 import {programName} from '../common/program-name.ts';
 import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
+import {adviceFor, describeSystemError, isSystemError} from '../common/system-errors.ts';
 import type {HandshakeError} from '../replication/index.ts';
 
 const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, string>> => ({
@@ -22,11 +23,12 @@ const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, str
 	otherReplica: 'choose another --data',
 });
 
-/** Returns the message of an error, followed by advice if it is a `StorageError` of the replica `id`. */
-export const explainError = (error: unknown, id?: number): string =>
-	error instanceof StorageError
-		? `${error.message}: ${storageAdvice(id ?? 'ID')[error.kind]}`
-		: messageOf(error);
+/** Returns the message of an error, followed by advice if it is the system's, or a `StorageError` of the replica `id`. */
+export function explainError(error: unknown, id?: number): string {
+	if (error instanceof StorageError) return `${error.message}: ${storageAdvice(id ?? 'ID')[error.kind]}`;
+	if (isSystemError(error)) return `${describeSystemError(error)}; ${adviceFor(error)}, then try again`;
+	return messageOf(error);
+}
 
 /** Adds advice to a result of `describeDialError`. */
 export function explainDialProblem(problem: string): string {

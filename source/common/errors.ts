@@ -68,10 +68,25 @@ export class TooNewError extends UsageError {
 /** Creates the error for storage that is missing, damaged or an older copy. `problem` names the file. */
 export const storageLostError = (problem: string): StorageError => new StorageError('lost', problem);
 
+/** The value of `errno` for EDQUOT, on Linux and on macOS. */
+const quotaErrnos: ReadonlySet<unknown> = new Set([-122, -69]);
+
+/**
+ * Returns a copy of the system's error for a used-up quota, with a code and a message: Node only calls it unknown.
+ * Returns any other value unchanged.
+ */
+export function withQuotaNamed(error: unknown): unknown {
+	const {errno, message} = Object(error) as NodeJS.ErrnoException;
+	if (!quotaErrnos.has(errno)) return error;
+	const named = new Error(String(message).replace(/^[^,]*/, 'EDQUOT: disk quota exceeded'));
+	return Object.assign(named, error, {code: 'EDQUOT'});
+}
+
 /** Returns the message of any thrown value. Never throws, so that reporting an error cannot cause another. */
 export function messageOf(error: unknown): string {
 	try {
-		return String(error instanceof Error ? error.message : error);
+		const named = withQuotaNamed(error);
+		return String(named instanceof Error ? named.message : named);
 	} catch {
 		return 'the thrown value cannot be converted to a string';
 	}
@@ -80,5 +95,5 @@ export function messageOf(error: unknown): string {
 /** Converts any thrown value to an error. Accepts errors from another realm. */
 export const toError = (error: unknown): Error =>
 	typeof error === 'object' && error !== null && 'message' in error
-		? (error as Error)
+		? (withQuotaNamed(error) as Error)
 		: new Error(messageOf(error));

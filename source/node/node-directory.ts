@@ -1,6 +1,6 @@
 import {join} from 'node:path';
 import type {Logger} from '../common/logger.ts';
-import type {Disk, Host, LockedDirectory, ReplicaIdentity} from '../replication/index.ts';
+import type {Disk, Host, LockedDirectory, LockOptions, ReplicaIdentity} from '../replication/index.ts';
 import {createStorage, randomId} from '../replication/index.ts';
 import {refusal} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
@@ -17,9 +17,10 @@ export async function lockNodeDirectory(
 	disk: Disk,
 	directory: string,
 	log: Logger,
+	options?: LockOptions,
 ): Promise<LockedDirectory> {
 	await disk.ensurePrivateDirectory(directory);
-	const unlock = await disk.lock(directory);
+	const unlock = await disk.lock(directory, options);
 	if (!unlock) throw refusal('DIRECTORY_IN_USE', `${directory} is in use by another process`);
 	const lease = await disk.lease(directory, log).catch(async (error: unknown) => {
 		await unlock();

@@ -2,6 +2,7 @@ import {createHash} from 'node:crypto';
 import {dirname} from 'node:path';
 import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
+import {toUserError} from '../common/system-errors.ts';
 import {majorityOf} from '../consensus/index.ts';
 import type {ReplicaIdentity} from '../replication/index.ts';
 import {createStorage, randomId, readReplicaIdentity} from '../replication/index.ts';
@@ -86,7 +87,10 @@ async function loadOrCreateIdentity(
 	client: JoinClient,
 ): Promise<{readonly identity: ReplicaIdentity; readonly isNew: boolean; readonly seeds: readonly Member[]}> {
 	const {disk} = environment;
-	if (await disk.exists(path)) {
+	const hasStorage = await disk.exists(path).catch((error: unknown) => {
+		throw toUserError(path, error);
+	});
+	if (hasStorage) {
 		// The process that created the storage may have died before syncing the directory entry.
 		await disk.syncDirectory(dirname(path));
 		return {identity: await readReplicaIdentity(path, disk), isNew: false, seeds: []};

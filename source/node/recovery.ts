@@ -66,7 +66,7 @@ async function loadBackup(application: Application, from: string, {disk}: Host) 
 }
 
 async function loadDirectory(application: Application, from: string, host: Host, log: Logger) {
-	const source = await lockNodeDirectory(host.disk, from, log).catch((error: unknown) => {
+	const source = await lockNodeDirectory(host.disk, from, log, {isReader: true}).catch((error: unknown) => {
 		throw toSourceError(error);
 	});
 	return replay(application, host, source.path, log).finally(source.unlock);

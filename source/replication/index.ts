@@ -9,6 +9,7 @@ export {
 	type Disk,
 	type FileOperations,
 	type FileReader,
+	type LockOptions,
 	type LogFile,
 	type LogFileSystem,
 	type ReadableFile,

@@ -8,23 +8,13 @@ import {
 	symlinkSync,
 	writeFileSync,
 } from 'node:fs';
-import {join, resolve} from 'node:path';
-import {pathToFileURL} from 'node:url';
+import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
-import type {DiskFault} from './failing-disk-preload.ts';
+import {environmentOf, runIn} from './failing-disk.ts';
 import {failure, success} from './results.ts';
-import {runCommand, TestDirectory} from './test-process.ts';
-
-const preload = pathToFileURL(resolve('test/cli/failing-disk-preload.ts'));
-
-const environmentOf = (cwd: string, fault?: DiskFault) => ({
-	XDG_DATA_HOME: join(cwd, 'share'),
-	...(fault && {NODE_OPTIONS: `--import=${preload}?fault=${encodeURIComponent(JSON.stringify(fault))}`}),
-});
-const runIn = (cwd: string, args: readonly string[], fault?: DiskFault, input = '') =>
-	runCommand(args, {cwd, input, environment: environmentOf(cwd, fault)});
+import {TestDirectory} from './test-process.ts';
 
 describe("a failed sync of a new entry's parent", () => {
 	const chat = new TestDirectory();
@@ -128,7 +118,9 @@ describe('the search for the mark of a closed chat', () => {
 	] as const)('fails the command if %s of %s fails with %s', async (syscall, path, errno, command) => {
 		const target = join(temporaryDirectory(), 'new');
 		const result = await runIn(chat.path, [...command.split(' '), target], {syscall, path, errno});
-		expect(result).toEqual(failure(1, new RegExp(`'${path}'; check the disk, then try again\n$`)));
+		expect(result).toEqual(
+			failure(1, new RegExp(`'${path}'(?:; check the disk|\\), and .* would let anybody in)`)),
+		);
 		expect(existsSync(target)).toBe(false);
 	});
 
@@ -181,6 +173,29 @@ describe('an unreadable file in the source', () => {
 			);
 		},
 	);
+});
+
+describe('a used-up quota, for which Node has no name', () => {
+	const named = /EDQUOT: disk quota exceeded, fsync; free some space or inodes within your disk quota/;
+
+	test.each([
+		['replica', 'data'],
+		['secret --data out/new', 'out'],
+	])('is named by `%s`', async (command, path) => {
+		const {path: cwd} = await TestDirectory.create(0);
+		mkdirSync(join(cwd, 'out'));
+		const fault = {syscall: 'fsync', path, errno: 'EDQUOT'} as const;
+		expect(await runIn(cwd, command.split(' '), fault)).toEqual(failure(1, named));
+	});
+
+	test('is named by the TUI', async () => {
+		const {path: cwd} = await TestDirectory.create(0);
+		const home = temporaryDirectory();
+		const environment = environmentOf(home, {syscall: 'fsync', path: home, errno: 'EDQUOT'});
+		const screen = new TestTerminal([], {cwd, environment});
+		await screen.waitUntil(text => text.includes('EDQUOT') && text.includes('quota'));
+		expect(screen.text).not.toMatch(/unknown (?:system )?error/i);
+	});
 });
 
 test('a replica on a file system that cannot sync directories asks for another directory', async () => {

@@ -7,7 +7,7 @@ import {pipeline, Transform} from 'node:stream';
 import {isDeepStrictEqual} from 'node:util';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
+import {type ChatUse, type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
 import {credentialsOf} from '../../cli/cluster/credentials.ts';
 import {selectPerson} from '../../cli/cluster/select-person.ts';
@@ -126,9 +126,9 @@ beforeAll(async () => {
 
 type Selection = {readonly directory: string; readonly flags: FlagTexts};
 
-function flagsOf({directory, flags}: Selection, selectsChat = true) {
+function flagsOf({directory, flags}: Selection, chatUse?: ChatUse) {
 	process.chdir(directory);
-	return parseFlags(flags, selectsChat);
+	return parseFlags(flags, chatUse);
 }
 
 const force = {force: ['true']};
@@ -233,7 +233,7 @@ class Home {
 		const before = {addresses: this.#addresses(), folders: foldersWithAddresses()};
 		const {relay} = chats[step.chat]!;
 		relay.remaining = step.failsAfter ?? Number.POSITIVE_INFINITY;
-		const result = await acceptInvitation(invited, flagsOf(selection, false)).catch((error: unknown) => {
+		const result = await acceptInvitation(invited, flagsOf(selection, 'joins')).catch((error: unknown) => {
 			if (!(error instanceof UserError)) throw error;
 		});
 		relay.remaining = Number.POSITIVE_INFINITY;
@@ -331,7 +331,7 @@ test.each(['write', 'recovery'] as const)(
 		for (let failsAfter = 0, hasFailed = true; hasFailed; failsAfter += 3) {
 			const nick = newNick();
 			const accept = (invited: DecodedInvitation, timeout = '30') =>
-				acceptInvitation(invited, flagsOf({directory, flags: {chat: [nick], timeout: [timeout]}}, false));
+				acceptInvitation(invited, flagsOf({directory, flags: {chat: [nick], timeout: [timeout]}}, 'joins'));
 			if (access === 'recovery') await accept(await chat.invite(nick, 'write'));
 			const invited = await chat.invite(nick, access);
 			const replicas = [{...chat.cluster.replicas[0]!, port: chat.relayPort}];
@@ -364,7 +364,7 @@ describe.each([{}, force])("a member's link never replaces the operator's key, w
 		};
 		const elsewhere = temporaryDirectory();
 		const accept = (selection: Selection = {directory: elsewhere, flags: {}}) =>
-			acceptInvitation(invited, flagsOf({...selection, flags: {...selection.flags, ...flags}}, false));
+			acceptInvitation(invited, flagsOf({...selection, flags: {...selection.flags, ...flags}}, 'joins'));
 		const redeemWith = async (identity: Identity) =>
 			expect(
 				await chat.as({identity, invitation: word}, client =>
@@ -418,7 +418,7 @@ test.each([{}, force])(
 		const genuine = await chats[2]!.invite(newNick(), 'write');
 		const invitation = {...genuine.invitation, nick: newNick()};
 		const forged = {cluster: {...genuine.cluster, invitation}, invitation};
-		await expect(acceptInvitation(forged, flagsOf({directory, flags}, false))).rejects.toThrow(UserError);
+		await expect(acceptInvitation(forged, flagsOf({directory, flags}, 'joins'))).rejects.toThrow(UserError);
 		expect(joinedChats()).toEqual([]);
 	},
 );
@@ -428,7 +428,7 @@ test('a recovery replaces a removed key, even if an open chat still lets that ke
 	process.env.HOME = selection.directory;
 	const nick = newNick();
 	for (const access of ['write', 'recovery'] as const)
-		await acceptInvitation(await chats[1]!.invite(nick, access), flagsOf(selection, false));
+		await acceptInvitation(await chats[1]!.invite(nick, access), flagsOf(selection, 'joins'));
 	expect(await observe(selection)).toMatchObject({nick});
 });
 
@@ -438,7 +438,7 @@ describe('a line with another address', () => {
 		const directory = temporaryDirectory();
 		process.env.HOME = directory;
 		const accept = async (invited: DecodedInvitation, flags: FlagTexts = {}) =>
-			(await acceptInvitation(invited, flagsOf({directory, flags}, false))).join('\n');
+			(await acceptInvitation(invited, flagsOf({directory, flags}, 'joins'))).join('\n');
 		const moved = ({cluster, invitation}: DecodedInvitation, change: Partial<ReplicaAddress> = {}) => ({
 			cluster: {...cluster, replicas: [{...cluster.replicas[0]!, port: chat.relayPort, ...change}]},
 			invitation,
@@ -558,7 +558,7 @@ test('in a joined chat, --nick waits for a replica to say who that is, unless it
 	process.env.HOME = directory;
 	const own = newNick();
 	const invited = await chat.invite(own, 'write');
-	await acceptInvitation(invited, flagsOf({directory, flags: {}}, false));
+	await acceptInvitation(invited, flagsOf({directory, flags: {}}, 'joins'));
 	const keyOf = async (nick: string) => {
 		const context = await loadContext(flagsOf({directory, flags: {nick: [nick], timeout: ['1']}}));
 		const replicas = [{...chat.cluster.replicas[0]!, port: chat.relayPort}];

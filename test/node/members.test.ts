@@ -8,7 +8,7 @@ import {type Node, type NodeOptions, recoverCluster, startNode} from '../../sour
 import {storagePath} from '../../source/node/node-directory.ts';
 import {recoverDirectory} from '../../source/node/recovery.ts';
 import {type NodeRequest, nodeCodecs} from '../../source/node/requests.ts';
-import {createStorage, logStart, systemHost} from '../../source/replication/index.ts';
+import {createStorage, type Disk, logStart, systemHost} from '../../source/replication/index.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, start, startThree, untilJournaled, untilVoting} from './fixtures.ts';
@@ -252,6 +252,16 @@ describe('recoverCluster', () => {
 		const recovery = await recoverCluster({...options, log: line => lines.push(line)});
 		expect(recovery).toMatchObject({slot: 1, time: 1000, unconfirmedSlots: 1});
 		expect(lines.at(-1)).toContain('may have replaced acknowledged commands');
+	});
+
+	test('reads a survivor whose lock it may not write', async () => {
+		const options = await createSurvivor(epochStart(0));
+		const lock: Disk['lock'] = (path, mode) =>
+			path === options.from && !mode?.isReader
+				? Promise.reject(new Error('EROFS'))
+				: systemHost.disk.lock(path, mode);
+		const host = {...systemHost, disk: {...systemHost.disk, lock}};
+		expect(await recoverDirectory(options, host, options.log)).toMatchObject({slot: 1});
 	});
 
 	test('does not apply a vote beyond the end of its epoch', async () => {

@@ -10,11 +10,12 @@ import type {Credentials} from './credentials.ts';
  * with a UserError if the key is damaged, or if the folder has lost it.
  */
 export async function readCredentials(
-	{cluster, folder, identityDirectory}: ChatContext,
+	context: ChatContext,
 	secret?: Credentials['secret'],
 	warn?: (line: string) => void,
 ): Promise<Credentials> {
-	if (hasLostKey(folder))
+	const {cluster, folder, identityDirectory} = context;
+	if (hasLostKey(context))
 		throw new UsageError(
 			`${identityPath(folder.path)} is missing: restore it from a copy, or run \`${programName} join --chat ${folder.name}\` and paste a line from \`paxos-chat invite ${cluster.invitation?.nick ?? 'NAME'} --recover\` (a reader pastes their invitation again)`,
 		);

@@ -1,6 +1,7 @@
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../common/regular-file.ts';
+import {attempt, isMissingPath, isSystemError, lookupError, withPath} from '../../common/system-errors.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
@@ -29,19 +30,39 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
 }
 
 /**
- * Reads a saved replica list; undefined if missing or unreadable. Throws a SpecialFileError for a non-regular
- * file.
+ * Reads a saved replica list; undefined if it is missing or damaged. Throws a UserError if the file cannot be read, or
+ * is not a regular file.
  */
+export function requireKnownReplicas(path: string): KnownReplicas | undefined {
+	try {
+		const text = readAndClose(openRegularSync(path));
+		return attempt(() => serverDecoders.replicas(JSON.parse(text)));
+	} catch (error) {
+		if (isMissingPath(error)) return undefined;
+		if (!isSystemError(error)) throw error;
+		throw lookupError(
+			'cannot tell which replicas the chat has',
+			withPath(error, path),
+			'remove that file, once cluster.json lists them all',
+		);
+	}
+}
+
+/** Like `requireKnownReplicas`, but an unreadable file counts as missing. A client learns the list from any replica. */
 export function readKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
-		return serverDecoders.replicas(JSON.parse(readAndClose(openRegularSync(path))));
+		return requireKnownReplicas(path);
 	} catch (error) {
 		return ignoreUnlessSpecial(error);
 	}
 }
 
 /** Applies the replica list that is saved at `path`, since the replicas may have changed after cluster.json was written. */
-export function withKnownReplicas(cluster: ClusterConfig, path: string): ClusterConfig {
-	const known = readKnownReplicas(path);
+export function withKnownReplicas(
+	cluster: ClusterConfig,
+	path: string,
+	read = readKnownReplicas,
+): ClusterConfig {
+	const known = read(path);
 	return known ? withReplicas(cluster, known) : cluster;
 }

@@ -1,6 +1,7 @@
 import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
+import {UsageError} from '../../common/errors.ts';
 import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platform.ts';
 import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
@@ -100,8 +101,7 @@ export function isAlive(pid: number): boolean {
 export async function runningReplicas(data: string): Promise<readonly LocalReplica[]> {
 	const ids = existsSync(data) ? await replicaIds(systemDisk, data) : [];
 	if (ids.length === 0) return [];
-	// A starting replica writes its process file before it releases this lock.
-	const found = await withLock(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
+	const found = await betweenStarts(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
 	return found.filter(each => each !== undefined);
 }
 
@@ -112,13 +112,22 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 export async function replicasInUse(data: string): Promise<readonly ReplicaId[]> {
 	const ids = await replicaIds(systemDisk, data);
 	const isInUse = async (path: string) =>
-		(await withLock(data, () => isLocked(path))) || (await isLeased(path));
+		(await betweenStarts(data, () => isLocked(path))) || (await isLeased(path));
 	const found = await Promise.all(ids.map(id => isInUse(replicaPath(data, id))));
 	return ids.filter((_, index) => found[index]);
 }
 
+/** Runs `read` while no replica is starting, so that each holder of a lock has written its process file. */
+const betweenStarts = <Result>(data: string, read: () => Promise<Result>): Promise<Result> =>
+	withLock(data, read, {isReader: true});
+
+/** A replica whose lock cannot be examined counts as down, so that the others can still be started and stopped. */
 async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
-	if (!(await isLocked(replicaPath(data, id)))) return undefined;
+	const isRunning = await isLocked(replicaPath(data, id)).catch((error: unknown) => {
+		if (error instanceof UsageError) throw error;
+		return false;
+	});
+	if (!isRunning) return undefined;
 	const file = await readProcessFile(data, id);
 	return file?.place === ownPlace() ? {...file, id} : undefined;
 }

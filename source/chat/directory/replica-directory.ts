@@ -1,6 +1,7 @@
 import {join} from 'node:path';
 import {StorageError, storageLostError, UsageError, UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
+import {isDiskError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Host, ReplicaIdentity, Unlock} from '../../replication/index.ts';
 import {
@@ -108,12 +109,10 @@ export async function replaceStorage(
 	const {expected} = await readExpectedIdentity(disk, options);
 	return disk.withLock(dataDirectory, async () => {
 		const path = replicaPath(dataDirectory, id);
-		const isUnused =
-			!(await disk.exists(markerPath(dataDirectory, id))) && (await disk.exists(join(path, 'meta')));
-		if (isUnused) return {setAside: undefined};
+		if (await isUnused(disk, dataDirectory, id)) return {setAside: undefined};
 		let setAside: string | undefined;
 		if (await disk.isPrivateDirectory(path)) {
-			const unlock = await disk.lock(path);
+			const unlock = await disk.lock(path).catch(skipLockOnDiskError);
 			const lease = unlock && (await disk.lease(path, log));
 			await lease?.release();
 			if (lease) {
@@ -129,6 +128,20 @@ export async function replaceStorage(
 		await disk.removeAll(markerPath(dataDirectory, id));
 		return {setAside};
 	});
+}
+
+/** Whether a replica has storage with which it has never started. */
+const isUnused = async (disk: Disk, data: string, id: ReplicaId): Promise<boolean> =>
+	!(await disk.exists(markerPath(data, id))) &&
+	(await disk.exists(join(replicaPath(data, id), 'meta')).catch(() => false));
+
+/**
+ * Lets a directory that is too damaged to be locked be set aside. A replica that still runs there cannot touch the
+ * new storage, and stops when it notices the move.
+ */
+function skipLockOnDiskError(error: unknown): Unlock {
+	if (!isDiskError(error)) throw error;
+	return async () => {};
 }
 
 /**

@@ -2,41 +2,88 @@ import {accessSync, closeSync, constants, existsSync, openSync, statSync} from '
 import {join, resolve} from 'node:path';
 import type {DatabaseSync} from 'node:sqlite';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {StorageError, UsageError, UserError} from '../../common/errors.ts';
+import {StorageError, toError, UsageError, UserError} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
 import {refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
-import type {Unlock} from './disk.ts';
+import type {LockOptions, Unlock} from './disk.ts';
 
 /** The name of the lock file within a directory. */
 export const lockName = 'lock';
-/** Takes SQLite's write lock, without creating a journal file. */
-const lockStatement = 'PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE';
 /** A lock file is empty, except that SQLite writes one byte on FAT under macOS. */
 const maxLockBytes = 1;
 const sqliteBusy = 5;
 const sqliteReadOnly = 8;
+const sqliteCannotOpen = 14;
 const notWritableCodes: ReadonlySet<string> = new Set(['EROFS', 'EACCES', 'EPERM']);
 
 /** The open locks, referenced here so that garbage collection does not release them. */
 const locks = new Set<DatabaseSync>();
 
+type LockFileOptions = LockOptions & {
+	/** The name of the lock file. Default: `lockName`. */
+	readonly name?: string;
+};
+
 /**
- * Locks a directory for this process. Resolves with undefined if another process holds the lock, and rejects
- * with a StorageError if the file system does not support locks.
+ * Locks a directory exclusively for this process. Resolves with undefined if another process holds the lock. Unless
+ * the caller is a reader, rejects with the system's error if it may not write the lock file, and with a StorageError if
+ * the file system does not support locks.
  *
  * The lock is a POSIX record lock (`fcntl`) on a file in the directory, so it works across containers and
  * path aliases, and the kernel releases it however the process exits. Node offers such locks only through
  * SQLite. This process must not open the file in any other way, because closing it would release the lock.
  */
-export async function lockDirectory(directory: string, name = lockName): Promise<Unlock | undefined> {
-	const path = join(resolve(directory), name);
+export async function lockDirectory(
+	directory: string,
+	{name = lockName, isReader = false}: LockFileOptions = {},
+): Promise<Unlock | undefined> {
+	try {
+		return lockFile(join(resolve(directory), name));
+	} catch (error) {
+		const isUnavailable = error instanceof StorageError || notWritableCodes.has(codeOf(error) ?? '');
+		if (isReader && isUnavailable) return async () => {};
+		throw error;
+	}
+}
+
+function lockFile(path: string): Unlock | undefined {
+	prepareLockFile(path);
+	const sqlite = loadSqlite();
+	if (!sqlite)
+		throw new UserError(
+			`file locks need Node 22.13 or later, but this is ${process.versions.node}: update Node`,
+		);
+	let database: DatabaseSync | undefined;
+	let hasSharedLock = false;
+	try {
+		database = new sqlite.DatabaseSync(path);
+		// This avoids a journal file. It reads the database, which the holder of the write lock does not prevent.
+		database.exec('PRAGMA journal_mode = MEMORY');
+		hasSharedLock = true;
+		// If SQLite cannot open a file for writing, it opens it for reading, and BEGIN takes no write lock. Only a write
+		// reveals that. It is never committed, so the file stays empty.
+		database.exec('BEGIN IMMEDIATE; PRAGMA user_version = 0');
+	} catch (error) {
+		database?.close();
+		if (hasSharedLock && sqliteCodeOf(error) === sqliteBusy) return undefined;
+		// SQLite does not report permission problems as such, so let `accessSync` throw the error.
+		accessSync(path, constants.R_OK | constants.W_OK);
+		throw toLockError(path, error);
+	}
+
+	locks.add(database);
+	return async () => {
+		if (locks.delete(database)) database.close();
+	};
+}
+
+/** Creates a lock file, or checks that the existing one is safe to open. */
+function prepareLockFile(path: string): void {
 	try {
 		closeSync(openSync(path, 'wx', 0o600));
 	} catch (error) {
-		const code = codeOf(error) ?? '';
-		// A read-only directory needs no lock.
-		if (notWritableCodes.has(code)) return async () => {};
-		if (code !== 'EEXIST') throw error;
+		if (codeOf(error) !== 'EEXIST') throw error;
 	}
 
 	// Check the path instead of opening the file, because closing any descriptor for it would release the lock.
@@ -46,39 +93,28 @@ export async function lockDirectory(directory: string, name = lockName): Promise
 		throw new UsageError(
 			`${path} is not empty, so it is not a lock of this program: delete it, and try again`,
 		);
-	const sqlite = loadSqlite();
-	if (!sqlite)
-		throw new UserError(
-			`file locks need Node 22.13 or later, but this is ${process.versions.node}: update Node`,
-		);
-	let database: DatabaseSync | undefined;
-	try {
-		database = new sqlite.DatabaseSync(path);
-		database.exec(lockStatement);
-	} catch (error) {
-		database?.close();
-		const code = (error as {errcode?: number}).errcode;
-		if (code === sqliteBusy) return undefined;
-		if (code === sqliteReadOnly) return async () => {};
-		// SQLite does not report permission problems as such, so let `accessSync` throw the error.
-		accessSync(path, constants.R_OK | constants.W_OK);
-		throw new StorageError('noLocks', `${path} cannot be locked (${(error as Error).message})`, {
-			cause: error,
-		});
-	}
-
-	locks.add(database);
-	return async () => {
-		if (locks.delete(database)) database.close();
-	};
 }
 
-/** Returns whether any process holds the lock of the directory. */
+const sqliteCodeOf = (error: unknown): number | undefined => (error as {errcode?: number}).errcode;
+
+function toLockError(path: string, cause: unknown): UserError {
+	const code = sqliteCodeOf(cause);
+	if (code === sqliteReadOnly || code === sqliteCannotOpen)
+		return new UserError(`${path} cannot be opened for writing`, exitCodes.failure, {
+			cause,
+			advice: 'check the disk, then start again',
+		});
+	// SQLite reports ENOLCK, the error of NFS without a lock service, as a busy database.
+	const reason = code === sqliteBusy ? 'its file system grants no locks' : toError(cause).message;
+	return new StorageError('noLocks', `${path} cannot be locked (${reason})`, {cause});
+}
+
+/** Returns whether any process holds the lock of the directory, as far as a reader can tell. */
 export async function isLocked(directory: string): Promise<boolean> {
 	// Without a lock file there is no lock. Do not create one: a file created by root would lock the replica
 	// out.
 	if (!existsSync(join(directory, lockName))) return false;
-	const unlock = await lockDirectory(directory);
+	const unlock = await lockDirectory(directory, {isReader: true});
 	await unlock?.();
 	return unlock === undefined;
 }
@@ -95,9 +131,9 @@ function loadSqlite(): typeof import('node:sqlite') | undefined {
 }
 
 /** Waits up to five seconds for a short-lived lock. Resolves with undefined if it is still held. */
-export async function waitForLock(directory: string, name?: string): Promise<Unlock | undefined> {
+export async function waitForLock(directory: string, options?: LockFileOptions): Promise<Unlock | undefined> {
 	for (let tries = 0; tries < 500; tries++) {
-		const unlock = await lockDirectory(directory, name);
+		const unlock = await lockDirectory(directory, options);
 		if (unlock) return unlock;
 		await sleep(10);
 	}
@@ -109,9 +145,13 @@ export async function waitForLock(directory: string, name?: string): Promise<Unl
  * Runs `run` while holding the lock of a directory that several replicas share. Rejects with a UserError if
  * the lock is not released in time, or if `run` fails.
  */
-export async function withLock<Result>(data: string, run: () => Promise<Result>): Promise<Result> {
+export async function withLock<Result>(
+	data: string,
+	run: () => Promise<Result>,
+	options?: LockOptions,
+): Promise<Result> {
 	try {
-		const unlock = await waitForLock(data);
+		const unlock = await waitForLock(data, options);
 		if (!unlock)
 			throw new UserError(
 				`${data} is in use by another process; wait for it to exit or stop it, then start again`,

@@ -7,6 +7,7 @@ export type Disk = FileOperations &
 	FileReader &
 	LogFileSystem &
 	DirectoryGuards & {
+		/** Resolves with whether a path exists. Rejects if that is unknown. */
 		exists(path: string): Promise<boolean>;
 		/** Resolves the symbolic links in a path. Rejects with ENOENT if it does not exist. */
 		realPath(path: string): Promise<string>;
@@ -32,11 +33,16 @@ type DirectoryGuards = {
 	/** Creates the directory and its parents if necessary, and restricts it to its owner. */
 	ensurePrivateDirectory(path: string): Promise<void>;
 	/** Locks a directory for this process; undefined if another process holds the lock. */
-	lock(directory: string): Promise<Unlock | undefined>;
+	lock(directory: string, options?: LockOptions): Promise<Unlock | undefined>;
 	/** Runs `run` with the lock of a directory, waiting briefly for another process that holds it. */
 	withLock<Result>(directory: string, run: () => Promise<Result>): Promise<Result>;
 	/** Reserves a directory on a shared disk for this machine; undefined if another machine holds the lease. */
 	lease(directory: string, log: Logger): Promise<Lease | undefined>;
+};
+
+export type LockOptions = {
+	/** Set by a process that changes nothing, and so may go without a lock that it cannot get, as on read-only data. */
+	readonly isReader?: boolean;
 };
 
 export type Unlock = () => Promise<void>;
