@@ -270,7 +270,7 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 		start(machine as Machine, line!);
 	}
 
-	start('ant', /here: .*paxos-chat (.+)/.exec(advice)![1]!);
+	start('ant', /run this on ant: .*paxos-chat (.+)/.exec(advice)![1]!);
 	await untilHealthy();
 	for (const listener of listeners)
 		expect(await listener.exited).toMatchObject({

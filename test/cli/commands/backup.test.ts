@@ -35,7 +35,9 @@ describe('paxos-chat backup while the other replicas are down', () => {
 			expect(await directory.run(['verify', '--data', 'copy'])).toMatchObject({code: 0, stderr: ''});
 			expect(await directory.run(['restore', source, '--data', 'new'])).toMatchObject({
 				code: 0,
-				stderr: expect.stringMatching(/^warning: the backup \S+ was not confirmed, .* revocations/),
+				stderr: expect.stringMatching(
+					/^warning: the backup \S+ was not confirmed, .* revocations.* only if it has more than 12 messages/,
+				),
 			});
 			await directory.run(['--data', 'new'], 'hello\n');
 			expect(await directory.run(['backup', 'good', '--data', 'new'])).toMatchObject({code: 0});
