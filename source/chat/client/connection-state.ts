@@ -64,8 +64,7 @@ type StateWithCause = readonly [ConnectionStatus['state'], description: string, 
 
 function stateOf(facts: ConnectionFacts): StateWithCause {
 	const {attempts, cluster, connectedTo, isDelayed, isStallPersistent, serviceState} = facts;
-	if (connectedTo === null || serviceState === null)
-		return [facts.hasTriedAll ? 'offline' : 'connecting', describeSearch(facts)];
+	if (connectedTo === null || serviceState === null) return stateOfSearch(facts);
 	if (facts.isSilent) return ['waiting', `waiting: r${connectedTo} is not responding; trying others`];
 	const online = ['online', `online via r${connectedTo}`] as const;
 	const isServing = serviceState.hasQuorum && !isStallPersistent;
@@ -126,23 +125,29 @@ function factsOf(id: ReplicaId, attempt: ConnectionFailure | ServiceState | unde
 	return {id, contact: attempt.kind === 'notRunning' ? 'stopped' : 'unreachable'};
 }
 
-function describeSearch({cluster, dialing, attempts, denial, hasTriedAll}: ConnectionFacts): string {
+type FailedAttempt = ConnectionFailure & {readonly id: ReplicaId};
+
+function stateOfSearch(facts: ConnectionFacts): StateWithCause {
+	const {attempts, cluster, denial, hasTriedAll} = facts;
+	if (hasTriedAll && denial !== null) return ['offline', denial];
 	const failures = cluster.replicas.flatMap(({id}) => {
 		const attempt = attempts.get(id);
 		return attempt && 'reason' in attempt ? [{id, ...attempt}] : [];
 	});
+	// A round also fails if replicas answer without a quorum, and the next search forgets the attempts.
+	if (!hasTriedAll || failures.length < cluster.replicas.length)
+		return ['connecting', describeDialing(facts, failures)];
 	// Keep the text stable across rounds, because line mode prints every change.
-	if (hasTriedAll && denial !== null) return denial;
-	if (hasTriedAll) {
-		const [first] = failures;
-		// If all replicas fail with the same advice, give it only once.
-		const isCommon = first && isCertificateFailure(first) && failures.every(({kind}) => kind === first.kind);
-		const list = isCommon
-			? `each ${first.reason}`
-			: failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
-		return `offline: no replica can be reached (${list})`;
-	}
+	const first = failures[0]!;
+	// If all replicas fail with the same advice, give it only once.
+	const isCommon = isCertificateFailure(first) && failures.every(({kind}) => kind === first.kind);
+	const list = isCommon
+		? `each ${first.reason}`
+		: failures.map(({id, reason}) => `r${id} ${reason}`).join(', ');
+	return ['offline', `offline: no replica can be reached (${list})`];
+}
 
+function describeDialing({cluster, dialing}: ConnectionFacts, failures: readonly FailedAttempt[]): string {
 	if (dialing === null) return 'connecting';
 	const target = `r${dialing} (${nameOf(cluster, dialing)})`;
 	const others = failures.filter(({id}) => id !== dialing);

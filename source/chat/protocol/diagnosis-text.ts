@@ -31,8 +31,11 @@ export function explainOutage(outage: Outage): string {
 				: 'the replicas of the new cluster are about to get their votes';
 		case 'tooFewRunning':
 			return `${subject(outage.replicas, 'is', 'are')} not running, ${remainder(outage)}`;
-		case 'tooFewVoting':
-			return `${subject(outage.replicas, 'has', 'have')} no vote, ${remainder(outage)}`;
+		case 'tooFewVoting': {
+			const absent =
+				outage.absent.length > 0 ? `, and ${subject(outage.absent, 'does', 'do')} not answer` : '';
+			return `${subject(outage.replicas, 'has', 'have')} no vote${absent}, ${remainder(outage)}`;
+		}
 		case 'noQuorum':
 			return `${subject(outage.replicas, 'does', 'do')} not answer, ${remainder(outage)}`;
 		case 'cutOff':

@@ -35,8 +35,8 @@ export type Outage =
 	| {readonly code: 'founding'; readonly replicasToStart: number; readonly f: number}
 	/** Too few voters are left, because these are stopped. */
 	| ({readonly code: 'tooFewRunning'} & Replicas & Count)
-	/** Enough replicas are running, but these have no vote. */
-	| ({readonly code: 'tooFewVoting'} & Replicas & Count)
+	/** Enough replicas are running, but these have no vote. The `absent` voters, if any, do not answer. */
+	| ({readonly code: 'tooFewVoting'; readonly absent: readonly ReplicaId[]} & Replicas & Count)
 	/** Enough voters are running, but these do not hear a majority. */
 	| ({readonly code: 'cutOff'} & Replicas)
 	/** These voters are not heard from, and the facts do not show why. */
@@ -161,7 +161,7 @@ function findShortage(
 	const absent = voters.filter(id => stopped.includes(id) || unreachable.includes(id));
 	if (without(absent).available < needed) return {code: 'noQuorum', replicas: absent, ...without(absent)};
 	return without(absent, voteless).available < needed
-		? {code: 'tooFewVoting', replicas: voteless, ...without(absent, voteless)}
+		? {code: 'tooFewVoting', replicas: voteless, absent, ...without(absent, voteless)}
 		: {code: 'cutOff', replicas: isolated};
 }
 

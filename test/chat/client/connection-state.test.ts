@@ -61,6 +61,21 @@ test('reports no quorum only after trying all replicas, because the others may h
 	);
 });
 
+test('names the replicas that are down along with one that has no vote', () => {
+	const alone = {...healthyState, hasQuorum: false, voters: [0, 1, 2, 3, 4], activeVoters: [1, 2]};
+	const answers = {0: notRunning, 2: alone, 3: notRunning, 4: {...alone, role: 'nonVoting'}} as const;
+	const connected = {cluster: clusterAt(1, 2, 3, 4, 5), connectedTo: 1, serviceState: alone};
+	expect(describeAfter(answers, connected).description).toBe(
+		'no quorum: r4 has no vote, and r0 and r3 do not answer, which leaves 2 of 5 voters (3 needed); messages are queued',
+	);
+});
+
+test('is offline only if the last attempt at every replica has failed', () => {
+	const alone = {...healthyState, hasQuorum: false};
+	for (const answers of [{}, {0: alone, 1: alone, 2: alone}, {0: notRunning, 1: alone, 2: notRunning}])
+		expect(describeAfter(answers, {hasTriedAll: true}).state).toBe('connecting');
+});
+
 test('mentions a slow disk only if messages are delayed', () => {
 	const serviceState = {...healthyState, slowDisks: [{replica: 1, ms: 2004, isRunning: false}]};
 	expect(describeAfter({}, {connectedTo: 0, serviceState}).state).toBe('online');
