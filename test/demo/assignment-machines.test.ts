@@ -1,11 +1,24 @@
-import {followPage, Reader, test, timeoutMs} from './assignment-reader.ts';
+import {
+	followPage,
+	Reader,
+	skipOnNewCluster,
+	skipOnRunningCluster,
+	test,
+	timeoutMs,
+} from './assignment-reader.ts';
 
-/** How long it takes to explain the hole of case 4. This exceeds the default timeout of a client. */
-const explanationMs = 45_000;
+/** How long it takes to explain the hole of case 4. This exceeds a client's timeout, and the default `skipHoldMs`. */
+const explanationMs = 70_000;
 
 test(
 	'docs/assignment.md works on five machines, and leaves identical logs after each case',
-	() => followPage(new Reader('five machines'), explanationMs),
+	() => followPage(new Reader('five machines'), reader => skipOnNewCluster(reader, explanationMs)),
+	timeoutMs,
+);
+
+test(
+	'docs/assignment.md works on five machines with case 4 on the running cluster',
+	() => followPage(new Reader('five machines'), skipOnRunningCluster),
 	timeoutMs,
 );
 

@@ -51,6 +51,8 @@ type Setup = keyof typeof setups;
 
 /** Acts as a reader who follows the pages of the assignment in six new shells. */
 export class Reader {
+	/** The lines that have matched the expected output so far. */
+	readonly seenLines: string[] = [];
 	readonly #homes: string;
 	readonly #setup: Setup;
 	readonly #shells: ReadonlyMap<string, Shell>;
@@ -132,7 +134,7 @@ export class Reader {
 		for (const shell of name === 'all' ? this.#shells.values() : [this.#shells.get(name)!]) {
 			if (command === '^C') shell.interrupt();
 			else if (command !== '') await shell.type(command);
-			for (const line of output) await shell.waitForLine(patternOf(line));
+			for (const line of output) this.seenLines.push(await shell.waitForLine(patternOf(line)));
 			if (output.length === 0)
 				expect({command, exitCode: await shell.waitForPrompt()}).toEqual({command, exitCode: 0});
 		}
@@ -155,15 +157,16 @@ const patternOf = (line: string): RegExp =>
 /** Succeeds only if every replica accepts fault commands, which the monitor's keys send. */
 const acceptFaults = 'client$ paxos-chat heal';
 
-/** Follows the whole page, and checks the logs after each case. The hole of case 4 lasts at least `pauseMs`. */
-export async function followPage(reader: Reader, pauseMs = 0): Promise<void> {
-	await reader.setUp();
-	await reader.follow('Start the replicas', 'Case 1: normal operation');
-	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5600);
-	await reader.type(acceptFaults);
-	await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
-	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5600);
+type Log = Awaited<ReturnType<Reader['commonLog']>>;
+const twentyTexts = Array.from({length: 20}, (_, index) => `${index + 1}`);
+const textsOf = (log: Log) => log.flatMap(({text}) => text ?? []);
 
+function expectNoOp(log: Log, slot: number): void {
+	expect(log.filter(line => line.slot === slot)).toEqual([{position: expect.any(Number), slot, noOp: true}]);
+}
+
+/** Follows case 4 with `--skip` on a new cluster, and resolves with the log. The hole lasts at least `pauseMs`. */
+export async function skipOnNewCluster(reader: Reader, pauseMs = 0): Promise<Log> {
 	await reader.follow('Before case 4');
 	await reader.startOver();
 	const [untilHole, fromKill] = blocksOf(mainPage, 'Case 4: the primary skips a slot');
@@ -174,14 +177,43 @@ paxos-chat: nothing was acknowledged for 2 s (waiting: slot 12 is a hole)…`);
 	await Promise.all([impatient, sleep(pauseMs)]);
 	await reader.type(fromKill!.text);
 	const log = await reader.commonLog(ids);
-	expect(log.filter(({slot}) => slot === 12)).toEqual([{position: expect.any(Number), slot: 12, noOp: true}]);
-	expect(log.flatMap(({text}) => text ?? [])).toEqual(Array.from({length: 20}, (_, index) => `${index + 1}`));
+	expectNoOp(log, 12);
+	expect(textsOf(log)).toEqual(twentyTexts);
+	return log;
+}
+
+/** Follows case 4 on the cluster of case 3, and resolves with the log. */
+export async function skipOnRunningCluster(reader: Reader): Promise<Log> {
+	const before = await reader.commonLog([2, 3, 4]);
+	await reader.follow('Case 4 on the running cluster');
+	const seen = reader.seenLines.join('\n');
+	const slot = Number(/^r2 skips slot (\d+)/m.exec(seen)![1]);
+	for (const line of [`slot ${slot} is a hole`, `slot ${slot}: proposes a no-op`, `"slot":${slot},"noOp"`])
+		expect(seen).toContain(line);
+	const log = await reader.commonLog(ids);
+	expectNoOp(log, slot);
+	expect(textsOf(log)).toEqual([...textsOf(before), ...twentyTexts]);
+	return log;
+}
+
+/** Follows the whole page with one of the paths through case 4, and checks the logs after each case. */
+export async function followPage(
+	reader: Reader,
+	followCase4: (reader: Reader) => Promise<Log>,
+): Promise<void> {
+	await reader.setUp();
+	await reader.follow('Start the replicas', 'Case 1: normal operation');
+	expect((await reader.commonLog(ids)).filter(line => 'text' in line)).toHaveLength(5600);
+	await reader.type(acceptFaults);
+	await reader.follow('Case 2: the primary dies', 'Case 3: the next primary dies too');
+	expect((await reader.commonLog([2, 3, 4])).at(-1)!.position).toBeGreaterThan(5600);
+	const log = await followCase4(reader);
 
 	await reader.follow('Bonus: recovery');
 	await reader.type(acceptFaults);
 	await reader.follow('Stop the replicas');
 	const recovered = await reader.commonLog(ids);
 	expect(recovered.slice(0, log.length)).toEqual(log);
-	const texts = recovered.flatMap(({text}) => text ?? []);
+	const texts = textsOf(recovered);
 	expect(new Set(texts).size).toBe(texts.length);
 }

@@ -1,10 +1,23 @@
 import {expect} from '@jest/globals';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {followPage, Reader, test, timeoutMs} from './assignment-reader.ts';
+import {
+	followPage,
+	Reader,
+	skipOnNewCluster,
+	skipOnRunningCluster,
+	test,
+	timeoutMs,
+} from './assignment-reader.ts';
 
 test(
 	'docs/assignment.md works on one machine, and leaves identical logs after each case',
-	() => followPage(new Reader('one machine')),
+	() => followPage(new Reader('one machine'), skipOnNewCluster),
+	timeoutMs,
+);
+
+test(
+	'docs/assignment.md works on one machine with case 4 on the running cluster',
+	() => followPage(new Reader('one machine'), skipOnRunningCluster),
 	timeoutMs,
 );
 
@@ -20,7 +33,7 @@ test(
 		await rehearsal.type('client$ paxos-chat stop');
 
 		const demonstration = new Reader('a shared home folder', homes);
-		await followPage(demonstration);
+		await followPage(demonstration, skipOnNewCluster);
 		const demonstrated = await demonstration.commonLog(ids);
 		expect(await rehearsal.commonLog(ids)).toEqual(rehearsed);
 

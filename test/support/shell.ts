@@ -67,13 +67,14 @@ export class Shell {
 	}
 
 	/**
-	 * Waits for a matching line after the one that matched last. A line that is redrawn counts as a new line.
+	 * Resolves with the next matching line after the one that matched last. A line that is redrawn counts as a new line.
 	 */
-	async waitForLine(pattern: RegExp): Promise<void> {
+	async waitForLine(pattern: RegExp): Promise<string> {
 		const find = () =>
 			this.#lines.findIndex((line, index) => index >= this.#matchedLines && pattern.test(line));
 		await this.#waitUntil(() => find() !== -1, `${pattern}`);
 		this.#matchedLines = find() + 1;
+		return this.#lines[this.#matchedLines - 1]!;
 	}
 
 	get #lines(): readonly string[] {
