@@ -54,7 +54,8 @@ export async function irc(flags: Flags): Promise<number> {
 		serviceLog(`IRC clients connect to ${host}, port ${chosenPort}, ${security}; press Ctrl+C to stop`);
 		if (certificate) {
 			serviceLog(describeCertificate(certificate));
-			watchOwnCertificate(
+			void watchOwnCertificate(
+				certificate,
 				renewed => {
 					gateway.setCertificate(renewed);
 					serviceLog(`reloaded; ${describeCertificate(renewed)}`);

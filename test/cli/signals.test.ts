@@ -1,4 +1,5 @@
 import {X509Certificate} from 'node:crypto';
+import {once} from 'node:events';
 import {
 	chmodSync,
 	existsSync,
@@ -9,12 +10,14 @@ import {
 	symlinkSync,
 	writeFileSync,
 } from 'node:fs';
+import {createServer} from 'node:net';
 import {join, resolve} from 'node:path';
 import {connect} from 'node:tls';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
-import {onCleanup} from '../support/cleanup.ts';
+import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {TestDirectory, TestProcess, waitUntil} from './test-process.ts';
 
@@ -140,6 +143,24 @@ test('the IRC gateway follows a linked certificate, reloads it, and keeps it if 
 	await gateway.waitForLog(new RegExp(`certificate fingerprint: ${fingerprintOf(second)}`));
 	expect(await served()).toBe(fingerprintOf(second));
 	expect(gateway.stderr.match(/keeping the previous certificate/g)).toHaveLength(2);
+});
+
+test('the IRC gateway reloads a certificate that was renewed while it waited for the cluster', async () => {
+	const home = temporaryDirectory();
+	const pemOf = (name: string) => join(home, name, 'irc.pem');
+	await ownCertificate(join(home, 'paxos-chat'));
+	const renewed = new X509Certificate((await ownCertificate(join(home, 'renewed'))).cert);
+	// The gateway asks a replica whose nick it has, which this listener delays.
+	const chat = await TestDirectory.create(0, {open: false});
+	const replica = closeAfterTest(createServer().listen(chat.ports[0], '127.0.0.1'));
+	const options = {cwd: chat.path, environment: {XDG_DATA_HOME: home}};
+	const gateway = new TestProcess(['irc', '--listen', '0.0.0.0:0', '--nick', 'other'], options);
+	onCleanup(async () => void (await gateway.stop('SIGKILL')));
+	const [socket] = await once(replica, 'connection');
+	renameSync(pemOf('renewed'), pemOf('paxos-chat'));
+	replica.close();
+	socket.destroy();
+	await gateway.waitForLog(new RegExp(`reloaded; certificate fingerprint: ${renewed.fingerprint256}`));
 });
 
 test('the TUI leaves Ctrl+C to an editor, and says when the editor has changed nothing', async () => {
