@@ -256,6 +256,18 @@ describe('ClientStore', () => {
 		expect(pending[0]).toMatchObject({key: waiting, state: 'failed'});
 	});
 
+	test('shows the results of several such messages that fail in one step', () => {
+		const store = new ClientStore();
+		const failed = {state: 'failed', reason: 'x'} as const;
+		const waiting = ['one', 'two'].map(text => store.addPending('a'.repeat(32), 'alice', text));
+		for (let count = 0; count < 200; count++)
+			store.complete(store.addPending('b'.repeat(32), 'bob', 'later'), failed);
+		for (const key of waiting) store.complete(key, failed);
+		const {pending} = store.getSnapshot();
+		expect(pending).toHaveLength(200);
+		expect(pending.slice(0, 2)).toMatchObject(waiting.map(key => ({key, state: 'failed'})));
+	});
+
 	test('keeps known users that are missing from an incomplete presence list', () => {
 		const store = new ClientStore();
 		const nicksAfter = (nicks: string, isComplete: boolean) => {
