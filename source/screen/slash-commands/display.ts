@@ -70,7 +70,10 @@ function changeSetting({state, input, texts: {setting: name, value}}: CommandCon
 	const next = {...state, ...set(state, value)};
 	const place = name === 'notify' ? ` in ${current(state).label}` : '';
 	const caveat = name === 'sidebar' ? sidebarCaveat(next, input) : '';
-	return withEffects(withToast(next, `${name}: ${value}${place}${caveat}`, input));
+	const confirmed = withToast(next, `${name}: ${value}${place}${caveat}`, input);
+	return name === 'theme' && value === 'auto'
+		? withEffects(confirmed, {type: 'redraw'})
+		: withEffects(confirmed);
 }
 
 /** Explains why the chat has no sidebar although it is switched on; empty in all other cases. */

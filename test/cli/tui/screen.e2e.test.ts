@@ -4,6 +4,7 @@ import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory} from '../test-process.ts';
 
 const escapeByte = '\u001b';
+const enterAlternate = `${escapeByte}[?1049h`;
 const view = (text: string) => Number(/view (\d+)/.exec(text)?.[1] ?? -1);
 
 describe('TUI', () => {
@@ -33,6 +34,39 @@ describe('TUI', () => {
 		await second.waitUntil(/^╭─ #main ─+╮$/m);
 		await second.type('/set \r');
 		await second.waitUntil(/theme light, notices off, sidebar off/);
+	});
+
+	test('asks for the background again on Ctrl+L and when the theme is set to auto, but never by itself', async () => {
+		await directory.writeConfig(0);
+		const screen = open(['--nick', 'ann'], {
+			background: 'rgb:00/00/00',
+			environment: {COLORTERM: 'truecolor'},
+		});
+		const colourOfNick = () => {
+			const y = screen.rows.findIndex(row => /ann.*hello.*#1/.test(row));
+			return y === -1 ? undefined : screen.cell(screen.rows[y]!.indexOf('ann'), y).getFgColor();
+		};
+		await screen.waitUntil(/ann>/);
+		await screen.type('hello\r');
+		await screen.waitUntil(() => colourOfNick() !== undefined);
+		const dark = colourOfNick();
+		screen.answerBackgroundQuery('rgb:ff/ff/ff');
+		screen.write('\f');
+		await screen.waitUntil(() => ![dark, undefined].includes(colourOfNick()));
+		screen.answerBackgroundQuery('rgb:00/00/00');
+		await screen.type('/set theme auto\r');
+		await screen.waitUntil(() => colourOfNick() === dark);
+
+		const framesBefore = screen.rawOutput.split(enterAlternate).length;
+		screen.write(`${escapeByte}[O${escapeByte}[I`);
+		screen.kill('SIGCONT');
+		await screen.waitUntil(() => screen.rawOutput.split(enterAlternate).length > framesBefore);
+		await screen.type('/set theme light\r');
+		await screen.waitUntil(/theme: light/);
+		screen.write('\f');
+		await screen.type('bye\r');
+		await screen.waitUntil(/bye.*#2/);
+		expect(screen.controlSequences).toEqual([]);
 	});
 
 	test('supports chat, faults, resizing and exit with two users', async () => {
