@@ -2,7 +2,7 @@
 import * as crypto from 'node:crypto';
 import {subscribe, unsubscribe} from 'node:diagnostics_channel';
 import {once} from 'node:events';
-import type {Server} from 'node:http';
+import type {IncomingMessage, Server} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {setImmediate} from 'node:timers/promises';
 import * as tls from 'node:tls';
@@ -13,6 +13,7 @@ import {createGuardedHttpServer} from '../../source/common/sockets/guarded-http-
 import {createSocketServer} from '../../source/common/sockets/socket-server.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {pollUntil} from '../support/wait.ts';
 import type {Listener} from './listeners.ts';
 import {sendRecords, type TlsRecord} from './raw-records.ts';
 import {frame, httpRequest, type Step, Stranger} from './stranger.ts';
@@ -339,4 +340,18 @@ test('a connection keeps an error listener after an upgrade, since an earlier an
 	const [, socket] = await once(server, 'upgrade');
 	expect(() => socket.emit('error', new Error('EPIPE'))).not.toThrow();
 	socket.destroy();
+});
+
+test('a reset during the check of an upgrade is harmless, even if the check is slow (CVE-2026-160211)', async () => {
+	const server = createGuardedHttpServer(() => {}, new ConnectionQuota(1));
+	const checking = Promise.withResolvers<IncomingMessage>();
+	closeAfterTest(createSocketServer(server, {path: '/peers/', allowRequest: checking.resolve}));
+	await once(server.listen(0, '127.0.0.1'), 'listening');
+	const stranger = new Stranger({port: (server.address() as AddressInfo).port, isEncrypted: false});
+	void stranger.send(listeners.peers.steps[0]!.bytes);
+	const {socket} = await checking.promise;
+	stranger.reset();
+	// An error without a listener would fail the test as an uncaught exception.
+	await pollUntil(() => socket.destroyed, 'the reset');
+	expect(socket.errored).toMatchObject({code: 'ECONNRESET'});
 });
