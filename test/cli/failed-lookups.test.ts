@@ -43,10 +43,12 @@ describe("one replica's unreadable directory", () => {
 		expect(await run('--plain', 'three\n')).toEqual(success(/#3 \S+ three/));
 	});
 
-	test('is set aside by `replace`', async () => {
+	test.each(['EIO', 'EACCES'] as const)('is set aside by `replace` after %s', async errno => {
 		const cwd = await createChat({open: false});
 		await runIn(cwd, ['--leave-running'], fault);
-		expect(await runIn(cwd, ['replace', '0'], fault)).toEqual(success('r0 now votes with its new storage\n'));
+		expect(await runIn(cwd, ['replace', '0'], {...fault, errno})).toEqual(
+			success('r0 now votes with its new storage\n'),
+		);
 		expect(existsSync(join(cwd, 'data/replica-0.lost-1/was-closed'))).toBe(true);
 	});
 
@@ -66,6 +68,11 @@ describe("one replica's unreadable directory", () => {
 				code: 0,
 				stderr: expect.stringMatching(/r0 did not start.*EIO/),
 			});
+		expect(await runIn(cwd, ['stop', '--if-running'], lock)).toMatchObject({code: 0});
+		expect(await runIn(cwd, ['verify'], lock)).toMatchObject({
+			code: 1,
+			stdout: expect.stringMatching(/^r1 +ok.*EIO.*replica-0.lock/ms),
+		});
 	});
 
 	test('may hold the only mark, so a chat that is open by default does not start until it says "open"', async () => {
@@ -178,14 +185,31 @@ describe('a member of a chat', () => {
 		expect(await post(['stop', '--if-running'], 'cluster.json')).toMatchObject({code: 0});
 	});
 
-	test('gets no new chat and no new default while the default is unreadable', async () => {
+	test('gets no other chat while the default is unreadable', async () => {
 		const path = 'share/paxos-chat/default-chat';
 		const refusal = failure(1, /which chat is your default: EIO.*default-chat'; .* chats NAME/);
 		expect(await post([], path)).toEqual(refusal);
-		expect(await runIn(cwd, ['join'], unreadable(path), await invite('other'))).toEqual(refusal);
 		expect(existsSync(join(cwd, 'data'))).toBe(false);
 		expect(await post(['--chat', 'local'], path)).toEqual(posted());
 		expect(await post(['chats'], path)).toEqual(success(/^local /m));
+	});
+
+	test('can join while the default is unreadable, which does not replace it', async () => {
+		const path = 'share/paxos-chat/default-chat';
+		writeFileSync(join(cwd, path), 'work\n');
+		const line = await invite(`other${people}`);
+		expect(await runIn(cwd, ['join', '--chat', 'other'], unreadable(path), line)).toMatchObject({code: 0});
+		expect(await runIn(cwd, ['join'], unreadable(path), await invite(nick, '--recover'))).toMatchObject({
+			code: 0,
+		});
+		expect(read(cwd, path)).toBe('work\n');
+	});
+
+	test("gets no other chat and no other key while the user's directory is on an unmounted volume", async () => {
+		renameSync(join(cwd, 'share'), join(cwd, 'aside'));
+		symlinkSync('unmounted', join(cwd, 'share'));
+		for (const args of [[], ['--config', join(chat.path, 'cluster.json')]])
+			expect(await post(args)).toEqual(failure(2, /share is a link to a missing file/));
 	});
 
 	test('keeps a default chat whose folder is unreadable or unmounted, but not one that was deleted', async () => {
@@ -218,6 +242,8 @@ describe('a member of a chat', () => {
 		await runIn(cwd, ['join', '--chat', 'bot'], undefined, line);
 		const config = ['--config', join(chat.path, 'cluster.json')];
 		expect(await post(config, `${chats}/local/*`)).toEqual(failure(1, /which key is yours: EIO.*local/));
+		const closed = {...unreadable(`${chats}/local/*`), errno: 'EACCES'} as const;
+		expect(await runIn(cwd, config, closed, 'hi\n')).toEqual(failure(1, /which key is yours: EACCES.*local/));
 		for (const args of [[], config]) expect(await post(args, `${chats}/bot/*`)).toEqual(posted());
 
 		const defaultPath = join(cwd, 'share/paxos-chat/default-chat');

@@ -12,6 +12,9 @@ import type {KnownReplicas} from '../protocol/events.ts';
  */
 export const knownReplicasPath = (data: string): string => join(data, 'replicas');
 
+/** Returns the content of the file, for a caller that must notice if the write fails. */
+export const encodeKnownReplicas = (replicas: KnownReplicas): string => `${JSON.stringify(replicas)}\n`;
+
 /**
  * Durably saves the replicas' addresses for the next start, where an added replica needs them to find its own.
  * Never overwrites a newer list, since a replica that is catching up replays old changes. Errors are ignored; the
@@ -25,7 +28,7 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
 		// Clients get the list on every connection, and must not wait for their disk each time.
 		if (known && isDeepStrictEqual(known, serverDecoders.replicas(replicas))) return;
 		// A link in DATA must not redirect the write.
-		writeUserFile(path, `${JSON.stringify(replicas)}\n`, {replaceLink: true});
+		writeUserFile(path, encodeKnownReplicas(replicas), {replaceLink: true});
 	} catch {}
 }
 

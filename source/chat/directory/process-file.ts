@@ -112,7 +112,7 @@ export async function runningReplicas(data: string): Promise<readonly LocalRepli
 export async function replicasInUse(data: string): Promise<readonly ReplicaId[]> {
 	const ids = await replicaIds(systemDisk, data);
 	const isInUse = async (path: string) =>
-		(await betweenStarts(data, () => isLocked(path))) || (await isLeased(path));
+		(await betweenStarts(data, () => seemsLocked(path))) || (await isLeased(path));
 	const found = await Promise.all(ids.map(id => isInUse(replicaPath(data, id))));
 	return ids.filter((_, index) => found[index]);
 }
@@ -121,13 +121,15 @@ export async function replicasInUse(data: string): Promise<readonly ReplicaId[]>
 const betweenStarts = <Result>(data: string, read: () => Promise<Result>): Promise<Result> =>
 	withLock(data, read, {isReader: true});
 
-/** A replica whose lock cannot be examined counts as down, so that the others can still be started and stopped. */
-async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
-	const isRunning = await isLocked(replicaPath(data, id)).catch((error: unknown) => {
+/** A lock that cannot be examined counts as free, so that the other replicas can still be started and stopped. */
+const seemsLocked = (directory: string): Promise<boolean> =>
+	isLocked(directory).catch((error: unknown) => {
 		if (error instanceof UsageError) throw error;
 		return false;
 	});
-	if (!isRunning) return undefined;
+
+async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
+	if (!(await seemsLocked(replicaPath(data, id)))) return undefined;
 	const file = await readProcessFile(data, id);
 	return file?.place === ownPlace() ? {...file, id} : undefined;
 }

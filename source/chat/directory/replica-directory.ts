@@ -1,7 +1,7 @@
 import {join} from 'node:path';
 import {StorageError, storageLostError, UsageError, UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
-import {isDiskError} from '../../common/system-errors.ts';
+import {isDiskError, isInaccessible} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Host, ReplicaIdentity, Unlock} from '../../replication/index.ts';
 import {
@@ -112,7 +112,7 @@ export async function replaceStorage(
 		if (await isUnused(disk, dataDirectory, id)) return {setAside: undefined};
 		let setAside: string | undefined;
 		if (await disk.isPrivateDirectory(path)) {
-			const unlock = await disk.lock(path).catch(skipLockOnDiskError);
+			const unlock = await disk.lock(path).catch(skipUnreadableLock);
 			const lease = unlock && (await disk.lease(path, log));
 			await lease?.release();
 			if (lease) {
@@ -136,11 +136,11 @@ const isUnused = async (disk: Disk, data: string, id: ReplicaId): Promise<boolea
 	(await disk.exists(join(replicaPath(data, id), 'meta')).catch(() => false));
 
 /**
- * Lets a directory that is too damaged to be locked be set aside. A replica that still runs there cannot touch the
+ * Lets a directory be set aside although its lock cannot be opened. A replica that still runs there cannot touch the
  * new storage, and stops when it notices the move.
  */
-function skipLockOnDiskError(error: unknown): Unlock {
-	if (!isDiskError(error)) throw error;
+function skipUnreadableLock(error: unknown): Unlock {
+	if (!isDiskError(error) && !isInaccessible(error)) throw error;
 	return async () => {};
 }
 

@@ -41,8 +41,8 @@ export async function lockDirectory(
 	try {
 		return lockFile(join(resolve(directory), name));
 	} catch (error) {
-		const isUnavailable = error instanceof StorageError || notWritableCodes.has(codeOf(error) ?? '');
-		if (isReader && isUnavailable) return async () => {};
+		const hasNoLocks = error instanceof StorageError && sqliteCodeOf(error.cause) === sqliteBusy;
+		if (isReader && (hasNoLocks || notWritableCodes.has(codeOf(error) ?? ''))) return async () => {};
 		throw error;
 	}
 }
