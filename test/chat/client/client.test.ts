@@ -1,4 +1,5 @@
-import {describe, expect, test} from '@jest/globals';
+/** @stall-free-clock */
+import {describe, expect, jest, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
@@ -14,6 +15,8 @@ import {
 import {createClient} from './fixtures.ts';
 
 const down = {isDown: true} as const;
+/** For tests that wait for a request or a probe to time out. */
+const impatient = {requestTimeoutMs: 450};
 
 /**
  * Starts fake replicas and a client with a session for alice, and records the client's status changes and
@@ -103,7 +106,7 @@ describe('Session', () => {
 	});
 
 	test('does not time out while only an advance opening is pending', async () => {
-		const {r0, session, timeouts} = await startClient(1, {timeoutMs: 50});
+		const {r0, session, timeouts} = await startClient(1, {...impatient, timeoutMs: 50});
 		r0.behavior.submit = () => {};
 		void session.open();
 		await until('three attempts', () => r0.submissions.length >= 3);
@@ -113,7 +116,7 @@ describe('Session', () => {
 	});
 
 	test('batches the requests of all sessions in one event loop turn into one event', async () => {
-		const {r0, client} = await startClient(1, {requestTimeoutMs: 10_000});
+		const {r0, client} = await startClient(1);
 		const sessions = Array.from({length: 500}, (_, index) => client.session(`n${index}`));
 		await new Promise<void>(resolve => {
 			let left = sessions.length;
@@ -242,7 +245,7 @@ describe('Client, retries', () => {
 		['falls silent', false],
 		['sends no result for a message', true],
 	])('fails over from a replica that %s', async (_how, answersRequests) => {
-		const {r0, r1, session} = await startClient(3);
+		const {r0, r1, session} = await startClient(3, impatient);
 		r0.onMessage(() => {});
 		r0.behavior.answersRequests = answersRequests;
 		const result = await session.submit('hello');
@@ -251,7 +254,7 @@ describe('Client, retries', () => {
 	});
 
 	test('reports only the silent replica as not answering', async () => {
-		const {descriptions} = await startClient(3, {}, [{answersRequests: false}]);
+		const {descriptions} = await startClient(3, impatient, [{answersRequests: false}]);
 		await until('it uses another one', () => /online via r[12]/.test(descriptions.at(-1) ?? ''));
 		expect(descriptions.filter(text => text.includes('is not responding'))).toEqual([
 			'waiting: r0 is not responding; trying others',
@@ -294,6 +297,7 @@ describe('Client, retries', () => {
 	});
 
 	test('retries a request on the same connection after a busy response', async () => {
+		// A client that ignored the response would resend only after this timeout, on another connection.
 		const {r0, session} = await startClient(3, {requestTimeoutMs: 1000});
 		let times = 0;
 		r0.onMessage((request, socket) => {
@@ -501,7 +505,7 @@ describe('Client, validation', () => {
 	);
 
 	test('disconnects from a replica that sends an oversized frame', async () => {
-		const {r0, r1, session} = await startClient(3, {requestTimeoutMs: 10_000});
+		const {r0, r1, session} = await startClient(3);
 		await session.submit('one');
 		for (const socket of r0.sockets) socket.conn.write(`2["x","${'x'.repeat(4_200_000)}"]`);
 		expect(await session.submit('two')).toMatchObject({status: 'ok', sequence: 2});
@@ -564,7 +568,7 @@ describe('Client', () => {
 	});
 
 	test('stays connected without a quorum, reports which replicas are not running, and recovers later', async () => {
-		const {replicas, r0, r1, client, session} = await startClient(3, {requestTimeoutMs: 10_000});
+		const {replicas, r0, r1, client, session} = await startClient(3);
 		await session.submit('one');
 		await Promise.all(replicas.slice(1).map(replica => replica.stop()));
 		r0.setServiceState({hasQuorum: false, activeVoters: [0]});
@@ -687,13 +691,13 @@ describe('Client', () => {
 		const {session, timeouts} = await startClient(1, {timeoutMs: 500});
 		await session.open();
 		await session.submit('one');
-		await new Promise(resolve => setTimeout(resolve, 1200));
+		jest.advanceTimersByTime(1200);
 		await session.submit('two');
 		expect(timeouts).toEqual([]);
 	});
 
 	test('shows a message as queued, sent, retried and decided', async () => {
-		const {r0, client, session} = await startClient(3);
+		const {r0, client, session} = await startClient(3, impatient);
 		r0.onMessage(() => {});
 		const seen: string[] = [];
 		const recordState = () => {
@@ -719,7 +723,7 @@ describe('Client', () => {
 	});
 
 	test('withdraws a message that has not been sent yet', async () => {
-		const {r0, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
+		const {r0, client, session} = await startClient(1);
 		const delayed: Array<() => void> = [];
 		r0.onMessage((request, socket) => delayed.push(() => r0.applyRequests([request], socket)));
 		const results = ['one', 'two', 'three'].map(text => session.submit(text));
@@ -741,7 +745,7 @@ describe('Client', () => {
 	});
 
 	test('does not withdraw a sent message while it is disconnected', async () => {
-		const {r0, chat, client, session} = await startClient(1, {requestTimeoutMs: 10_000});
+		const {r0, chat, client, session} = await startClient(1);
 		r0.onMessage(request => void chat.apply(request));
 		const results = ['one', 'two'].map(text => session.submit(text));
 		await until('the first is in the log', () => chat.messages.length === 1);
@@ -777,9 +781,13 @@ describe('Client', () => {
 	});
 
 	test('measures the round trip time', async () => {
-		const {client} = await startClient(1);
+		const {r0, client} = await startClient(1);
+		r0.behavior.hash = () => {
+			jest.advanceTimersByTime(30);
+			return null;
+		};
 		await until('it is known', () => connectionOf(client).roundTripMs !== null);
-		expect(connectionOf(client).roundTripMs).toBeGreaterThan(0);
+		expect(connectionOf(client).roundTripMs).toBeGreaterThan(25);
 	});
 
 	test('moves to a replica on request, and moves back if that replica fails right away', async () => {

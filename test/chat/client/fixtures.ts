@@ -3,10 +3,11 @@ import type {ClientOptions} from '../../../source/chat/client/client-options.ts'
 import {type ClusterConfig, defaults} from '../../../source/chat/cluster.ts';
 import type {ChatMessage, ReplicaPlace} from '../../../source/chat/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {waitTimeoutMs} from '../../support/wait.ts';
 
-/** Creates a client with a short request timeout for one test. */
+/** Creates a client for one test. Its requests do not time out unless the test sets `requestTimeoutMs`. */
 export function createClient(options: ClientOptions): Client {
-	return closeAfterTest(new Client({requestTimeoutMs: 450, ...options}));
+	return closeAfterTest(new Client({requestTimeoutMs: waitTimeoutMs, ...options}));
 }
 
 /** Builds replica addresses from host names: `a b` puts replica 0 at a:1 and replica 1 at b:2. */

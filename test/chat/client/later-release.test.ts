@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
@@ -17,7 +18,6 @@ async function startClient() {
 	const descriptions: string[] = [];
 	const client = createClient({
 		cluster,
-		requestTimeoutMs: 60_000,
 		onConnectionStatus: ({description}) => descriptions.push(description),
 	});
 	const session = client.session('alice');

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {expect, test} from '@jest/globals';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {startEndpoint} from '../endpoint/fixtures.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {WebSocket} from 'ws';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';

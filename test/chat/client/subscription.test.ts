@@ -1,5 +1,7 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import * as fc from 'fast-check';
+import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {Subscription, type SubscriptionStart} from '../../../source/chat/client/subscription.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
@@ -26,9 +28,18 @@ async function followEnd(cluster: ClusterConfig) {
 }
 
 /** Subscribes a new client. Returns an array that collects the positions it receives. */
-function follow(cluster: ClusterConfig, subscribeFrom: SubscriptionStart): readonly number[] {
+function follow(
+	cluster: ClusterConfig,
+	subscribeFrom: SubscriptionStart,
+	options: Partial<ClientOptions> = {},
+): readonly number[] {
 	const received: number[] = [];
-	createClient({cluster, subscribeFrom, onMessages: messages => received.push(...positions(messages))});
+	createClient({
+		...options,
+		cluster,
+		subscribeFrom,
+		onMessages: messages => received.push(...positions(messages)),
+	});
 	return received;
 }
 
@@ -84,7 +95,7 @@ describe('Client with a subscription', () => {
 
 	test('requests lost messages again', async () => {
 		const {cluster, r0, chat} = await startFakeCluster(1);
-		const received = follow(cluster, 'now');
+		const received = follow(cluster, 'now', {requestTimeoutMs: 450});
 		await until('it has subscribed', () => r0.subscriptions.length === 1);
 		for (const text of ['one', 'two', 'three']) chat.add('alice', text);
 		r0.publish(chat.messages.slice(0, 1));
@@ -179,7 +190,7 @@ describe('Client with a subscription', () => {
 		const {cluster, r0} = await startWithHistory(3, 8);
 		let ignored = 0;
 		r0.behavior.read = () => void ignored++;
-		const client = createClient({cluster, requestTimeoutMs: 60_000, readTimeoutMs: 300});
+		const client = createClient({cluster, readTimeoutMs: 300});
 		expect(positions(await client.read({limit: 1}))).toEqual([8]);
 		expect(ignored).toBe(1);
 	});
@@ -194,7 +205,7 @@ describe('Client with a subscription', () => {
 			if (request.text === 'refused') socket.disconnect(true);
 			else if (request.text !== 'ignored') r0.answerRead(request, socket);
 		};
-		const client = createClient({cluster, requestTimeoutMs: 60_000, readTimeoutMs: 300});
+		const client = createClient({cluster, readTimeoutMs: 300});
 		const failing = client.store.read({...wanted, after: 0, by: -1, limit: 1});
 		const next = client.read({limit: 1});
 		await expect(failing).rejects.toThrow('cannot read the chat log');

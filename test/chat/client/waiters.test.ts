@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';
 import {type FakeReplica, startFakeCluster, until} from './fake-replica.ts';
