@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';

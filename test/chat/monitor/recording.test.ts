@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {notRunning} from '../../../source/chat/client/connection-failure.ts';
