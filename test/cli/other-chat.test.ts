@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {writeFileSync} from 'node:fs';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import type {Flags} from '../../cli/arguments/flags.ts';

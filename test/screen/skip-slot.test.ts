@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';

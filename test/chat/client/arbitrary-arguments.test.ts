@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {afterEach, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {systemClientEnvironment} from '../../../source/chat/client/system-client-environment.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {io} from 'socket.io-client';
 import {Monitor} from '../../../source/chat/monitor/monitor.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {toJsonEvent, toJsonMessage} from '../../../cli/line-mode/json-lines.ts';
 import {

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {once} from 'node:events';
 import {appendFileSync, readFileSync, writeFileSync} from 'node:fs';
 import {createServer as createHttpServer, type IncomingMessage} from 'node:http';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {renameSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {checkedNamePattern, nickPattern} from '../../../source/chat/protocol/limits.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import type {MessageFilter} from '../../../source/chat/state/message-filter.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';

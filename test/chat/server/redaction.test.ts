@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {cp, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {readFileSync, writeFileSync} from 'node:fs';
 import {expect, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';

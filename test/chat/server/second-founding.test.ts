@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {cp, rm} from 'node:fs/promises';
 import {expect, test} from '@jest/globals';
 import {type ClusterConfig, withReplicas} from '../../../source/chat/cluster.ts';
@@ -5,6 +6,7 @@ import {secretPath} from '../../../source/chat/directory/cluster-secret.ts';
 import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {waitTimeoutMs} from '../../support/wait.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 /** Replaces r1 and r2 with r3 and r4. Resolves with the configuration of the resulting cluster. */
@@ -44,7 +46,7 @@ async function foundAgain(cluster: InProcessCluster): Promise<void> {
 		cluster: cluster.config,
 		secret: secret!,
 		nick: () => 'admin',
-		timeoutMs: 5000,
+		timeoutMs: waitTimeoutMs,
 	});
 	// The command fails until r0 has heard from the others.
 	await until(async () => (await admin.execute(0, {kind: 'found'})).ok, 'the second founding', 20);

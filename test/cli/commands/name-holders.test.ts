@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {type FlagTexts, parseFlags} from '../../../cli/arguments/flags.ts';
 import {invite} from '../../../cli/commands/invite.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {beforeEach, expect, test} from '@jest/globals';
 import {Client} from '../../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../../source/chat/client/client-options.ts';

@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {spawnSync} from 'node:child_process';
 import {once} from 'node:events';
 import {get, type IncomingMessage} from 'node:http';
