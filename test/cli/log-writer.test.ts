@@ -6,6 +6,7 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {LogWriter} from '../../cli/log-writer.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
+import {waitTimeoutMs} from '../support/wait.ts';
 
 /** Each line is too long for an atomic write to a pipe. */
 const lines = Array.from({length: 500}, (_, index) => `${index} ${'é'.repeat(3000)}`);
@@ -40,7 +41,7 @@ describe('LogWriter', () => {
 		jest.useRealTimers();
 		writer.flush(50);
 		const reading = read();
-		writer.flush(15_000);
+		writer.flush(waitTimeoutMs);
 		expect((await reading).at(-1)).toBe('last');
 	});
 

@@ -1,6 +1,8 @@
+/** @stall-free-clock */
 import {join} from 'node:path';
-import {expect, test} from '@jest/globals';
+import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {pollUntil} from '../support/wait.ts';
 import {directory, start} from './fixtures.ts';
 
@@ -8,12 +10,16 @@ test('a node logs each snapshot that blocks it for more than half a second, with
 	const [port] = await freePorts(1);
 	const lines: string[] = [];
 	let isSlow = false;
+	let blockedMs = 0;
+	const now = performance.now.bind(performance);
+	const clock = jest.spyOn(performance, 'now').mockImplementation(() => now() + blockedMs);
+	onCleanup(() => clock.mockRestore());
 	const {node} = await start(port!, {
 		found: true,
 		log: line => lines.push(line),
 		snapshot() {
 			if (!isSlow) return [];
-			Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 510);
+			blockedMs += 510;
 			return 'x'.repeat(300_000);
 		},
 	});

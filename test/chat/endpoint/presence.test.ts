@@ -1,3 +1,4 @@
+/** @stall-free-clock */
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
