@@ -75,6 +75,10 @@ try {
 		writeFileSync(join(directory, page), text);
 	}
 
+	// Nor is the chat's client library, so drop its section from the list of exports.
+	const exportsPath = join(directory, 'docs/exports.txt');
+	writeFileSync(exportsPath, readFileSync(exportsPath, 'utf8').replace(/^# paxos-chat\n.*?(?=^# )/ms, ''));
+
 	writeFileSync(join(directory, 'README.md'), readme);
 	const pick = (from: Record<string, string>, keys: Iterable<string>) =>
 		Object.fromEntries(Array.from(keys, key => [key, from[key]]));
