@@ -76,9 +76,9 @@ const quotaErrnos: ReadonlySet<unknown> = new Set([-122, -69]);
  * Returns any other value unchanged.
  */
 export function withQuotaNamed(error: unknown): unknown {
-	const {errno, message} = Object(error) as NodeJS.ErrnoException;
-	if (!quotaErrnos.has(errno)) return error;
-	const named = new Error(String(message).replace(/^[^,]*/, 'EDQUOT: disk quota exceeded'));
+	const details: NodeJS.ErrnoException = Object(error);
+	if (!quotaErrnos.has(details.errno) || details.syscall === undefined) return error;
+	const named = new Error(String(details.message).replace(/^[^,]*/, 'EDQUOT: disk quota exceeded'));
 	return Object.assign(named, error, {code: 'EDQUOT'});
 }
 
