@@ -3,17 +3,17 @@ import {
 	type Verification,
 	verifyStorage as verifyData,
 } from '../../source/chat/backup/verify.ts';
-import {readConfig} from '../../source/chat/config.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {loadContext} from '../cluster/context.ts';
 import {printJson, printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
-	const {sessions} = readConfig(flags.config);
-	const result = await verifyData(flags.data, sessions, flags.secretFile);
+	const {cluster} = await loadContext(flags, {acceptsAnyKey: true});
+	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
 	if (flags.json) printJson(result);
 	else printLines(formatVerification(result));
 	if (result.diverged) return exitCodes.diverged;

@@ -36,7 +36,7 @@ describe('paxos-chat backup while the other replicas are down', () => {
 			expect(await directory.run(['restore', source, '--data', 'new'])).toMatchObject({
 				code: 0,
 				stderr: expect.stringMatching(
-					/^warning: the backup \S+ was not confirmed, .* revocations.* only if it has more than 12 messages/,
+					/^warning: the backup \S+ was not confirmed, .* revocations.* only if it has more than 16 messages/,
 				),
 			});
 			await directory.run(['--data', 'new'], 'hello\n');
