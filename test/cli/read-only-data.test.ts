@@ -61,7 +61,34 @@ describe('read-only data', () => {
 	});
 });
 
+describe('a lock that the user may not read', () => {
+	test('fails `stop` if it is that of DATA, as after a start with sudo, but no other reader', async () => {
+		const cwd = await createChat();
+		restrict(join(cwd, 'data/lock'), 0);
+		for (const command of ['stop', 'stop --if-running'])
+			expect(await runObeyingModes(cwd, command)).toEqual(
+				failure(1, /EACCES.*data.lock'; check its owner and permissions/),
+			);
+		for (const command of ['verify', 'backup copy', 'restore data --data new'])
+			expect([command, await runObeyingModes(cwd, command)]).toMatchObject([command, {code: 0}]);
+	});
+
+	test("fails neither `stop` nor `verify` if it is a replica's", async () => {
+		const cwd = await createChat();
+		restrict(join(cwd, 'data/replica-0/lock'), 0);
+		for (const command of ['stop --if-running', 'verify'])
+			expect([command, await runObeyingModes(cwd, command)]).toMatchObject([command, {code: 0}]);
+	});
+});
+
 describe('a folder that is closed to the user', () => {
+	test("does not fail `stop` if it is one replica's", async () => {
+		const chat = await TestDirectory.create(1);
+		await chat.run(['--leave-running'], 'hello\n');
+		restrict(join(chat.path, 'data/replica-0'), 0);
+		expect(await runObeyingModes(chat.path, 'stop --if-running')).toEqual(success('stopped: r1 r2\n'));
+	});
+
 	test('counts as empty if it is the home folder', async () => {
 		const cwd = await createChat();
 		const HOME = temporaryDirectory();
