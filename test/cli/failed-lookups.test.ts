@@ -60,6 +60,18 @@ describe("one replica's unreadable directory", () => {
 		);
 	});
 
+	test('makes `restore` exit with 6 if the rest are no majority, although it creates the cluster', async () => {
+		const cwd = await createChat({open: false});
+		writeFileSync(join(cwd, 'data/replica-1', fault.path), '');
+		expect(await runIn(cwd, ['restore', 'data', '--data', 'new'], fault)).toEqual({
+			code: 6,
+			stdout: expect.stringContaining('new is a new cluster'),
+			stderr: expect.stringMatching(/replica-1 cannot be read .*the last messages may be missing/s),
+		});
+		expect(await runIn(cwd, ['--data', 'new'], undefined, 'two\n')).toEqual(success(/two/));
+		expect(await runIn(cwd, ['restore', 'data/replica-2', '--data', 'part'], fault)).toMatchObject({code: 0});
+	});
+
 	test('stops nobody if only its lock is unreadable, or the directory itself', async () => {
 		const cwd = await createChat({open: false});
 		const lock = {syscall: 'open', path: 'data/replica-0/lock', errno: 'EIO'} as const;
