@@ -11,7 +11,7 @@ import {type Binding, type Hint, type KeyHandler, type KeyTable, toBindings} fro
 import {moveSelection, moveSlot, openEvent, openSlot} from './navigation.ts';
 import {showError, stopSearch, withEffects, withoutReference} from './results.ts';
 import {scrollToEnd} from './scrolling.ts';
-import {startSelection} from './selection.ts';
+import {startSelection} from './select-message.ts';
 import {runCommand, submitInput} from './submit.ts';
 
 /** `key` is the name of the pressed key; it is absent if the action was chosen from the menu. */

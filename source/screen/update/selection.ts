@@ -9,43 +9,21 @@ import {isLoad} from '../../chat/state/rooms.ts';
 import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn, isAuthor, isRemovedDevice} from '../conversations.ts';
-import {messageArea} from '../layout.ts';
-import {MessageList} from '../panes/message-list.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
 import {isOffered, type SlashName} from '../slash-commands.ts';
-import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
+import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {copyMessage} from './clipboard.ts';
 import {toggleFold} from './folding.ts';
 import type {Hint, KeyHandler, KeyTable} from './key-table.ts';
 import {showError, withEffects} from './results.ts';
 import {find, scrollToEnd} from './scrolling.ts';
+import {select} from './select-message.ts';
 import {runCommand} from './submit.ts';
 
 type Selection = {readonly message: ChatMessage; readonly state: UiState; readonly input: ScreenInput};
 type Action = (selection: Selection) => UpdateResult;
 /** The hint of an action; false if it does not apply. */
 type Label = (selection: Selection) => string | false;
-
-/** Selects the search match, or else the last visible message. */
-export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
-	const lowest = current(state).foundPosition ?? current(state).anchor?.position ?? Number.POSITIVE_INFINITY;
-	const message = entriesIn(state, input).findLast(each => each.position <= lowest && !isUnloaded(each));
-	if (message === undefined) return showError(state, 'there is no message to select', input);
-	return select(withCurrent(state, {foundPosition: null}), message.position, input);
-}
-
-/** Selects a message, scrolling it into view if necessary. */
-function select(state: UiState, position: number, input: ScreenInput): UpdateResult {
-	const selected: UiState = {...state, mode: {type: 'message', position}};
-	const {anchor} = current(state);
-	const {width, height} = messageArea(selected, input)!;
-	const list = new MessageList(selected, input, width);
-	const isAbove = position <= list.visibleRows(anchor, height).from;
-	const isBelow = anchor !== null && position >= anchor.position;
-	return withEffects(
-		isAbove || isBelow ? withCurrent(selected, {anchor: list.anchorAt(position, height)}) : selected,
-	);
-}
 
 /**
  * Selects the previous (-1) or next (1) message, loading it first if necessary. Moving past the last message
