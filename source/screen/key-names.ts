@@ -28,6 +28,21 @@ export function formatKey(key: string): string {
 	return [...parts.slice(0, -1).map(capitalize), shown].join('+');
 }
 
+/**
+ * What to offer instead of the keys that Apple's Terminal does not send. As shipped, it drops Shift from ↑ and does not
+ * treat Option as Alt, and a Mac's delete key sends Backspace.
+ */
+const appleSubstitutes: Readonly<Record<string, string>> = {
+	'alt+enter': 'Ctrl+J',
+	'alt+m': '/more',
+	'shift+up': '/select',
+	delete: 'Ctrl+D',
+};
+
+/** Formats a key for a hint. If the terminal does not send the key, returns another key or a command instead. */
+export const formatHintKey = (key: string, isAppleTerminal = false): string =>
+	(isAppleTerminal && appleSubstitutes[key]) || formatKey(key);
+
 /** Formats the keys of one binding. Nine digits with the same modifier become a range: `Alt+1…9`. */
 export const formatKeys = (keys: readonly string[]): readonly string[] =>
 	keys.length === 9 && keys.every((key, index) => key.endsWith(`+${index + 1}`))

@@ -4,7 +4,7 @@
  */
 import {safeText} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
-import {formatKey} from '../key-names.ts';
+import {formatHintKey} from '../key-names.ts';
 import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
@@ -26,6 +26,8 @@ type TextOptions = {
 	readonly format: TextFormat;
 	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
+	/** See `formatHintKey`. */
+	readonly isAppleTerminal?: boolean | undefined;
 };
 
 /** A row of text. It starts at the margin, or else at the left edge (`isWide`). */
@@ -43,13 +45,13 @@ const gutterWidth = 2;
  * head, starts with a gutter, so that the text cannot imitate another message.
  */
 export function renderText(text: string, options: TextOptions): readonly Row[] {
-	const {head, format, margin, width} = options;
+	const {head, margin, width} = options;
 	const lines = styledLines(text, options);
 	const wideCode = wideCodeOf(lines, width - margin - gutterWidth);
 	const rows = lines.flatMap((line, index) =>
 		line.isCode ? codeRows(line, wideCode.has(line), options) : proseRows(line, index === 0, options),
 	);
-	return folded(rows, format).flatMap(({row, isWide}, index) => {
+	return folded(rows, options).flatMap(({row, isWide}, index) => {
 		const ownRow = isWide ? row : [fill(margin), ...row];
 		if (index > 0) return [ownRow];
 		return isWide || rowWidth(head) + rowWidth(row) > width ? [head, ownRow] : [[...head, ...row]];
@@ -57,14 +59,13 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 }
 
 /** Folds a long message. A folded message still shows its best search match. */
-function folded(rows: readonly TextRow[], format: TextFormat): readonly TextRow[] {
+function folded(rows: readonly TextRow[], {format, isAppleTerminal}: TextOptions): readonly TextRow[] {
 	if (format === 'plain' || rows.length <= maxRows) return rows;
 	const hint = (text: string): TextRow => ({row: [span(text, 'accent')], isWide: false});
-	if (format === 'expanded') return [...rows, hint(`fold (${formatKey(foldKey)})`)];
-	const foldRows = (count: number): readonly TextRow[] => {
-		const key = format === 'pending' ? '' : ` (${formatKey(foldKey)})`;
-		return count <= 0 ? [] : [hint(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`)];
-	};
+	const key = format === 'pending' ? '' : ` (${formatHintKey(foldKey, isAppleTerminal)})`;
+	if (format === 'expanded') return [...rows, hint(`fold${key}`)];
+	const foldRows = (count: number): readonly TextRow[] =>
+		count <= 0 ? [] : [hint(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`)];
 	const start = rows.slice(0, foldedRows);
 	const match = bestMatch(rows.map(({row}) => row));
 	if (match < foldedRows) return [...start, ...foldRows(rows.length - foldedRows)];

@@ -1,6 +1,6 @@
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {formatKey} from '../key-names.ts';
+import {formatHintKey, formatKey} from '../key-names.ts';
 import {keyScopesOf} from '../layout.ts';
 import {showsChat} from '../screen-size.ts';
 import {commandOf} from '../slash-commands.ts';
@@ -10,7 +10,7 @@ import {bindings} from '../update/overlay-keys.ts';
 
 /** Builds the bottom row: the current toast, or hints for as many active keys as fit. */
 export function hintBar(state: UiState, input: ScreenInput): Row {
-	const {columns, now} = input;
+	const {columns, now, info} = input;
 	const {toast} = state;
 	if (toast !== null && toast.expiresAt > now) {
 		const text = truncate(safeLine(toast.text), columns - 2);
@@ -38,7 +38,8 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 		const hint = typeof label === 'function' ? label(state, input) : label;
 		if (hint === undefined || shown.has(hint)) continue;
 		shown.add(hint);
-		const piece = [span(formatKey(keys[0]!), 'bold'), span(` ${hint}  `)];
+		const key = formatHintKey(keys[0]!, info.isAppleTerminal);
+		const piece = [span(key, 'bold'), span(key === `/${hint}` ? '  ' : ` ${hint}  `)];
 		if (rowWidth([...row, ...piece]) <= availableWidth) row.push(...piece);
 	}
 

@@ -27,6 +27,8 @@ export type SlashArgument = {
 	readonly rest?: 'text' | 'replicas';
 	/** Parser for a numeric argument. `idLimit` is the exclusive upper bound of replica ids. */
 	readonly number?: (idLimit: number) => ArgumentType<number>;
+	/** The argument is the number of a message, which the user can select instead. */
+	readonly isSelectable?: true;
 	/** Returns the argument's completions. `earlier` holds the arguments typed so far. */
 	readonly choices?: (
 		state: UiState,

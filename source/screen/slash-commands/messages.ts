@@ -19,6 +19,7 @@ import type {CommandContext, LineResult, SlashCommand} from './command.ts';
 /** Maximum number of characters of a message quoted in a dialog. */
 const maxQuoted = 200;
 const number = {name: 'number', number: wholeNumber};
+const selectableNumber = {...number, isSelectable: true} as const;
 const text = {name: 'text', rest: 'text', isOptional: true} as const;
 
 /**
@@ -28,7 +29,7 @@ const text = {name: 'text', rest: 'text', isOptional: true} as const;
 export const messageCommands = {
 	reply: {
 		description: 'reply to a message',
-		arguments: [number, text],
+		arguments: [selectableNumber, text],
 		example: '/reply 12 good idea',
 		isWrite: true,
 		refusal: refusalToRefer,
@@ -64,7 +65,7 @@ export const messageCommands = {
 	},
 	delete: {
 		description: 'delete one of your messages',
-		arguments: [number],
+		arguments: [selectableNumber],
 		example: '/delete 12',
 		needsConfirmation: true,
 		isWrite: true,
@@ -89,7 +90,7 @@ export const messageCommands = {
 	react: {
 		description: 'add or remove a reaction to a message',
 		arguments: [
-			number,
+			selectableNumber,
 			{name: 'emoji', choices: () => emojiNames.map(name => choice(name, emojiByName[name]))},
 		],
 		example: '/react 12 +1',

@@ -10,6 +10,7 @@ import {toggleIrregularOnly} from '../update/navigation.ts';
 import {showError, withEffects} from '../update/results.ts';
 import {find, jumpToMention, nextUnread} from '../update/scrolling.ts';
 import {openSearch} from '../update/search.ts';
+import {startSelection} from '../update/select-message.ts';
 import {choice, wholeNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
 
@@ -118,5 +119,9 @@ export const searchCommands = {
 		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/goto 12',
 		run: ({state, input, numbers}) => find(state, input, {type: 'position', position: numbers.number!}, -1),
+	},
+	select: {
+		description: 'select a message to reply, edit, delete or react',
+		run: ({state, input}) => startSelection(state, input),
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;

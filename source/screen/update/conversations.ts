@@ -97,7 +97,8 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 	};
 	if (known?.isJoined) return withEffects(shown, ...effects);
 	const isSecond = conversations.length === 1;
-	const told = isSecond ? withToast(shown, 'Alt+↓, Alt+↑ and Alt+1…9 switch conversations', input) : shown;
+	const ways = input.info.isAppleTerminal ? '/join #ROOM and /msg NICK' : 'Alt+↓, Alt+↑ and Alt+1…9';
+	const told = isSecond ? withToast(shown, `${ways} switch conversations`, input) : shown;
 	return withEffects(told, ...effects, {type: 'presence'});
 }
 

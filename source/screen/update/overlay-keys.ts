@@ -3,7 +3,7 @@ import {historyMatches} from '../input-history.ts';
 import {backspaceTarget} from '../line-editor.ts';
 import {entriesOf, isNamed} from '../menu.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
-import {commandOf, exampleOf, parseInput, slashArgumentsOf} from '../slash-commands.ts';
+import {commandOf, exampleOf, parseInput, selectionAdvice, slashArgumentsOf} from '../slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';
@@ -132,9 +132,12 @@ function runEntry(state: InMode<'menu'>, input: ScreenInput): UpdateResult {
 	// Do not run a destructive command that ranks first only because its description matches the query.
 	if (mode.index === 0 && commandOf(name).needsConfirmation && !isNamed(mode.query, name))
 		return showError(state, `type ${name} to do that`, input);
-	if (given === '' && slashArgumentsOf(name).some(({isOptional}) => !isOptional)) {
+	const required = slashArgumentsOf(name).find(({isOptional}) => !isOptional);
+	if (given === '' && required) {
 		const next: UiState = {...state, mode: {...mode, query: `${name} `, index: 0}};
-		return withEffects(withToast(next, `type the rest, as in ${exampleOf(name)}`, input));
+		return withEffects(
+			withToast(next, `type the rest, as in ${exampleOf(name)}${selectionAdvice(required)}`, input),
+		);
 	}
 
 	const parsed = parseInput(`/${name} ${given}`, idLimitOf(input.monitor));

@@ -8,6 +8,7 @@ import {showError, withEffects} from './results.ts';
 
 /** Selects the search match, or else the last visible message. */
 export function startSelection(state: UiState, input: ScreenInput): UpdateResult {
+	if (messageArea(state, input) === null) return showError(state, 'no message is on the screen', input);
 	const lowest = current(state).foundPosition ?? current(state).anchor?.position ?? Number.POSITIVE_INFINITY;
 	const message = entriesIn(state, input).findLast(each => each.position <= lowest && !isUnloaded(each));
 	if (message === undefined) return showError(state, 'there is no message to select', input);

@@ -1,3 +1,5 @@
+import {readFileSync} from 'node:fs';
+import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {startFakeCluster} from '../../chat/client/fake-replica.ts';
 import {TestTerminal} from '../../support/terminal.ts';
@@ -34,6 +36,21 @@ describe('TUI', () => {
 		await second.waitUntil(/^╭─ #main ─+╮$/m);
 		await second.type('/set \r');
 		await second.waitUntil(/theme light, notices off, sidebar off/);
+	});
+
+	test("offers a way to reply that works in Apple's Terminal", async () => {
+		await directory.writeConfig(0);
+		const screen = open([], {environment: {TERM_PROGRAM: 'Apple_Terminal'}});
+		await screen.waitUntil(/Ctrl\+J newline {2}\/select /);
+		await screen.type('lunch?\r');
+		await screen.waitUntil(/lunch\?.*#1/);
+		await screen.type('/select\r');
+		await screen.waitUntil(/Enter reply .* Ctrl\+D delete/);
+		await screen.type('\rsure\r');
+		await screen.waitUntil(/sure.*#2/);
+		expect(readFileSync(join(directory.path, 'data/replica-0/chat.jsonl'), 'utf8')).toContain(
+			'"kind":"reply"',
+		);
 	});
 
 	test('asks for the background again on Ctrl+L and when the theme is set to auto, but never by itself', async () => {

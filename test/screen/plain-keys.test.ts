@@ -1,0 +1,108 @@
+import {describe, expect, test} from '@jest/globals';
+import {runLine} from '../../cli/line-mode/line-commands.ts';
+import {current} from '../../source/screen/state.ts';
+import {chatMessageOf, paneText, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const start = uiStateOf({view: 'chat'});
+const inputOf = (info = {}, text = 'lunch?') =>
+	screenInputOf({
+		client: {messages: [chatMessageOf(1, {text}), chatMessageOf(2, {nick: 'alice'})]},
+		info: {isMember: true, ...info},
+		columns: 100,
+	});
+const input = inputOf();
+
+describe('/select', () => {
+	test('selects the message that Shift+↑ selects', () => {
+		const {state} = press(start, "'/select' enter", input);
+		expect(state.mode).toEqual(press(start, 'shift+up', input).state.mode);
+		expect(state.mode).toEqual({type: 'message', position: 2});
+	});
+
+	test.each([
+		["up enter 'yes' enter", {kind: 'reply', position: 1}],
+		['up right 1', {kind: 'react', position: 1}],
+		['ctrl+d right enter', {kind: 'delete', position: 2}],
+	])('lets a member continue with %s', (script, reference) => {
+		const {effects} = press(start, `'/select' enter ${script}`, input);
+		expect(effects.filter(({type}) => type === 'say')).toMatchObject([{target: {reference}}]);
+	});
+
+	test('keeps the draft if it is chosen from the menu', () => {
+		const {state} = press(start, "'yes' ctrl+g 'select' enter enter", input);
+		expect(current(state).line).toMatchObject({text: 'yes', reference: {kind: 'reply', position: 2}});
+	});
+
+	test.each(['monitor', 'log', 'events'] as const)('gives an error in the %s view', view => {
+		const operator = inputOf({isMember: false});
+		const {state} = press(uiStateOf({view}), "ctrl+g 'select' enter", operator);
+		expect(state).toMatchObject({view, toast: {isError: true, text: 'no message is on the screen'}});
+	});
+
+	test('leaves /se to /search', () => {
+		for (const each of [input, inputOf({isMember: false})])
+			expect(current(press(start, "'/se' tab", each).state).line.text).toBe('/search ');
+	});
+
+	test.each(['/reply ', '/reply sure', '/react ', '/react tada', '/delete ', '/delete 0'])(
+		'is named by the error of "%s" in the TUI, but not in line mode',
+		line => {
+			expect(press(start, `'${line}' enter`, input).state.toast).toMatchObject({
+				isError: true,
+				text: expect.stringContaining('/select'),
+			});
+			const state = {nick: 'alice', room: '#main', rooms: [], away: null};
+			const {lines} = runLine(line, 3, {state, client: input.client, isMember: true, statusText: ''});
+			expect(lines).toEqual([expect.stringMatching(/(as in .* 12.*|whole number from 1)$/)]);
+			expect(lines![0]).not.toContain('/select');
+		},
+	);
+
+	test('is named by the menu when that asks for the number of a message', () => {
+		expect(press(start, "ctrl+g 'reply' enter", input).state.toast?.text).toContain('/select');
+		expect(press(start, "ctrl+g 'goto' enter", input).state.toast?.text).not.toContain('/select');
+	});
+
+	test.each(['/goto x', '/react 1 '])('is not named by the error of "%s"', line => {
+		const {toast} = press(start, `'${line}' escape enter`, input).state;
+		expect(toast).toMatchObject({isError: true, text: expect.not.stringContaining('/select')});
+	});
+});
+
+describe("Apple's Terminal", () => {
+	const apple = {isAppleTerminal: true};
+	const lastRowOf = (script: string, info = {}) =>
+		pictureOf(press(start, script, inputOf(info)).state, inputOf(info))
+			.split('\n')
+			.at(-1)!
+			.trim();
+
+	test('gets hints for the keys that it sends', () => {
+		expect(lastRowOf('', apple)).toBe('Enter send  Ctrl+J newline  /select  Ctrl+G commands  /help');
+		expect(lastRowOf('')).toBe('Enter send  Alt+Enter newline  Shift+↑ select  Ctrl+G commands  /help');
+		expect(lastRowOf("'/select' enter", apple)).toContain('  Ctrl+D delete  ');
+		expect(lastRowOf("'/select' enter")).toContain('  Del delete  ');
+	});
+
+	test.each([
+		[apple, '/more'],
+		[{}, 'Alt+M'],
+	])('with %j, a long message is folded and unfolded with %s', (info, hint) => {
+		const long = inputOf(info, 'line\n'.repeat(15));
+		expect(paneText('chat', start, long)).toContain(`5 more lines (${hint})`);
+		expect(paneText('chat', press(start, "'/more' enter", long).state, long)).toContain(`fold (${hint})`);
+	});
+
+	test('is told commands that switch conversations', () => {
+		expect(lastRowOf("'/join #dev' enter", apple)).toBe('/join #ROOM and /msg NICK switch conversations');
+		expect(lastRowOf("'/join #dev' enter")).toBe('Alt+↓, Alt+↑ and Alt+1…9 switch conversations');
+		const stateAfter = (script: string) =>
+			press(start, `'/msg bob' enter '/join #main' enter ${script}`, input);
+		expect(stateAfter('').state.conversation).toBe('#main');
+		expect(stateAfter("'/msg bob' enter").state.conversation).toBe('@bob');
+	});
+
+	test('keeps all bindings', () => {
+		expect(press(start, 'shift+up delete', inputOf(apple)).state.mode.type).toBe('dialog');
+	});
+});
