@@ -1,35 +1,51 @@
-import {cpSync, mkdirSync, readdirSync, renameSync, writeFileSync} from 'node:fs';
+import {
+	cpSync,
+	globSync,
+	mkdirSync,
+	readdirSync,
+	readFileSync,
+	renameSync,
+	rmSync,
+	statSync,
+	writeFileSync,
+} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect} from '@jest/globals';
 import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
+import {type Place, Shells, stepsOf} from './checklist.ts';
 import {TestProcess, waitUntil} from './test-process.ts';
 
 const hosts = ['ant', 'bee', 'cat'];
 const network = createNamespaces(hosts);
-const test = testWithTools(['ip'], network ? undefined : 'this user must not create network namespaces');
+const test = testWithTools(
+	['ip', 'tar', 'zsh'],
+	network ? undefined : 'this user must not create network namespaces',
+);
 
 /** Three machines with one replica each, and an operator who does what the screen says. */
 class Machines {
 	readonly #root = temporaryDirectory();
 	readonly #isShared: boolean;
-	#replicas: TestProcess[] = [];
+	readonly #replicas = new Map<string, TestProcess>();
 
 	constructor({isShared}: {readonly isShared: boolean}) {
 		this.#isShared = isShared;
 	}
 
 	async found(): Promise<this> {
-		for (const host of hosts) mkdirSync(this.#pathOn(host), {recursive: true});
+		for (const host of hosts) mkdirSync(this.pathOn(host), {recursive: true});
 		const replicas = hosts.map((host, id) => ({id, host, port: 7100}));
-		writeFileSync(this.#pathOn('ant', 'cluster.json'), JSON.stringify({f: 1, replicas}));
+		writeFileSync(this.pathOn('ant', 'cluster.json'), JSON.stringify({f: 1, replicas}));
 		await this.run('ant', 'secret');
-		for (const host of hosts.slice(1)) this.#copy('ant', host, ['cluster.json', 'data/secret']);
-		this.#replicas = hosts.map((host, id) => this.#start(host, `cluster ${id}`));
+		for (const host of this.#isShared ? [] : hosts.slice(1))
+			for (const path of ['cluster.json', 'data/secret'])
+				cpSync(this.pathOn('ant', path), this.pathOn(host, path));
+		for (const [id, host] of hosts.entries()) this.#replicas.set(host, this.#start(host, `cluster ${id}`));
 		await this.run('ant', '--plain', 'before\n');
-		await this.#untilHealthy();
+		await this.#untilHealthy('ant');
 		return this;
 	}
 
@@ -41,93 +57,140 @@ class Machines {
 		return result.stdout;
 	}
 
-	async stop(): Promise<void> {
-		await Promise.all(this.#replicas.splice(0).map(each => each.stop('SIGTERM')));
+	/** Stops one machine's replica, and moves its data directory aside. */
+	async clear(host: string): Promise<void> {
+		await this.#replicas.get(host)!.stop('SIGTERM');
+		const data = this.pathOn(host, this.#dataOf(host));
+		renameSync(data, `${data}.old`);
 	}
 
-	moveAside(host: string, path = this.#dataOf(host)): void {
-		renameSync(this.#pathOn(host, path), this.#pathOn(host, `${path}.old`));
+	/** Stops all replicas, and deletes everything but the backup. */
+	async loseEverything(): Promise<void> {
+		await Promise.all(Array.from(this.#replicas.values(), each => each.stop('SIGTERM')));
+		for (const host of hosts)
+			for (const name of readdirSync(this.pathOn(host)))
+				if (name !== 'monday') rmSync(this.pathOn(host, name), {recursive: true});
 	}
 
-	/** Follows the steps that `restore` has printed on the machine `from`, and checks that the chat is back. */
-	async follow(from: string, steps: string): Promise<void> {
-		const secret = /replace (\S+) with (\S+), for every machine/.exec(steps);
-		if (secret) cpSync(this.#pathOn(from, secret[2]!), this.#pathOn(from, secret[1]!));
-		for (const [, host = '', step = '', line = ''] of steps.matchAll(/^on (\w+): (.*): (.*)$/gm)) {
-			if (step.includes('move its own data directory aside')) this.moveAside(host);
-			if (step.includes('move everything but the secret out')) this.#moveStorageOut(host);
-			this.#copy(from, host, /copy (.*) to the same paths/.exec(step)?.[1]?.split(' and ') ?? []);
-			this.#replicas.push(this.#start(host, line));
-		}
-
-		const [, host, line] = /^to start r\d, run this on (\w+): (.*)$/m.exec(steps)!;
-		expect(host).toBe(from);
-		this.#replicas.push(this.#start(host!, line!));
-		await this.#untilHealthy();
-		await this.run(from, '--plain', 'after\n');
-		expect(await this.run(from, 'export')).toMatch(/before.*after/s);
+	/** Follows the steps that `restore` has printed, and checks on `host`, with `flags`, that the chat is back. */
+	async follow(output: string, host: string, {shell = 'bash', flags = ''} = {}): Promise<void> {
+		await this.shells(shell).follow(stepsOf(output, this.#isShared));
+		await this.#untilHealthy(host, flags);
+		await this.run(host, `--plain${flags}`, 'after\n');
+		expect(await this.run(host, `export${flags}`)).toMatch(/before.*after/s);
 	}
 
-	#moveStorageOut(host: string): void {
-		const [data, aside] = [this.#pathOn(host, this.#dataOf(host)), temporaryDirectory()];
-		for (const name of readdirSync(data))
-			if (name !== 'secret') renameSync(join(data, name), join(aside, name));
+	shells(shell?: string): Shells {
+		return new Shells(hosts, host => this.#placeOf(host), shell);
 	}
 
-	#copy(from: string, to: string, paths: readonly string[]): void {
-		if (!this.#isShared) for (const path of paths) cpSync(this.#pathOn(from, path), this.#pathOn(to, path));
+	/** Returns the contents of the secrets in a machine's folder, wherever they were moved. Each must be private. */
+	secretsOn(host: string): readonly string[] {
+		const paths = globSync('{data,keys}*/secret*', {cwd: this.pathOn(host)}).map(each =>
+			this.pathOn(host, each),
+		);
+		for (const path of paths) expect([path, statSync(path).mode & 0o777]).toEqual([path, 0o600]);
+		return paths.map(path => readFileSync(path, 'utf8'));
 	}
 
-	#untilHealthy(): Promise<void> {
-		const isHealthy = async () => (await this.#start('ant', 'monitor --once').exited).code === 0;
+	pathOn(host: string, path = ''): string {
+		return join(this.#homeOf(host), "team's chat", path);
+	}
+
+	#untilHealthy(host: string, flags = ''): Promise<void> {
+		const isHealthy = async () => (await this.#start(host, `monitor --once${flags}`).exited).code === 0;
 		return waitUntil(isHealthy, 'a healthy cluster');
 	}
 
 	#start(host: string, line: string): TestProcess {
-		const PAXOS_CHAT_DATA = this.#dataOf(host);
-		const ownData = PAXOS_CHAT_DATA !== 'data' && {PAXOS_CHAT_DATA, PAXOS_CHAT_SECRET_FILE: 'data/secret'};
-		const program = new TestProcess(line.replace(/^.*paxos-chat /, '').split(' '), {
-			cwd: this.#pathOn(host),
-			prefix: network!.commandPrefix(hosts.indexOf(host)),
-			environment: {HOME: this.#pathOn(host), USER: host, ...ownData},
-		});
+		const program = new TestProcess(line.replace(/^.*paxos-chat /, '').split(' '), this.#placeOf(host));
 		onCleanup(() => program.stop('SIGTERM'));
 		return program;
+	}
+
+	#placeOf(host: string): Place {
+		const PAXOS_CHAT_DATA = this.#dataOf(host);
+		const ownData = PAXOS_CHAT_DATA !== 'data' && {PAXOS_CHAT_DATA, PAXOS_CHAT_SECRET_FILE: 'data/secret'};
+		return {
+			cwd: this.pathOn(host),
+			prefix: network!.commandPrefix(hosts.indexOf(host)),
+			environment: {HOME: this.#homeOf(host), USER: host, ...ownData},
+		};
 	}
 
 	#dataOf(host: string): string {
 		return this.#isShared && host !== 'ant' ? `data-${hosts.indexOf(host)}` : 'data';
 	}
 
-	#pathOn(host: string, path = ''): string {
-		return join(this.#root, this.#isShared ? 'shared' : host, path);
+	#homeOf(host: string): string {
+		return join(this.#root, this.#isShared ? 'shared' : host);
 	}
 }
 
 describe('the steps that `backup` and `restore` print', () => {
+	async function backUp(host: string, isShared: boolean) {
+		const machines = await new Machines({isShared}).found();
+		const advice = await machines.run(host, 'backup monday');
+		const [, named, line = ''] = /on (\w+), move \S+ aside, and run: (.*)/.exec(advice)!;
+		expect(named).toBe(host);
+		return {machines, line};
+	}
+
 	for (const [host, isShared] of [
 		['bee', false],
 		['ant', true],
 		['bee', true],
-	] as const)
-		test(`bring the chat back from ${host}, with ${isShared ? 'a shared home' : 'separate homes'}`, async () => {
-			const machines = await new Machines({isShared}).found();
-			const advice = await machines.run(host, 'backup monday');
-			const [, named, data, line] = /on (\w+), move (\S+) aside, and run: (.*)/.exec(advice)!;
-			expect(named).toBe(host);
-			await machines.stop();
-			machines.moveAside(host, data);
-			await machines.follow(host, await machines.run(host, line!));
+	] as const) {
+		const where = `on ${host}, with ${isShared ? 'a shared home' : 'separate homes'}`;
+
+		test(`bring the chat back after a total loss ${where}`, async () => {
+			const {machines, line} = await backUp(host, isShared);
+			await machines.loseEverything();
+			await machines.follow(await machines.run(host, line), host, {shell: 'zsh'});
+			for (const each of hosts) expect(new Set(machines.secretsOn(each)).size).toBe(1);
 		});
 
+		test(`stop the old replicas and keep their files ${where}`, async () => {
+			const {machines, line} = await backUp(host, isShared);
+			const [oldSecret] = machines.secretsOn('ant');
+			await machines.clear(host);
+			await machines.follow(await machines.run(host, line), host);
+			for (const [id, each] of hosts.entries()) {
+				expect(machines.secretsOn(each)).toContain(oldSecret);
+				expect(globSync(`data*.*/replica-${id}/chat.jsonl`, {cwd: machines.pathOn(each)})).toHaveLength(1);
+			}
+		});
+	}
+
+	test('replace a secret that lies outside the data directory, and overwrite none if steps are left out', async () => {
+		const {machines, line} = await backUp('bee', false);
+		const [oldSecret = ''] = machines.secretsOn('ant');
+		for (const host of hosts)
+			cpSync(machines.pathOn(host, 'data/secret'), machines.pathOn(host, 'keys/secret'));
+		await machines.clear('bee');
+		const flags = ' --secret-file keys/secret';
+		const output = await machines.run('bee', line + flags);
+		const copies = stepsOf(output).flatMap(({commands}) => commands.filter(each => / cp | ssh /.test(each)));
+		expect(copies).toHaveLength(3);
+		for (const command of copies)
+			expect(await machines.shells().paste('bee', command)).toMatchObject({code: 1});
+		const secretOn = (host: string) => readFileSync(machines.pathOn(host, 'keys/secret'), 'utf8');
+		for (const host of hosts) expect(secretOn(host)).toBe(oldSecret);
+
+		await machines.follow(output, 'bee', {flags});
+		for (const host of hosts) {
+			expect(secretOn(host)).not.toBe(oldSecret);
+			expect(globSync('keys/secret.*', {cwd: machines.pathOn(host)})).toHaveLength(1);
+		}
+	});
+
 	test("start from a data directory's own replica, and name the machine of a backup's first", async () => {
-		const machines = await new Machines({isShared: false}).found();
-		await machines.run('cat', 'backup monday');
-		await machines.stop();
+		const {machines} = await backUp('cat', false);
+		await machines.clear('cat');
 		const elsewhere = await machines.run('cat', 'restore monday --data trial');
-		expect(elsewhere).toMatch(/storage of r0, which must run on ant; .* --id 1 on bee, --id 2 on cat\n/);
+		expect(elsewhere).toMatch(/note A if they share this folder, .* note B if this is not ant\n1\. /);
+		expect(elsewhere).toMatch(/^note B: move trial aside, .* --id 1 on bee, --id 2 on cat$/m);
 		expect(elsewhere).not.toMatch(/\bhere\b/);
-		machines.moveAside('cat');
-		await machines.follow('cat', await machines.run('cat', 'restore data.old'));
+		await machines.follow(await machines.run('cat', 'restore data.old'), 'cat');
 	});
 });

@@ -7,6 +7,7 @@ import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
+import {type Place, Shells, stepsOf} from './checklist.ts';
 import {TestProcess, waitUntil} from './test-process.ts';
 
 jest.setTimeout(180_000);
@@ -33,13 +34,17 @@ beforeEach(() => {
 	publishNames(network.addresses);
 });
 
-function start(machine: Machine, line: string): TestProcess {
-	const home = pathOn(machine);
-	const program = new TestProcess(line.split(' ').filter(Boolean), {
-		cwd: home,
+function placeOf(machine: Machine): Place {
+	const HOME = pathOn(machine);
+	return {
+		cwd: HOME,
 		prefix: network!.commandPrefix(names.indexOf(machine)),
-		environment: {USER: machine, XDG_CONFIG_HOME: home, XDG_DATA_HOME: home, XDG_STATE_HOME: home},
-	});
+		environment: {USER: machine, HOME, XDG_CONFIG_HOME: HOME, XDG_DATA_HOME: HOME, XDG_STATE_HOME: HOME},
+	};
+}
+
+function start(machine: Machine, line: string): TestProcess {
+	const program = new TestProcess(line.split(' ').filter(Boolean), placeOf(machine));
 	onCleanup(() => program.stop('SIGKILL'));
 	return program;
 }
@@ -261,16 +266,9 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 		/revoked, unlinked or redacted after monday was written is back.*\nmembers: bob, eve\n/,
 	);
 	expect(advice).toContain('r1 at bee:7100 (as in cluster.json), r3 at dog:7100 (as in the backup)');
-	const steps = [
-		...advice.matchAll(/^on (\w+): .* copy (.+) to the same paths there, and run: .*paxos-chat (.+)$/gm),
-	];
-	expect(steps.map(([, machine]) => machine)).toEqual(['bee', 'dog']);
-	for (const [, machine, files, line] of steps) {
-		copyFromAnt(machine as Machine, files!.split(' and '));
-		start(machine as Machine, line!);
-	}
-
-	start('ant', /run this on ant: .*paxos-chat (.+)/.exec(advice)![1]!);
+	const steps = stepsOf(advice);
+	expect(steps[0]!.hosts).toEqual(['bee', 'dog']);
+	await new Shells(names, host => placeOf(host as Machine)).follow(steps);
 	await untilHealthy();
 	for (const listener of listeners)
 		expect(await listener.exited).toMatchObject({
