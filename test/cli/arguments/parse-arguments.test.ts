@@ -1,11 +1,15 @@
-import {describe, expect, test} from '@jest/globals';
+import {homedir} from 'node:os';
+import {describe, expect, jest, test} from '@jest/globals';
 import {argumentsOf, type Command, flagsOf} from '../../../cli/arguments/command.ts';
 import {commands} from '../../../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
 import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
 import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
+import {readConfig} from '../../../source/chat/config.ts';
 import {nickRule} from '../../../source/chat/protocol/limits.ts';
 import {UserError} from '../../../source/common/errors.ts';
+import {shellQuote} from '../../../source/common/platform.ts';
+import {onCleanup} from '../../support/cleanup.ts';
 
 const split = (line: string) => line.split(' ').filter(word => word !== '');
 
@@ -171,6 +175,43 @@ describe('parseArguments rejects with exit code 2', () => {
 			new UserError('unknown command ""; see npx paxos-chat --help'),
 		);
 		expect(() => parseArguments(['--nick', ''])).toThrow(/^--nick: NAME is missing/);
+	});
+});
+
+describe('a tilde that no shell has expanded', () => {
+	function setVariables(variables: object): void {
+		const replaced = jest.replaceProperty(process, 'env', {...process.env, ...variables});
+		onCleanup(() => replaced.restore());
+	}
+
+	const refusal = (name: string, rest = '/chat') =>
+		expect.objectContaining({
+			exitCode: 2,
+			message: `${name}: the ~ in ~${rest} was not expanded: write ${shellQuote(homedir() + rest)}, or './~${rest}' if you mean a folder named ~`,
+		});
+
+	test.each(['--data', '--config', '--secret-file', '--batch=1 --history', 'demo --watch --record'])(
+		'is refused in %s',
+		line => {
+			const flag = split(line).at(-1)!;
+			for (const rest of ['/chat', ''])
+				expect(() => parseArguments(split(`${line}=~${rest}`))).toThrow(refusal(flag, rest));
+		},
+	);
+
+	test.each(['PAXOS_CHAT_DATA', 'PAXOS_CHAT_CONFIG', 'PAXOS_CHAT_SECRET_FILE'])('is refused in %s', name => {
+		setVariables({[name]: '~/chat'});
+		expect(() => parseArguments([])).toThrow(refusal(name));
+	});
+
+	test('is refused in the variable that a bot reads', () => {
+		setVariables({PAXOS_CHAT_CONFIG: '~/chat'});
+		expect(() => readConfig()).toThrow(refusal('PAXOS_CHAT_CONFIG'));
+	});
+
+	test.each(['./~/chat', '~chat', 'chat/~'])('is accepted in %s, which overrides the variable', data => {
+		setVariables({PAXOS_CHAT_DATA: '~/chat'});
+		expect(parseArguments([`--data=${data}`])).toMatchObject({flags: {data}});
 	});
 });
 
