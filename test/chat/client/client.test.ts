@@ -245,12 +245,15 @@ describe('Client, retries', () => {
 		['falls silent', false],
 		['sends no result for a message', true],
 	])('fails over from a replica that %s', async (_how, answersRequests) => {
-		const {r0, r1, session} = await startClient(3, impatient);
+		// With a timeout below the interval of the probes, even a replica that answers them would seem silent.
+		const {r0, r1, session, descriptions} = await startClient(3, {requestTimeoutMs: 1500});
 		r0.onMessage(() => {});
 		r0.behavior.answersRequests = answersRequests;
-		const result = await session.submit('hello');
-		expect(result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
+		const result = session.submit('hello');
+		await until('r1 has the request', () => r1.messageRequests.length > 0);
+		expect(await result).toMatchObject({status: 'ok', sequence: 1, retries: 1});
 		expect(r1.messageRequests).toEqual(r0.messageRequests);
+		if (answersRequests) expect(descriptions.join()).not.toContain('not responding');
 	});
 
 	test('reports only the silent replica as not answering', async () => {

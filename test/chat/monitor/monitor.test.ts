@@ -347,10 +347,10 @@ describe('Monitor', () => {
 
 	test('dial connects immediately, and only once', async () => {
 		const {cluster, r0} = await startFakeCluster(3);
-		// Disable the monitor's timer, so that it never reconnects on its own.
-		const clock = jest.spyOn(globalThis, 'setInterval').mockReturnValueOnce(setTimeout(() => {}, 0));
+		// Stop the monitor's clock, so that its own next attempt is never due.
+		const clocks = [Date, performance].map(clock => jest.spyOn(clock, 'now').mockReturnValue(clock.now()));
+		for (const clock of clocks) onCleanup(() => clock.mockRestore());
 		const monitor = createMonitor({cluster});
-		clock.mockRestore();
 		const untilStateIs = (state: string) =>
 			until(`it is ${state}`, () => {
 				monitor.store.refresh(Date.now());
@@ -369,7 +369,10 @@ describe('Monitor', () => {
 		await r0.start();
 		monitor.close();
 		monitor.dial(0);
-		expect(r0.hellos).toHaveLength(2);
+		// A connection of the closed monitor would arrive before that of a later one.
+		const later = createMonitor({cluster});
+		await until('the later one is connected', () => later.store.replica(0)!.state === 'up');
+		expect(r0.hellos).toHaveLength(3);
 	});
 
 	test("ignores another replica's status, and reconnects after a malformed one", async () => {
