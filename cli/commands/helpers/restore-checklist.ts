@@ -1,3 +1,4 @@
+import {existsSync} from 'node:fs';
 import {homedir} from 'node:os';
 import {dirname, isAbsolute, relative, resolve} from 'node:path';
 import type {RestoredChat} from '../../../source/chat/backup/restore.ts';
@@ -33,6 +34,7 @@ export function restoreChecklist(
 	const secret = secretPath(flags);
 	const lists = areReplicasLogged ? [knownReplicasPath(data)] : [];
 	const onOthers = `on ${hostsOf(others)}`;
+	const oldData = data === 'data' ? '' : ' (correct --data if it has another)';
 	const copy = {
 		action: `on ${founder.host}, copy the new secret and ${config} to ${hostsOf(others)}; tar lists them:`,
 		commands: others.map(({host}) => copyCommand([config, secret, ...lists], secret, host)),
@@ -43,7 +45,7 @@ export function restoreChecklist(
 	});
 	const starts = others.map(startOf);
 	const steps: readonly Step[] = [
-		{action: `${onOthers}, stop any old replica:`, commands: [stopCommand(flags)]},
+		{action: `${onOthers}, stop any old replica${oldData}:`, commands: [stopCommand(flags)]},
 		{action: `${onOthers}, move any old data aside:`, commands: [moveAsideCommand(data)]},
 		...(hasSeparateSecret(flags) ? secretSteps(founder, others, flags) : []),
 		copy,
@@ -56,13 +58,7 @@ export function restoreChecklist(
 	const sharedSteps = [
 		...sharers.map(({host, own}) => ({
 			action: `instead of steps 1 and 2, on ${host}:`,
-			commands: [
-				[
-					stopCommand(own),
-					moveAsideCommand(own.data),
-					...lists.map(list => installCommand(list, knownReplicasPath(own.data))),
-				].join(' && '),
-			],
+			commands: [prepareCommand(own, lists)],
 		})),
 		{action: `skip step ${numberOf(copy)}`, commands: []},
 		...sharers.map((machine, index) => ({
@@ -110,14 +106,16 @@ function secretSteps(
 }
 
 /**
- * Gives each machine the flags that it needs in a shared folder, where by convention one machine keeps the secret in
- * `data`, and the others use `data-ID`.
+ * Gives each machine the flags that it needs in a shared folder, where by convention one machine, usually that of r0,
+ * keeps its storage and the secret in `data`, and the others use `data-ID`.
  */
 function withOwnDirectories(founder: ReplicaHost, others: readonly ReplicaHost[], flags: ClusterSelection) {
 	const secretFile = secretPath(flags);
 	const base = flags.data.replace(new RegExp(`-${founder.ids[0]}$`), '');
 	const isBaseFree = base !== flags.data && resolve(base) === resolve(dirname(secretFile));
-	const keeper = others.find(({ids}) => ids.some(id => hasStorage(base, id))) ?? others[0];
+	const keeper =
+		others.find(({ids}) => ids.some(id => hasStorage(base, id))) ??
+		others.find(({ids}) => ids[0] === 0 && !existsSync(base));
 	return others.map(machine => {
 		const data = isBaseFree && machine === keeper ? base : `${base}-${machine.ids[0]}`;
 		return {...machine, own: {...flags, data, secretFile}};
@@ -129,6 +127,12 @@ const stopCommand = (flags: ClusterSelection): string =>
 
 export const startCommand = ({ids}: ReplicaHost, flags: ClusterSelection): string =>
 	`${programName} cluster ${ids.join(' ')}${clusterFlags(flags)}`;
+
+/** Sets a machine's old directory in a shared folder aside, and gives the new one any list of replicas. */
+function prepareCommand(own: ClusterSelection, lists: readonly string[]): string {
+	const copies = lists.map(list => installCommand(list, knownReplicasPath(own.data)));
+	return [stopCommand(own), moveAsideCommand(own.data), ...copies].join(' && ');
+}
 
 function moveAsideCommand(path: string): string {
 	const quoted = shellQuote(path);
@@ -143,7 +147,8 @@ const installCommand = (from: string, to: string): string =>
 function copyCommand(files: readonly string[], secret: string, host: string): string {
 	// Without P, tar would make such paths relative to the folder.
 	const keepPaths = files.some(leadsOutside) ? 'P' : '';
-	const remote = `umask 077 && ${enterSameFolder()}test ! -e ${shellQuote(secret)} && tar xpv${keepPaths}`;
+	const enter = files.every(isAbsolute) ? '' : enterSameFolder();
+	const remote = `umask 077 && ${enter}test ! -e ${shellQuote(secret)} && tar xpv${keepPaths}`;
 	return `tar ch${keepPaths} ${files.map(shellQuote).join(' ')} | ssh ${shellQuote(host)} ${shellQuote(remote)}`;
 }
 
