@@ -25,14 +25,19 @@ const test = testWithTools(
 	network ? undefined : 'this user must not create network namespaces',
 );
 
+type Layout = {readonly isShared: boolean; readonly hasVariables?: boolean};
+
 /** Three machines with one replica each, and an operator who does what the screen says. */
 class Machines {
 	readonly #root = temporaryDirectory();
 	readonly #isShared: boolean;
+	/** Whether variables give bee and cat data directories of their own, as they must in a shared home. */
+	readonly #hasVariables: boolean;
 	readonly #replicas = new Map<string, TestProcess>();
 
-	constructor({isShared}: {readonly isShared: boolean}) {
+	constructor({isShared, hasVariables = isShared}: Layout) {
 		this.#isShared = isShared;
+		this.#hasVariables = hasVariables;
 	}
 
 	async found(): Promise<this> {
@@ -119,7 +124,7 @@ class Machines {
 	}
 
 	#dataOf(host: string): string {
-		return this.#isShared && host !== 'ant' ? `data-${hosts.indexOf(host)}` : 'data';
+		return this.#hasVariables && host !== 'ant' ? `data-${hosts.indexOf(host)}` : 'data';
 	}
 
 	#homeOf(host: string): string {
@@ -128,30 +133,31 @@ class Machines {
 }
 
 describe('the steps that `backup` and `restore` print', () => {
-	async function backUp(host: string, isShared: boolean) {
-		const machines = await new Machines({isShared}).found();
+	async function backUp(host: string, layout: Layout) {
+		const machines = await new Machines(layout).found();
 		const advice = await machines.run(host, 'backup monday');
 		const [, named, line = ''] = /on (\w+), move \S+ aside, and run: (.*)/.exec(advice)!;
 		expect(named).toBe(host);
 		return {machines, line};
 	}
 
-	for (const [host, isShared] of [
-		['bee', false],
-		['ant', true],
-		['bee', true],
+	for (const [host, homes, layout] of [
+		['bee', 'separate homes', {isShared: false}],
+		['bee', 'separate homes and different variables', {isShared: false, hasVariables: true}],
+		['ant', 'a shared home', {isShared: true}],
+		['bee', 'a shared home', {isShared: true}],
 	] as const) {
-		const where = `on ${host}, with ${isShared ? 'a shared home' : 'separate homes'}`;
+		const where = `on ${host}, with ${homes}`;
 
 		test(`bring the chat back after a total loss ${where}`, async () => {
-			const {machines, line} = await backUp(host, isShared);
+			const {machines, line} = await backUp(host, layout);
 			await machines.loseEverything();
 			await machines.follow(await machines.run(host, line), host, {shell: 'zsh'});
 			for (const each of hosts) expect(new Set(machines.secretsOn(each)).size).toBe(1);
 		});
 
 		test(`stop the old replicas and keep their files ${where}`, async () => {
-			const {machines, line} = await backUp(host, isShared);
+			const {machines, line} = await backUp(host, layout);
 			const [oldSecret] = machines.secretsOn('ant');
 			await machines.clear(host);
 			await machines.follow(await machines.run(host, line), host);
@@ -163,7 +169,7 @@ describe('the steps that `backup` and `restore` print', () => {
 	}
 
 	test('replace a secret that lies outside the data directory, and overwrite none if steps are left out', async () => {
-		const {machines, line} = await backUp('bee', false);
+		const {machines, line} = await backUp('bee', {isShared: false});
 		const [oldSecret = ''] = machines.secretsOn('ant');
 		for (const host of hosts)
 			cpSync(machines.pathOn(host, 'data/secret'), machines.pathOn(host, 'keys/secret'));
@@ -173,7 +179,7 @@ describe('the steps that `backup` and `restore` print', () => {
 		const copies = stepsOf(output).flatMap(({commands}) => commands.filter(each => / cp | ssh /.test(each)));
 		expect(copies).toHaveLength(3);
 		for (const command of copies)
-			expect(await machines.shells().paste('bee', command)).toMatchObject({code: 1});
+			expect(await machines.shells().paste('bee', command)).not.toMatchObject({code: 0});
 		const secretOn = (host: string) => readFileSync(machines.pathOn(host, 'keys/secret'), 'utf8');
 		for (const host of hosts) expect(secretOn(host)).toBe(oldSecret);
 
@@ -182,14 +188,16 @@ describe('the steps that `backup` and `restore` print', () => {
 			expect(secretOn(host)).not.toBe(oldSecret);
 			expect(globSync('keys/secret.*', {cwd: machines.pathOn(host)})).toHaveLength(1);
 		}
+
+		expect(globSync('cluster.json.*', {cwd: machines.pathOn('cat')})).toHaveLength(1);
 	});
 
 	test("start from a data directory's own replica, and name the machine of a backup's first", async () => {
-		const {machines} = await backUp('cat', false);
+		const {machines} = await backUp('cat', {isShared: false});
 		await machines.clear('cat');
 		const elsewhere = await machines.run('cat', 'restore monday --data trial');
-		expect(elsewhere).toMatch(/note A if they share this folder, .* note B if this is not ant\n1\. /);
-		expect(elsewhere).toMatch(/^note B: move trial aside, .* --id 1 on bee, --id 2 on cat$/m);
+		expect(elsewhere).toMatch(/share this folder, see note A first; if this is not ant, note B\n1\. /);
+		expect(elsewhere).toMatch(/^note B: .* move trial aside, .* --id 1 on bee, --id 2 on cat$/m);
 		expect(elsewhere).not.toMatch(/\bhere\b/);
 		await machines.follow(await machines.run('cat', 'restore data.old'), 'cat');
 	});

@@ -31,25 +31,22 @@ export function restoreChecklist(
 	flags: ClusterSelection,
 ): readonly string[] {
 	const {data, config} = flags;
-	const secret = secretPath(flags);
 	const lists = areReplicasLogged ? [knownReplicasPath(data)] : [];
-	const onOthers = `on ${hostsOf(others)}`;
-	const oldData = data === 'data' ? '' : ' (correct --data if it has another)';
+	const {theirs, theirData} = selectForOthers(flags);
 	const copy = {
-		action: `on ${founder.host}, copy the new secret and ${config} to ${hostsOf(others)}; tar lists them:`,
-		commands: others.map(({host}) => copyCommand([config, secret, ...lists], secret, host)),
+		action: `on ${founder.host}, copy the new secret and ${config} to ${hostsOf(others)}:`,
+		commands: others.map(({host}) => copyCommand([config, secretPath(flags), ...lists], host)),
 	};
-	const startOf = (machine: ReplicaHost) => ({
-		action: `on ${machine.host}, start ${joinWithAnd(machine.ids.map(id => `r${id}`))}:`,
-		commands: [startCommand(machine, flags)],
-	});
-	const starts = others.map(startOf);
+	const starts = others.map(machine => startStep(machine, theirs));
 	const steps: readonly Step[] = [
-		{action: `${onOthers}, stop any old replica${oldData}:`, commands: [stopCommand(flags)]},
-		{action: `${onOthers}, move any old data aside:`, commands: [moveAsideCommand(data)]},
+		{action: `on ${hostsOf(others)}, stop any old replica:`, commands: [stopCommand(theirs)]},
+		{
+			action: `on ${hostsOf(others)}, move any old data and configuration aside:`,
+			commands: [theirData, shellQuote(config)].map(moveAsideCommand),
+		},
 		...(hasSeparateSecret(flags) ? secretSteps(founder, others, flags) : []),
 		copy,
-		startOf(founder),
+		startStep(founder, flags),
 		...starts,
 	];
 	const numberOf = (step: Step) => steps.indexOf(step) + 1;
@@ -66,19 +63,37 @@ export function restoreChecklist(
 			commands: [startCommand(machine, machine.own)],
 		})),
 	];
+	const assumption = `the steps assume that every machine uses ${data}: correct that where it differs`;
 	const choices = others.map(({host, ids}) => `--id ${ids[0]} on ${host}`).join(', ');
 	return [
 		'',
-		'to start the cluster, follow these steps, in the same folder on every machine',
-		`first see note A if they share this folder, or else note B if this is not ${founder.host}`,
+		'to start the cluster, do each step once, in the same folder on every machine',
+		...(theirs.data === 'data' ? [] : [assumption]),
+		`if the machines share this folder, see note A first; if this is not ${founder.host}, note B`,
 		...steps.flatMap(step => linesOf(`${numberOf(step)}. `, step)),
 		'',
 		'note A: in a shared folder, each machine needs its own --data (adjust the names)',
 		...sharedSteps.flatMap(step => linesOf('- ', step)),
 		'',
-		`note B: move ${data} aside, and restore again with ${choices}`,
+		`note B: unless ${founder.host} shares this folder, move ${data} aside, and restore again with ${choices}`,
 	];
 }
+
+/**
+ * Returns the flags of the other machines, and their data directory as a word for the shell. If a variable names the
+ * directory here, they go by their own variables, unless the secret is copied into that directory.
+ */
+function selectForOthers(flags: ClusterSelection) {
+	const variable = process.env.PAXOS_CHAT_DATA;
+	return hasSeparateSecret(flags) && variable && resolve(variable) === resolve(flags.data)
+		? {theirs: {...flags, data: 'data'}, theirData: `"\${PAXOS_CHAT_DATA:-data}"`}
+		: {theirs: flags, theirData: shellQuote(flags.data)};
+}
+
+const startStep = (machine: ReplicaHost, flags: ClusterSelection): Step => ({
+	action: `on ${machine.host}, start ${joinWithAnd(machine.ids.map(id => `r${id}`))}:`,
+	commands: [startCommand(machine, flags)],
+});
 
 const hostsOf = (machines: readonly ReplicaHost[]): string => joinWithAnd(machines.map(({host}) => host));
 
@@ -96,7 +111,7 @@ function secretSteps(
 	return [
 		{
 			action: `on ${hostsOf([founder, ...others])}, move any old secret aside:`,
-			commands: [moveAsideCommand(secret)],
+			commands: [moveAsideCommand(shellQuote(secret))],
 		},
 		{
 			action: `on ${founder.host}, put the new secret in its place:`,
@@ -131,24 +146,22 @@ export const startCommand = ({ids}: ReplicaHost, flags: ClusterSelection): strin
 /** Sets a machine's old directory in a shared folder aside, and gives the new one any list of replicas. */
 function prepareCommand(own: ClusterSelection, lists: readonly string[]): string {
 	const copies = lists.map(list => installCommand(list, knownReplicasPath(own.data)));
-	return [stopCommand(own), moveAsideCommand(own.data), ...copies].join(' && ');
+	return [stopCommand(own), moveAsideCommand(shellQuote(own.data)), ...copies].join(' && ');
 }
 
-function moveAsideCommand(path: string): string {
-	const quoted = shellQuote(path);
-	return `if test -e ${quoted}; then mv ${quoted} ${quoted}.$(date +%F-%H%M%S); fi`;
-}
+const moveAsideCommand = (quotedPath: string): string =>
+	`if test -e ${quotedPath}; then mv -n ${quotedPath} ${quotedPath}.$(date +%F-%H%M%S); fi`;
 
 /** Copies a file on one machine, unless the target exists. Its directory may be gone. */
 const installCommand = (from: string, to: string): string =>
 	`mkdir -p -m 700 ${shellQuote(dirname(to))} && test ! -e ${shellQuote(to)} && cp -p ${shellQuote(from)} ${shellQuote(to)}`;
 
-/** Copies files with their modes to the same paths on a host, unless that still has a secret. */
-function copyCommand(files: readonly string[], secret: string, host: string): string {
+/** Copies files with their modes to the same paths on a host. With k, tar overwrites nothing there. */
+function copyCommand(files: readonly string[], host: string): string {
 	// Without P, tar would make such paths relative to the folder.
 	const keepPaths = files.some(leadsOutside) ? 'P' : '';
 	const enter = files.every(isAbsolute) ? '' : enterSameFolder();
-	const remote = `umask 077 && ${enter}test ! -e ${shellQuote(secret)} && tar xpv${keepPaths}`;
+	const remote = `umask 077 && ${enter}tar xpvk${keepPaths}`;
 	return `tar ch${keepPaths} ${files.map(shellQuote).join(' ')} | ssh ${shellQuote(host)} ${shellQuote(remote)}`;
 }
 
