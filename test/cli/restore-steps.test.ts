@@ -114,8 +114,12 @@ class Machines {
 	}
 
 	#placeOf(host: string): Place {
-		const PAXOS_CHAT_DATA = this.#dataOf(host);
-		const ownData = PAXOS_CHAT_DATA !== 'data' && {PAXOS_CHAT_DATA, PAXOS_CHAT_SECRET_FILE: 'data/secret'};
+		const data = this.#dataOf(host);
+		const ownData = data !== 'data' && {
+			// Completion in a shell adds the slash.
+			PAXOS_CHAT_DATA: `${data}/`,
+			PAXOS_CHAT_SECRET_FILE: 'data/secret',
+		};
 		return {
 			cwd: this.pathOn(host),
 			prefix: network!.commandPrefix(hosts.indexOf(host)),
@@ -176,7 +180,9 @@ describe('the steps that `backup` and `restore` print', () => {
 		await machines.clear('bee');
 		const flags = ' --secret-file keys/secret';
 		const output = await machines.run('bee', line + flags);
-		const copies = stepsOf(output).flatMap(({commands}) => commands.filter(each => / cp | ssh /.test(each)));
+		const copies = stepsOf(output).flatMap(({commands}) =>
+			commands.filter(each => / cp .*secret| ssh /.test(each)),
+		);
 		expect(copies).toHaveLength(3);
 		for (const command of copies)
 			expect(await machines.shells().paste('bee', command)).not.toMatchObject({code: 0});
@@ -190,6 +196,14 @@ describe('the steps that `backup` and `restore` print', () => {
 		}
 
 		expect(globSync('cluster.json.*', {cwd: machines.pathOn('cat')})).toHaveLength(1);
+	});
+
+	test('found no new chat on a machine that has missed the copy', async () => {
+		const {machines, line} = await backUp('bee', {isShared: false});
+		await machines.loseEverything();
+		const start = stepsOf(await machines.run('bee', line)).at(-1)!;
+		expect(await machines.shells().paste('cat', `exec ${start.commands[0]}`)).toMatchObject({code: 2});
+		expect(readdirSync(machines.pathOn('cat'))).toEqual([]);
 	});
 
 	test("start from a data directory's own replica, and name the machine of a backup's first", async () => {

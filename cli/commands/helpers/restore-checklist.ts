@@ -31,18 +31,20 @@ export function restoreChecklist(
 	flags: ClusterSelection,
 ): readonly string[] {
 	const {data, config} = flags;
+	const secret = secretPath(flags);
 	const lists = areReplicasLogged ? [knownReplicasPath(data)] : [];
-	const {theirs, theirData} = selectForOthers(flags);
+	const {theirs, moveTheirData} = selectForOthers(flags);
 	const copy = {
-		action: `on ${founder.host}, copy the new secret and ${config} to ${hostsOf(others)}:`,
-		commands: others.map(({host}) => copyCommand([config, secretPath(flags), ...lists], host)),
+		action: `on ${founder.host}, copy the new secret and ${config} to ${hostsOf(others)}; tar lists them:`,
+		commands: others.map(({host}) => copyCommand([config, secret, ...lists], secret, host)),
 	};
-	const starts = others.map(machine => startStep(machine, theirs));
+	// Without --config, a machine that has missed the copy would found a chat from the built-in file.
+	const starts = others.map(machine => startStep(machine, {...theirs, chosenBy: 'config'}));
 	const steps: readonly Step[] = [
 		{action: `on ${hostsOf(others)}, stop any old replica:`, commands: [stopCommand(theirs)]},
 		{
-			action: `on ${hostsOf(others)}, move any old data and configuration aside:`,
-			commands: [theirData, shellQuote(config)].map(moveAsideCommand),
+			action: `on ${hostsOf(others)}, move any old data aside, keeping a copy of ${config}:`,
+			commands: [moveTheirData, setAsideCommand(shellQuote(config), 'cp -p')],
 		},
 		...(hasSeparateSecret(flags) ? secretSteps(founder, others, flags) : []),
 		copy,
@@ -63,12 +65,11 @@ export function restoreChecklist(
 			commands: [startCommand(machine, machine.own)],
 		})),
 	];
-	const assumption = `the steps assume that every machine uses ${data}: correct that where it differs`;
 	const choices = others.map(({host, ids}) => `--id ${ids[0]} on ${host}`).join(', ');
 	return [
 		'',
 		'to start the cluster, do each step once, in the same folder on every machine',
-		...(theirs.data === 'data' ? [] : [assumption]),
+		'correct the paths for any machine that has another --data or --secret-file',
 		`if the machines share this folder, see note A first; if this is not ${founder.host}, note B`,
 		...steps.flatMap(step => linesOf(`${numberOf(step)}. `, step)),
 		'',
@@ -80,14 +81,15 @@ export function restoreChecklist(
 }
 
 /**
- * Returns the flags of the other machines, and their data directory as a word for the shell. If a variable names the
+ * Returns the flags of the other machines, and the command that moves their data aside. If a variable names the
  * directory here, they go by their own variables, unless the secret is copied into that directory.
  */
 function selectForOthers(flags: ClusterSelection) {
 	const variable = process.env.PAXOS_CHAT_DATA;
-	return hasSeparateSecret(flags) && variable && resolve(variable) === resolve(flags.data)
-		? {theirs: {...flags, data: 'data'}, theirData: `"\${PAXOS_CHAT_DATA:-data}"`}
-		: {theirs: flags, theirData: shellQuote(flags.data)};
+	if (!(hasSeparateSecret(flags) && variable && resolve(variable) === resolve(flags.data)))
+		return {theirs: flags, moveTheirData: setAsideCommand(shellQuote(flags.data))};
+	const moveTheirData = `old=\${PAXOS_CHAT_DATA:-data}; ${setAsideCommand(`"\${old%/}"`)}`;
+	return {theirs: {...flags, data: 'data'}, moveTheirData};
 }
 
 const startStep = (machine: ReplicaHost, flags: ClusterSelection): Step => ({
@@ -111,7 +113,7 @@ function secretSteps(
 	return [
 		{
 			action: `on ${hostsOf([founder, ...others])}, move any old secret aside:`,
-			commands: [moveAsideCommand(shellQuote(secret))],
+			commands: [setAsideCommand(shellQuote(secret))],
 		},
 		{
 			action: `on ${founder.host}, put the new secret in its place:`,
@@ -146,22 +148,23 @@ export const startCommand = ({ids}: ReplicaHost, flags: ClusterSelection): strin
 /** Sets a machine's old directory in a shared folder aside, and gives the new one any list of replicas. */
 function prepareCommand(own: ClusterSelection, lists: readonly string[]): string {
 	const copies = lists.map(list => installCommand(list, knownReplicasPath(own.data)));
-	return [stopCommand(own), moveAsideCommand(shellQuote(own.data)), ...copies].join(' && ');
+	return [stopCommand(own), setAsideCommand(shellQuote(own.data)), ...copies].join(' && ');
 }
 
-const moveAsideCommand = (quotedPath: string): string =>
-	`if test -e ${quotedPath}; then mv -n ${quotedPath} ${quotedPath}.$(date +%F-%H%M%S); fi`;
+/** Moves or copies a path, if it exists, to a name with the date. */
+const setAsideCommand = (quotedPath: string, how: 'mv -n' | 'cp -p' = 'mv -n'): string =>
+	`if test -e ${quotedPath}; then ${how} ${quotedPath} ${quotedPath}.$(date +%F-%H%M%S); fi`;
 
 /** Copies a file on one machine, unless the target exists. Its directory may be gone. */
 const installCommand = (from: string, to: string): string =>
 	`mkdir -p -m 700 ${shellQuote(dirname(to))} && test ! -e ${shellQuote(to)} && cp -p ${shellQuote(from)} ${shellQuote(to)}`;
 
-/** Copies files with their modes to the same paths on a host. With k, tar overwrites nothing there. */
-function copyCommand(files: readonly string[], host: string): string {
+/** Copies files with their modes to the same paths on a host, unless that still has a secret. */
+function copyCommand(files: readonly string[], secret: string, host: string): string {
 	// Without P, tar would make such paths relative to the folder.
 	const keepPaths = files.some(leadsOutside) ? 'P' : '';
 	const enter = files.every(isAbsolute) ? '' : enterSameFolder();
-	const remote = `umask 077 && ${enter}tar xpvk${keepPaths}`;
+	const remote = `umask 077 && ${enter}test ! -e ${shellQuote(secret)} && tar xpv${keepPaths}`;
 	return `tar ch${keepPaths} ${files.map(shellQuote).join(' ')} | ssh ${shellQuote(host)} ${shellQuote(remote)}`;
 }
 
