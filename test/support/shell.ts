@@ -1,6 +1,7 @@
 import {readFileSync} from 'node:fs';
 import {stripVTControlCharacters} from 'node:util';
 import {type IPty, spawn} from '@lydell/node-pty';
+import {attempt} from '../../source/common/system-errors.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {onCleanup} from './cleanup.ts';
 
@@ -40,7 +41,8 @@ export class Shell {
 		onCleanup(async () => {
 			const {pid} = this.#pty;
 			const jobs = () => readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
-			for (const job of jobs()) process.kill(Number(job), 'SIGKILL');
+			// A job may end by itself in the meantime.
+			for (const job of jobs()) attempt(() => process.kill(Number(job), 'SIGKILL'));
 			await waitUntil(() => jobs().length === 0, 'the jobs of the shell to end');
 			this.#pty.kill('SIGKILL');
 			await exited;
