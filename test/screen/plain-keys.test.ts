@@ -11,6 +11,11 @@ const inputOf = (info = {}, text = 'lunch?') =>
 		columns: 100,
 	});
 const input = inputOf();
+const lastRowOf = (script: string, info = {}) =>
+	pictureOf(press(start, script, inputOf(info)).state, inputOf(info))
+		.split('\n')
+		.at(-1)!
+		.trim();
 
 describe('/select', () => {
 	test('selects the message that Shift+↑ selects', () => {
@@ -71,11 +76,6 @@ describe('/select', () => {
 
 describe("Apple's Terminal", () => {
 	const apple = {isAppleTerminal: true};
-	const lastRowOf = (script: string, info = {}) =>
-		pictureOf(press(start, script, inputOf(info)).state, inputOf(info))
-			.split('\n')
-			.at(-1)!
-			.trim();
 
 	test('gets hints for the keys that it sends', () => {
 		expect(lastRowOf('', apple)).toBe('Enter send  Ctrl+J newline  /select  Ctrl+G commands  /help');
@@ -93,16 +93,33 @@ describe("Apple's Terminal", () => {
 		expect(paneText('chat', press(start, "'/more' enter", long).state, long)).toContain(`fold (${hint})`);
 	});
 
-	test('is told commands that switch conversations', () => {
-		expect(lastRowOf("'/join #dev' enter", apple)).toBe('/join #ROOM and /msg NICK switch conversations');
-		expect(lastRowOf("'/join #dev' enter")).toBe('Alt+↓, Alt+↑ and Alt+1…9 switch conversations');
-		const stateAfter = (script: string) =>
-			press(start, `'/msg bob' enter '/join #main' enter ${script}`, input);
-		expect(stateAfter('').state.conversation).toBe('#main');
-		expect(stateAfter("'/msg bob' enter").state.conversation).toBe('@bob');
+	test.each([
+		['a draft', "'draft'"],
+		['a blank', "' '"],
+		['a draft whose cursor is at its start', "'draft' home"],
+		['an edit', "'/edit' enter"],
+	])('is not offered /select during %s, unlike the keys of other terminals', (_, script) => {
+		expect(lastRowOf(script, apple)).toMatch(/^Enter send .*Ctrl\+J newline {2}Ctrl\+G commands {2}\/help$/);
+		expect(lastRowOf(script)).toContain('  Shift+↑ select  ');
+		expect(lastRowOf(`${script} end ctrl+u`, apple)).toContain('  /select  ');
 	});
 
 	test('keeps all bindings', () => {
 		expect(press(start, 'shift+up delete', inputOf(apple)).state.mode.type).toBe('dialog');
+	});
+});
+
+describe('the toast about switching conversations', () => {
+	test.each([{}, {isAppleTerminal: true}])('names commands instead of keys with %j', info => {
+		expect(lastRowOf("'/join #dev' enter", info)).toBe(
+			'/join #ROOM and /msg NICK switch conversations; /help lists the keys',
+		);
+	});
+
+	test('names commands that return to an open conversation', () => {
+		const stateAfter = (script: string) =>
+			press(start, `'/msg bob' enter '/join #main' enter ${script}`, input);
+		expect(stateAfter('').state.conversation).toBe('#main');
+		expect(stateAfter("'/msg bob' enter").state.conversation).toBe('@bob');
 	});
 });

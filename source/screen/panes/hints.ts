@@ -39,6 +39,8 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 		if (hint === undefined || shown.has(hint)) continue;
 		shown.add(hint);
 		const key = formatHintKey(keys[0]!, info.isAppleTerminal);
+		// A command that is typed into a draft would be sent as part of the message.
+		if (key.startsWith('/') && current(state).line.text !== '') continue;
 		const piece = [span(key, 'bold'), span(key === `/${hint}` ? '  ' : ` ${hint}  `)];
 		if (rowWidth([...row, ...piece]) <= availableWidth) row.push(...piece);
 	}

@@ -97,8 +97,8 @@ export function showConversation(state: UiState, wanted: string, input: ScreenIn
 	};
 	if (known?.isJoined) return withEffects(shown, ...effects);
 	const isSecond = conversations.length === 1;
-	const ways = input.info.isAppleTerminal ? '/join #ROOM and /msg NICK' : 'Alt+↓, Alt+↑ and Alt+1…9';
-	const told = isSecond ? withToast(shown, `${ways} switch conversations`, input) : shown;
+	const hint = '/join #ROOM and /msg NICK switch conversations; /help lists the keys';
+	const told = isSecond ? withToast(shown, hint, input) : shown;
 	return withEffects(told, ...effects, {type: 'presence'});
 }
 
