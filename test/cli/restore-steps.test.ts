@@ -145,6 +145,11 @@ describe('the steps that `backup` and `restore` print', () => {
 		return {machines, line};
 	}
 
+	const refusalOf = (target: string) => ({
+		code: 1,
+		stderr: `NOT copied to ${target}: a secret is already there, or the copy failed\n`,
+	});
+
 	for (const [host, homes, layout] of [
 		['bee', 'separate homes', {isShared: false}],
 		['bee', 'separate homes and different variables', {isShared: false, hasVariables: true}],
@@ -184,8 +189,9 @@ describe('the steps that `backup` and `restore` print', () => {
 			commands.filter(each => / cp .*secret| ssh /.test(each)),
 		);
 		expect(copies).toHaveLength(3);
-		for (const command of copies)
-			expect(await machines.shells().paste('bee', command)).not.toMatchObject({code: 0});
+		for (const shell of ['bash', 'zsh'])
+			for (const [index, target] of ['keys/secret', 'ant', 'cat'].entries())
+				expect(await machines.shells(shell).paste('bee', copies[index]!)).toMatchObject(refusalOf(target));
 		const secretOn = (host: string) => readFileSync(machines.pathOn(host, 'keys/secret'), 'utf8');
 		for (const host of hosts) expect(secretOn(host)).toBe(oldSecret);
 
@@ -196,6 +202,17 @@ describe('the steps that `backup` and `restore` print', () => {
 		}
 
 		expect(globSync('cluster.json.*', {cwd: machines.pathOn('cat')})).toHaveLength(1);
+	});
+
+	test('name a secret that was not copied, whatever characters its path has', async () => {
+		const {machines, line} = await backUp('bee', {isShared: false});
+		const secret = `team's"$HOME";*`;
+		cpSync(machines.pathOn('bee', 'data/secret'), machines.pathOn('bee', secret));
+		await machines.clear('bee');
+		const steps = stepsOf(await machines.run('bee', `${line} --secret-file ${secret}`));
+		const copy = steps.flatMap(({commands}) => commands).find(each => each.includes('cp -p data/secret'))!;
+		for (const shell of ['bash', 'zsh'])
+			expect(await machines.shells(shell).paste('bee', copy)).toMatchObject(refusalOf(secret));
 	});
 
 	test('found no new chat on a machine that has missed the copy', async () => {
@@ -211,7 +228,9 @@ describe('the steps that `backup` and `restore` print', () => {
 		await machines.clear('cat');
 		const elsewhere = await machines.run('cat', 'restore monday --data trial');
 		expect(elsewhere).toMatch(/share this folder, see note A first; if this is not ant, note B\n1\. /);
-		expect(elsewhere).toMatch(/^note B: .* move trial aside, .* --id 1 on bee, --id 2 on cat$/m);
+		expect(elsewhere).toMatch(
+			/^note B: if this is not ant, .* move trial aside, .* --id 1 on bee, --id 2 on cat$/m,
+		);
 		expect(elsewhere).not.toMatch(/\bhere\b/);
 		await machines.follow(await machines.run('cat', 'restore data.old'), 'cat');
 	});

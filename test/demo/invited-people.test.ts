@@ -27,7 +27,7 @@ const root = temporaryDirectory();
  * directly.
  */
 function start(machine: string, line: string) {
-	const command = `exec ${line.replace(/ssh (\w+) '(.*)'$/, '(cd ../$1 && $2)')}`;
+	const command = `exec ${line.replace(/ssh (\w+) '(.*?)'/, '(cd ../$1 && $2)')}`;
 	const [program = '', ...args] = [...network!.commandPrefix(machines.indexOf(machine)), 'sh', '-c', command];
 	const home = join(root, machine);
 	const path = [join(root, 'bin'), dirname(process.execPath), process.env.PATH].join(delimiter);

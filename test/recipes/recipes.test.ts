@@ -237,4 +237,20 @@ describe('the recipes for a host', () => {
 			const first = await setUp();
 			expect(await setUp()).toEqual(first);
 		});
+
+	for (const host of ['bee', 'cat', 'dog'])
+		test(`say that the secret was not copied to ${host}, and fail`, async () => {
+			const operator = new Operator({ssh: 'mkdir -p $1 && cd $1 && shift && exec sh -c "$*"'});
+			const lines = recipeOf('docs/operating.md', `ssh ${host}`).split('\n');
+			const copy = lines.find(line => line.includes(`ssh ${host}`))!;
+			const refusal = new RegExp(`^NOT copied to ${host}: .*\\n$`);
+			await operator.run('mkdir data && touch cluster.json data/secret');
+			// Three pastes in each round give both outcomes to both shells.
+			for (let round = 0; round < 2; round++) {
+				await operator.run(`rm -rf ${host}`);
+				expect(await operator.paste(copy)).toBe('');
+				expect(await operator.paste(copy, 'fails')).toMatch(refusal);
+				expect(await operator.paste(copy, 'fails')).toMatch(refusal);
+			}
+		});
 });

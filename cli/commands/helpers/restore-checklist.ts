@@ -76,7 +76,7 @@ export function restoreChecklist(
 		'note A: in a shared folder, each machine needs its own --data (adjust the names)',
 		...sharedSteps.flatMap(step => linesOf('- ', step)),
 		'',
-		`note B: unless ${founder.host} shares this folder, move ${data} aside, and restore again with ${choices}`,
+		`note B: if this is not ${founder.host}, and ${founder.host} does not share this folder, move ${data} aside, and restore again with ${choices}`,
 	];
 }
 
@@ -117,7 +117,7 @@ function secretSteps(
 		},
 		{
 			action: `on ${founder.host}, put the new secret in its place:`,
-			commands: [installCommand(secretPath({data: flags.data}), secret)],
+			commands: [withRefusalMessage(installCommand(secretPath({data: flags.data}), secret), secret)],
 		},
 	];
 }
@@ -165,7 +165,17 @@ function copyCommand(files: readonly string[], secret: string, host: string): st
 	const keepPaths = files.some(leadsOutside) ? 'P' : '';
 	const enter = files.every(isAbsolute) ? '' : enterSameFolder();
 	const remote = `umask 077 && ${enter}test ! -e ${shellQuote(secret)} && tar xpv${keepPaths}`;
-	return `tar ch${keepPaths} ${files.map(shellQuote).join(' ')} | ssh ${shellQuote(host)} ${shellQuote(remote)}`;
+	const pack = `tar ch${keepPaths} ${files.map(shellQuote).join(' ')}`;
+	return withRefusalMessage(`${pack} | ssh ${shellQuote(host)} ${shellQuote(remote)}`, host);
+}
+
+/**
+ * Makes a failed copy of the secret name its target, a host or a file, and exit with 1. The message advises no steps,
+ * because a repeated copy is refused too, and repeating the earlier steps would then move the restored data aside.
+ */
+function withRefusalMessage(copy: string, target: string): string {
+	const message = `NOT copied to ${shellQuote(target)}: a secret is already there, or the copy failed`;
+	return `${copy} || sh -c ${shellQuote(`echo ${message} >&2; exit 1`)}`;
 }
 
 const leadsOutside = (path: string): boolean => isAbsolute(path) || path.split('/').includes('..');
