@@ -13,7 +13,7 @@ export function recipeOf(document: string, words: string): string {
 	const blocks = textOf(document).matchAll(/^ *```(?:sh|console)\n(.*?)^ *```$/gms);
 	const block = [...blocks].find(([, commands]) => commands!.includes(words));
 	if (!block) throw new Error(`${document} has no recipe with "${words}"`);
-	return block[1]!.replace(/^\w+\$ /gm, '');
+	return block[1]!.replace(/^ *\w+\$ /gm, '');
 }
 
 type Outcome = {readonly isOk: boolean; readonly stdout: string; readonly stderr: string};

@@ -15,10 +15,11 @@ import {testWithTools} from '../support/tools.ts';
 import {untilNextSecond} from '../support/wait.ts';
 import {createEngine} from './engine.ts';
 import {Operator, recipeOf} from './operator.ts';
+import {createServices} from './services.ts';
 
 const network = createNamespaces(['r0', 'r1', 'r2']);
 const test = testWithTools(['bash', 'zsh']);
-const testWithEngine = testWithTools(
+const testWithNetwork = testWithTools(
 	['bash', 'curl', 'ip', 'zsh'],
 	network ? undefined : 'this user is not allowed to create network namespaces',
 );
@@ -45,7 +46,7 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 		return {operator, volumes, archive: join(operator.home, 'monday.tar'), say, startAll, chat};
 	}
 
-	testWithEngine(
+	testWithNetwork(
 		'replace a backup only with a whole and current one, and a volume only if the others vote',
 		async () => {
 			const {operator, volumes, archive, startAll, chat} = await startChat();
@@ -88,7 +89,7 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 		timeoutMs,
 	);
 
-	testWithEngine(
+	testWithNetwork(
 		'restore only an intact archive, whichever command has failed before',
 		async () => {
 			const {operator, volumes, archive, startAll, chat} = await startChat();
@@ -253,4 +254,107 @@ describe('the recipes for a host', () => {
 				expect(await operator.paste(copy, 'fails')).toMatch(refusal);
 			}
 		});
+});
+
+describe('the recipe for a restore under systemd', () => {
+	const hosts = ['ant', 'bee', 'cat'];
+	const others = hosts.slice(1);
+	const recipe = (words: string) => recipeOf('docs/operating.md', words);
+	const [stop, start] = [recipe('systemctl stop'), recipe('systemctl start')];
+	const [restore, moveAside] = [recipe('restore monday'), recipe('cp -p cluster.json')];
+	const [send = '', unpack = ''] = recipe('chat-secret.tar').split('\n');
+
+	/** Starts a chat whose backup has only the first of its two messages. */
+	async function startChat() {
+		const {operator, on} = createServices(hosts, network!);
+		const pathOn = (host: string, path = '') => join(operator.home, host, 'service', path);
+		const run = (host: string, line: string) => operator.run(on(host, `sudo -iu paxos-chat ${line}`));
+		const say = (text: string) => run('cat', `sh -c 'echo ${text} | paxos-chat'`);
+		const pasteOn = async (machines: readonly string[], commands: string) => {
+			for (const host of machines) await operator.paste(on(host, commands));
+		};
+		/** Follows step 4 for one machine, and resolves with the errors of its second command. */
+		const copyTo = async (host: string, expected?: 'fails') => {
+			await operator.paste(on('ant', send.replaceAll('bee', host)));
+			const archive = join(operator.home, host, 'operator/chat-secret.tar');
+			expect(statSync(archive).mode & 0o77).toBe(0);
+			const errors = await operator.paste(on(host, unpack), expected);
+			expect(existsSync(archive)).toBe(false);
+			return errors;
+		};
+		await run('ant', 'paxos-chat secret');
+		for (const host of others) await copyTo(host);
+		await pasteOn(hosts, start);
+		await say('january');
+		await run('ant', 'paxos-chat backup monday');
+		await say('june');
+		return {operator, on, pathOn, run, say, pasteOn, copyTo};
+	}
+
+	testWithNetwork(
+		'brings back the backup, keeps the old chat, and says when it has copied no secret',
+		async () => {
+			const {operator, on, pathOn, run, say, pasteOn, copyTo} = await startChat();
+			const secrets = () => hosts.map(host => read(pathOn(host, 'data/secret')));
+			const [oldSecret] = secrets();
+			await pasteOn(hosts, stop);
+			await pasteOn(['ant'], restore);
+			const [newSecret] = secrets();
+			const refusal = /^NOT copied to data\/secret: .*\n$/;
+			// Step 3 was skipped.
+			for (const host of others) expect(await copyTo(host, 'fails')).toMatch(refusal);
+			expect(secrets()).toEqual([newSecret, oldSecret, oldSecret]);
+
+			await pasteOn(others, moveAside);
+			// A machine cannot be reached, and then sudo refuses the first command of the copy.
+			expect(await operator.paste(on('ant', send.replaceAll('bee', 'dog')), 'fails')).toMatch(
+				/^NOT copied to dog$/m,
+			);
+			await operator.paste(on('ant', send.replace('sudo', 'false')));
+			expect(await operator.paste(on('bee', unpack), 'fails')).toMatch(/^NOT copied to data\/secret/m);
+			for (const host of others) {
+				expect(await copyTo(host)).toBe('');
+				expect(await copyTo(host, 'fails')).toMatch(refusal);
+			}
+
+			expect(secrets()).toEqual([newSecret, newSecret, newSecret]);
+			await pasteOn(hosts, start);
+			await say('july');
+			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
+			const oldLogs = globSync('*/service/data.*/replica-*/chat.jsonl', {cwd: operator.home});
+			expect(oldLogs).toHaveLength(3);
+			expect(oldLogs.flatMap(path => textsIn(operator.home, path))).toContain('june');
+			for (const host of others) {
+				expect(statSync(pathOn(host, 'data/secret')).mode & 0o77).toBe(0);
+				expect(globSync('cluster.json.*', {cwd: pathOn(host)})).toHaveLength(1);
+			}
+		},
+		timeoutMs,
+	);
+
+	testWithNetwork(
+		'moves nothing after a failed check, and still works if its steps are pasted twice',
+		async () => {
+			const {operator, on, pathOn, run, pasteOn, copyTo} = await startChat();
+			const failToStop = (commands: string) => commands.replace('paxos-chat stop', 'false');
+			await operator.paste(on('ant', failToStop(restore)), 'fails');
+			await operator.paste(on('bee', failToStop(moveAside)), 'fails');
+			const log = pathOn('ant', 'monday/replica-0/chat.jsonl');
+			const good = read(log);
+			writeFileSync(log, good.replace('january', 'janvier'), 'latin1');
+			await operator.paste(on('ant', restore), 'fails');
+			expect(globSync('*/service/data.*', {cwd: operator.home})).toEqual([]);
+			writeFileSync(log, good, 'latin1');
+
+			await pasteOn([...hosts, ...hosts], stop);
+			await pasteOn(['ant'], restore);
+			await untilNextSecond();
+			await pasteOn(['ant'], restore);
+			await pasteOn([...others, ...others], moveAside);
+			for (const host of others) await copyTo(host);
+			await pasteOn([...hosts, ...hosts], start);
+			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january']);
+		},
+		timeoutMs,
+	);
 });
