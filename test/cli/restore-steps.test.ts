@@ -204,7 +204,7 @@ describe('the steps that `backup` and `restore` print', () => {
 		expect(globSync('cluster.json.*', {cwd: machines.pathOn('cat')})).toHaveLength(1);
 	});
 
-	test('name a secret that was not copied, whatever characters its path has', async () => {
+	test('name a secret that was not copied, even if its path needs quoting', async () => {
 		const {machines, line} = await backUp('bee', {isShared: false});
 		const secret = `team's"$HOME";*`;
 		cpSync(machines.pathOn('bee', 'data/secret'), machines.pathOn('bee', secret));

@@ -278,7 +278,8 @@ describe('the recipe for a restore under systemd', () => {
 			await operator.paste(on('ant', send.replaceAll('bee', host)));
 			const archive = join(operator.home, host, 'operator/chat-secret.tar');
 			expect(statSync(archive).mode & 0o77).toBe(0);
-			const errors = await operator.paste(on(host, unpack), expected);
+			// Many people make `rm` ask, and it must not take its answer from the archive.
+			const errors = await operator.paste(on(host, `rm() { command rm -i "$@"; }\n${unpack}`), expected);
 			expect(existsSync(archive)).toBe(false);
 			return errors;
 		};
@@ -306,11 +307,15 @@ describe('the recipe for a restore under systemd', () => {
 			expect(secrets()).toEqual([newSecret, oldSecret, oldSecret]);
 
 			await pasteOn(others, moveAside);
-			// A machine cannot be reached, and then sudo refuses the first command of the copy.
-			expect(await operator.paste(on('ant', send.replaceAll('bee', 'dog')), 'fails')).toMatch(
-				/^NOT copied to dog$/m,
-			);
-			await operator.paste(on('ant', send.replace('sudo', 'false')));
+			// The target cannot be reached, the source has no secret, or nothing arrives.
+			for (const [from, to] of [
+				['ant', 'dog'],
+				['cat', 'bee'],
+			] as const)
+				expect(await operator.paste(on(from, send.replaceAll('bee', to)), 'fails')).toContain(
+					`NOT copied to ${to}\n`,
+				);
+			await operator.run(on('bee', 'touch chat-secret.tar'));
 			expect(await operator.paste(on('bee', unpack), 'fails')).toMatch(/^NOT copied to data\/secret/m);
 			for (const host of others) {
 				expect(await copyTo(host)).toBe('');
