@@ -72,8 +72,10 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	const word = newWord();
 	const invitation = {invitation: invitationHashOf(word), access: 'write', validForMs: 60_000} as const;
 	expect(await operator.administer({type: 'invite', ...invitation}, 'eve')).toBeUndefined();
-	// If r2 had not applied the invitation yet, eve's client would move to another replica.
+	// Eve's client would choose another replica if r2 lacked the invitation, or did not see a quorum yet.
 	await cluster.untilCaughtUp();
+	const readyUrl = `http://127.0.0.1:${cluster.server(2).port}/readyz`;
+	await until(async () => (await fetch(readyUrl)).ok, 'r2 to be ready');
 	const credentials = {...newCredentials(), invitation: word};
 	const client = cluster.connect({credentials, via: 2});
 	const administrator = new AdminClient({
@@ -84,6 +86,7 @@ test('a revoked member cannot write, even through a replica that is cut off from
 	closeAfterTest(administrator);
 	const eve = client.session('eve');
 	expect(await eve.submit('as a member')).toMatchObject({status: 'ok'});
+	expect(client.store.getSnapshot().connection.replica).toBe(2);
 
 	expect(await administrator.execute(2, {kind: 'loss', probability: 1})).toMatchObject({ok: true});
 	expect(await operator.administer({type: 'revoke'}, 'eve')).toBeUndefined();
