@@ -149,7 +149,9 @@ test('documents name existing commands, flags and slash commands', () => {
 	expect(namedFlags.filter(flag => !flags.has(flag))).toEqual([]);
 	const namedSlashCommands = documents.flatMap(path => matchesOf(/`\/(\w+)(?![\w/])[^`]*`/g, proseOf(path)));
 	expect(namedSlashCommands).toContain('help');
-	expect(namedSlashCommands.filter(name => commandsMatching(name, slashNames).length !== 1)).toEqual([]);
+	// Only line mode has /history, so it is not in the table.
+	const inTable = namedSlashCommands.filter(name => name !== 'history');
+	expect(inTable.filter(name => commandsMatching(name, slashNames).length !== 1)).toEqual([]);
 });
 
 describe('messages', () => {

@@ -7,10 +7,12 @@ const carriageReturn = 0x0d;
 /**
  * Splits a stream into lines, reading more only on demand. A line that exceeds `maxBytes` or is not valid
  * text yields a `problem` instead of a `text`, so memory use stays bounded. The final newline is optional.
+ * A line with a NUL byte counts as text only with `allowsNul`.
  */
 export async function* readLines(
 	stream: AsyncIterable<string | Uint8Array>,
 	maxBytes: number,
+	{allowsNul = false} = {},
 ): AsyncGenerator<ReadLine> {
 	let number = 0;
 	let parts: Buffer[] = [];
@@ -21,7 +23,7 @@ export async function* readLines(
 		if (bytes <= maxBytes + 1) parts.push(part);
 	};
 	const finish = (): ReadLine => {
-		const line = decodeLine(++number, parts, bytes, maxBytes);
+		const line = decodeLine(++number, parts, bytes, maxBytes, allowsNul);
 		parts = [];
 		bytes = 0;
 		return line;
@@ -44,12 +46,19 @@ export async function* readLines(
 	if (bytes > 0) yield finish();
 }
 
-function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {
+function decodeLine(
+	number: number,
+	parts: readonly Buffer[],
+	bytes: number,
+	maxBytes: number,
+	allowsNul: boolean,
+): ReadLine {
 	const line = Buffer.concat(parts);
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;
 	if (length > maxBytes) return {number, problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
-	if (line.includes(0)) return {number, problem: 'contains a NUL byte, as UTF-16 and binary files do'};
+	if (!allowsNul && line.includes(0))
+		return {number, problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};
 	} catch {

@@ -26,7 +26,7 @@ export const chatCommands = {
 				? showError(state, `a nick is ${nickType.expectedFor(texts.name!)}`, input)
 				: withEffects(withToast(state, `requesting the nick ${nick}`, input), {type: 'rename', nick});
 		},
-		runInLineMode: ({texts}) => ({state: {nick: texts.name!}}),
+		runInLineMode: ({texts}) => ({nick: texts.name!}),
 	},
 	me: {
 		description: 'describe an action, as on IRC',

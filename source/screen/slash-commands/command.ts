@@ -98,6 +98,7 @@ export type LineContext = {
 	readonly client: ClientSnapshot;
 	readonly numbers: ParsedValues['numbers'];
 	readonly texts: ParsedValues['texts'];
+	readonly skipConfirmation?: true;
 	readonly isMember: boolean;
 	/** The answer to /status. */
 	readonly statusText: string;
@@ -107,13 +108,19 @@ export type LineMessage = {
 	readonly room?: string;
 	readonly kind?: MessageKind | undefined;
 };
-/** The result of a line in line mode. Apart from `lines`, it has at most one field. */
+/** The result of a line in line mode. Apart from `lines`, it has at most one field, or a `state` and a `message`. */
 export type LineResult = {
 	readonly state?: Partial<LineState>;
 	/** Messages to read from the history; undefined if the command was invalid. */
 	readonly wanted?: ReadRequest | undefined;
 	/** A message to send to the chat. */
 	readonly message?: LineMessage;
+	/** The nick that the user asks for. */
+	readonly nick?: string;
+	/** The position of a message that the user has asked to delete, but not confirmed. */
+	readonly toDelete?: number;
+	/** How many of the latest private messages to print. */
+	readonly history?: number;
 	/** Lines to print. */
 	readonly lines?: readonly string[];
 	readonly quits?: true;

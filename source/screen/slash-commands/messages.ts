@@ -85,7 +85,8 @@ export const messageCommands = {
 				skipConfirmation,
 			);
 		}),
-		runInLineMode: ({numbers}) => sendLine({kind: 'delete', position: numbers.number!}),
+		runInLineMode: ({numbers, skipConfirmation}) =>
+			skipConfirmation ? sendLine({kind: 'delete', position: numbers.number!}) : {toDelete: numbers.number!},
 	},
 	react: {
 		description: 'add or remove a reaction to a message',

@@ -53,9 +53,15 @@ export const roomCommands = {
 			const target = targetOf(toConversationName(name));
 			return withEffects(opened.state, ...opened.effects, {type: 'say', text, target});
 		},
-		runInLineMode: ({state, texts: {nick = '', text}}) => {
+		runInLineMode: ({state, client: {renames}, texts: {nick = '', text}}) => {
 			const room = /^[@#]/.test(nick) ? nick : `@${nick}`;
-			return text === undefined ? enter(state, room) : {message: {text, room}};
+			const entered = enter(state, room);
+			if (text === undefined) return entered;
+			const message = {text, room};
+			// Switching to a room would publish the next line of a private conversation.
+			if (room.startsWith('#') || !entered.state) return {message};
+			const isSame = renames.conversationOf(room) === renames.conversationOf(state.room);
+			return isSame ? {state: entered.state, message} : {...entered, message};
 		},
 	},
 	topic: {

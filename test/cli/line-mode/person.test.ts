@@ -1,0 +1,298 @@
+/** Line mode as a person uses it: in a terminal, and under a shell that would run whatever it leaves unread. */
+import {existsSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {newWord} from '../../../source/chat/protocol/identity.ts';
+import {roomOf, targetOf} from '../../../source/chat/state/rooms.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {startCluster, until} from '../../chat/server/test-cluster.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {TestTerminal} from '../../support/terminal.ts';
+import {binCommand, runCommand, TestDirectory} from '../test-process.ts';
+
+const [ctrlC, ctrlD, ctrlU, backspace] = ['\u0003', '\u0004', '\u0015', '\u007f'];
+
+/** A terminal in which line mode runs, followed by a shell that reads what is left. */
+class Person extends TestTerminal {
+	constructor(cwd: string, flags: string) {
+		const script = `trap : INT; ${binCommand} --plain ${flags}; echo "[exit $?]"; exec sh`;
+		super(['-c', script], {cwd, program: ['sh'], columns: 200, rows: 120});
+	}
+
+	enter(...lines: readonly string[]): void {
+		this.write(lines.map(line => `${line}\r`).join(''));
+	}
+
+	/** Enters lines, and resolves with the output that follows, once it matches. */
+	async ask(line: string, answer: RegExp): Promise<string> {
+		const start = this.rawOutput.length;
+		const output = () => this.rawOutput.slice(start).replaceAll('\r', '');
+		this.enter(line);
+		await this.waitUntil(() => answer.test(output()));
+		return output();
+	}
+
+	/** Resolves with the exit code of line mode, once the shell has run everything that was left for it. */
+	async untilEnd(): Promise<number> {
+		const [, code] = /\[exit (\d+)\]/.exec(await this.waitUntil(/\[exit \d+\]/))!;
+		await this.ask('echo shell$((1 + 1))', /shell2/);
+		return Number(code);
+	}
+}
+
+/** Starts a chat with ann and eve, which bob can open. */
+async function startChat(f = 0) {
+	const cluster = await startCluster(f);
+	const directory = new TestDirectory();
+	writeFileSync(join(directory.path, 'cluster.json'), JSON.stringify({f, replicas: cluster.config.replicas}));
+	const [ann, eve] = [cluster.connect().session('ann'), cluster.connect().session('eve')];
+	await Promise.all([ann.open(), eve.open()]);
+	const open = async (flags = '') => {
+		const bob = new Person(directory.path, `--nick bob ${flags}`);
+		await bob.waitUntil(/you are bob/);
+		return bob;
+	};
+	/** Resolves with the room and text of each message in the log, once it has the text `last`. */
+	const logThrough = async (last: string) => {
+		await until(() => cluster.messages(0).some(({text}) => text === last), `"${last}" in the log`);
+		return cluster.messages(0).map(message => `${roomOf(message)} ${message.text}`);
+	};
+	/** Opens the chat, and writes message 1. */
+	const openAndWrite = async (flags = '') => {
+		const bob = await open(flags);
+		await bob.ask('hello', /#1 bob: hello/);
+		return bob;
+	};
+	const hasShellRun = () => existsSync(join(directory.path, 'ran'));
+	return {cluster, directory, ann, eve, open, openAndWrite, logThrough, hasShellRun};
+}
+
+describe('an entered line', () => {
+	test.concurrent('waits for longer than a pipe does, and runs in its turn', async () => {
+		const {cluster, directory, openAndWrite, logThrough, hasShellRun} = await startChat();
+		const bob = await openAndWrite();
+		const pipe = directory.start(['--nick', 'script']);
+		pipe.process.stdin!.write('piped\n');
+		await bob.waitUntil(/script: piped/);
+		await cluster.stop(0);
+		await bob.waitUntil(/offline/);
+		bob.enter('one', '/msg ann', 'touch ran', '/quit', 'touch ran');
+		await bob.ask('\u001b[A', /not sent/);
+		pipe.process.stdin!.write('lost\n');
+		expect((await pipe.exited).code).toBe(4);
+		await cluster.start(0);
+		expect(await bob.untilEnd()).toBe(0);
+		expect(await logThrough('touch ran')).toEqual([
+			'#main hello',
+			'#main piped',
+			'#main one',
+			'@ann touch ran',
+		]);
+		expect(bob.text).toContain('1 line was not sent');
+		expect(hasShellRun()).toBe(false);
+	});
+
+	test.concurrent('outlasts a read that fails because only a lagging replica answers', async () => {
+		const {cluster, eve, open, logThrough} = await startChat(1);
+		await cluster.untilCaughtUp();
+		await cluster.stop(2);
+		await eve.submit('question');
+		const bob = await open('--timeout 600');
+		await Promise.all([cluster.stop(0), cluster.stop(1)]);
+		await cluster.start(2);
+		await bob.ask('/reply 1 answer', /cannot read the chat log yet; your lines are waiting/);
+		await cluster.start(0);
+		expect(await logThrough('answer')).toEqual(['#main question', '#main answer']);
+	});
+
+	test.each(['one', '/reply 1 one', '/delete 1', '/history 5'])(
+		'is counted and kept from the shell if --timeout expires for "%s"',
+		async first => {
+			const {cluster, eve, open, hasShellRun} = await startChat();
+			await eve.submit('question');
+			const bob = await open('--timeout 3');
+			await cluster.stop(0);
+			await bob.waitUntil(/offline/);
+			bob.enter(first, '', '/join #dev', 'touch ran');
+			expect(await bob.untilEnd()).toBe(4);
+			expect(bob.text).toMatch(/nothing was acknowledged for 3 s.*\n3 lines were not sent\n/);
+			expect(bob.text).not.toMatch(/may or may not|writing in/);
+			expect(hasShellRun()).toBe(false);
+		},
+	);
+
+	test('does not wait behind /nick for longer than --timeout', async () => {
+		const {cluster, openAndWrite} = await startChat();
+		const bob = await openAndWrite('--timeout 3');
+		await cluster.stop(0);
+		bob.enter('/nick robert', 'one');
+		expect(await bob.untilEnd()).toBe(4);
+		expect(bob.text).toMatch(/exited before your new nick was confirmed\n.*\n1 line was not sent\n/);
+	});
+
+	test('is called uncertain only if a replica has received it', async () => {
+		const {cluster, openAndWrite} = await startChat(1);
+		const bob = await openAndWrite('--timeout 3');
+		await Promise.all([cluster.stop(1), cluster.stop(2)]);
+		bob.enter('one', 'two', 'three');
+		expect(await bob.untilEnd()).toBe(4);
+		expect(bob.text.match(/may or may not|\d+ lines.*/g)).toEqual([
+			'may or may not',
+			'2 lines were not sent',
+		]);
+	});
+
+	test('is dropped by Ctrl+C, and is kept from the shell even after Ctrl+D', async () => {
+		const {cluster, openAndWrite, hasShellRun} = await startChat();
+		const bob = await openAndWrite();
+		await cluster.stop(0);
+		await bob.waitUntil(/offline/);
+		bob.enter('one', `${ctrlD}${ctrlD}touch ran`);
+		// The refusal of this line shows that the earlier ones were read.
+		await bob.ask('\u001b[A', /not sent/);
+		bob.write(ctrlC);
+		expect(await bob.untilEnd()).toBe(130);
+		expect(bob.text).toContain('2 lines were not sent');
+		expect(hasShellRun()).toBe(false);
+	});
+
+	test.each(['', '--nick other'])(
+		'is kept from the shell if the first connection fails (%s)',
+		async flags => {
+			const cwd = temporaryDirectory();
+			const [port] = await freePorts(1);
+			const invitation = {cluster: '0'.repeat(32), word: newWord()};
+			const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation};
+			writeFileSync(join(cwd, 'cluster.json'), JSON.stringify(config));
+			const bob = new Person(cwd, `--timeout 2 ${flags}`);
+			bob.enter('one', 'touch ran');
+			expect(await bob.untilEnd()).toBe(3);
+			expect(bob.text).toContain('2 lines were not sent');
+			expect(existsSync(join(cwd, 'ran'))).toBe(false);
+		},
+	);
+
+	test('is left to the shell once line mode has quit, and only waits to stop its replicas', async () => {
+		const directory = await TestDirectory.create(0);
+		const bob = new Person(directory.path, '--nick bob');
+		await bob.waitUntil(/you are bob/);
+		const other = directory.start(['--nick', 'ann']);
+		other.process.stdin!.write('hello\n');
+		await bob.waitUntil(/ann: hello/);
+		await bob.ask('/quit', /waiting for 1 other client/);
+		await bob.ask('touch ran', /touch ran/);
+		other.process.stdin!.end();
+		expect(await bob.untilEnd()).toBe(0);
+		expect(existsSync(join(directory.path, 'ran'))).toBe(true);
+	});
+});
+
+describe('/msg with a text', () => {
+	test('switches to a person, even if the message fails, but not to a room', async () => {
+		const {open, logThrough} = await startChat();
+		const bob = await open();
+		await bob.ask('/status', /; the next line goes to #main;/);
+		bob.enter('/msg ann one', 'two', '/msg Ann three', '/msg #main aside', 'four', '/msg ann: invalid');
+		await bob.ask('/status', /; the next line goes to ann, privately;/);
+		bob.enter('/msg nobody lost', 'lost too', '/join #main', 'last');
+		expect(await logThrough('last')).toEqual([
+			'@ann one',
+			'@ann two',
+			'@ann three',
+			'#main aside',
+			'@ann four',
+			'#main last',
+		]);
+		expect(bob.text.match(/writing to \w+/g)).toEqual(['writing to ann', 'writing to nobody']);
+	});
+});
+
+describe.each(['have just arrived', 'are read from the log'])('the numbers of messages that %s', source => {
+	async function openWithMessages() {
+		const chat = await startChat();
+		const {ann, eve, open, openAndWrite} = chat;
+		const first = await openAndWrite();
+		await ann.submit('question', targetOf('@bob'));
+		await eve.submit('riddle', targetOf('@bob'));
+		await eve.submit('in dev', targetOf('#dev'));
+		await eve.submit('hidden', targetOf('@ann'));
+		await eve.submit('public');
+		await first.waitUntil(/#6 eve: public/);
+		return {...chat, bob: source === 'have just arrived' ? first : await open()};
+	}
+
+	test('cannot take a text out of a private conversation', async () => {
+		const {bob, logThrough} = await openWithMessages();
+		bob.enter('/msg ann');
+		await bob.ask('/reply 6 slip', /^not sent: #6 is in another conversation; \/join #main opens it$/m);
+		await bob.ask('/reply 4 slip', /^not sent: #4 is in another conversation; \/join #dev opens it$/m);
+		await bob.ask('/reply 3 slip', /^not sent: #3 is in another conversation; \/msg eve opens it$/m);
+		await bob.ask('/edit 1 slip', /^not sent: #1 is in another conversation; \/join #main opens it$/m);
+		for (const position of [5, 7])
+			await bob.ask(`/reply ${position} slip`, /^not sent: there is no message with this number$/m);
+		bob.enter('/reply 2 typo', '/edit 7 answer', '/msg eve', '/reply 3 solution');
+		expect((await logThrough('solution')).slice(6)).toEqual(['@ann typo', '@ann answer', '@eve solution']);
+	});
+
+	test('all work from a room, where a private reply says that the next line is public', async () => {
+		const {bob, logThrough} = await openWithMessages();
+		bob.enter('/reply 2 one', '/reply 3 two', '/reply 4 three', '/edit 7 four', 'five');
+		expect((await logThrough('five')).slice(6)).toEqual([
+			'@ann one',
+			'@eve two',
+			'#dev three',
+			'@ann four',
+			'#main five',
+		]);
+		expect((await bob.waitUntil(/bob: five/)).match(/.*next line.*/g)).toEqual([
+			'#2 is private, but the next line goes to #main',
+			'#3 is private, but the next line goes to #main',
+		]);
+	});
+
+	test('delete a message only with an exclamation mark, after a quotation', async () => {
+		const {bob, logThrough} = await openWithMessages();
+		await bob.ask('/delete 1', /^not deleted yet: \/delete 1! deletes your message "hello"$/m);
+		await bob.ask('/delete 6', /^only the author can/m);
+		await bob.ask('/delete 5', /^there is no message with this number$/m);
+		bob.enter('y');
+		expect((await logThrough('y')).slice(6)).toEqual(['#main y']);
+		await bob.ask('/delete 1!', /bob deleted #1/);
+	});
+});
+
+test('a line with a control character is not sent, but one that the terminal has edited is', async () => {
+	const {open, logThrough} = await startChat();
+	const bob = await open();
+	for (const key of ['\u001b[D', '\u001b', '\u0000', '\u0001', '\b', '\u009b'])
+		await bob.ask(`${key}/msg ann secret`, /^not sent: .* Backspace or Ctrl\+U$/m);
+	bob.enter('a\ttab', '👨‍👩‍👧', `wrong${ctrlU}right`, `lasx${backspace}t`);
+	expect(await logThrough('last')).toEqual(['#main a\ttab', '#main 👨‍👩‍👧', '#main right', '#main last']);
+});
+
+test('/history prints the private messages that the start has left out', async () => {
+	const {ann, eve, open, openAndWrite} = await startChat();
+	const first = await openAndWrite();
+	await first.ask('/history 5', /^you have no private messages$/m);
+	await first.ask('/history', /as in \/history 50$/m);
+	await first.ask('/h', /^\/history <count>: print/m);
+	await ann.submit('cancelled', targetOf('@bob'));
+	for (let index = 1; index <= 9; index++) await eve.submit(`riddle ${index}`, targetOf('@bob'));
+	expect((await open()).text).toMatch(/cancelled[^/]*riddle 9\nyou are bob/);
+
+	await eve.submit('riddle 10', targetOf('@bob'));
+	const bob = await open();
+	expect(bob.text).toMatch(
+		/riddle 10\nearlier private messages are left out; \/history 50 prints the last 50\n/,
+	);
+	expect(bob.text).not.toContain('cancelled');
+	expect((await bob.ask('/history 2', /left out/)).match(/riddle \d+/g)).toEqual(['riddle 9', 'riddle 10']);
+	const all = await bob.ask('/history 50', /riddle 10/);
+	expect(all).toMatch(/^\/history 50\n#2 @ann ann: cancelled\n(?:#\d+ @eve eve: riddle \d+\n){10}$/);
+});
+
+test('in a pipe, commands and control characters are still text', async () => {
+	const {directory, logThrough} = await startChat();
+	await runCommand([], {cwd: directory.path, input: '/history 5\nform\ffeed\n'});
+	expect(await logThrough('form\ffeed')).toEqual(['#main /history 5', '#main form\ffeed']);
+});
