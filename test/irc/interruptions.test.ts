@@ -1,11 +1,11 @@
-import {describe, expect, test} from '@jest/globals';
+import {describe, expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../source/chat/client/credentials.ts';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {targetOf} from '../../source/chat/state/rooms.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {IrcGatewayOptions} from '../../source/irc/irc-gateway.ts';
-import {closeAfterTest} from '../support/cleanup.ts';
+import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {pollUntil} from '../support/wait.ts';
 import {createDevicesFile} from './devices-file.ts';
@@ -71,6 +71,30 @@ describe('a device that logs in', () => {
 		await again.waitFor(/NOTICE \* :waiting: the gateway| 001 /);
 		devicesFile.read = read;
 		await again.waitFor(/:missed/);
+		expect(again.text).not.toContain(':seen');
+	});
+
+	test('gets a message again that was sent between a PING and its PONG, if the connection then broke', async () => {
+		const {logIn, zoe} = await start();
+		const ann = await logIn();
+		// Stop the clock, because the gateway holds messages back once a PONG is overdue.
+		const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
+		onCleanup(() => clock.mockRestore());
+		await synchronize(ann);
+		ann.answersPings = false;
+		await zoe.submit('seen', targetOf('@ann'));
+		await ann.waitFor(/:seen[\s\S]*^PING .*\r/m);
+		const ping = ann.text.match(/^PING .*/gm)!.at(-1)!;
+		await zoe.submit('in doubt', targetOf('@ann'));
+		await ann.waitFor(/:in doubt/);
+		ann.send(ping.replace('PING', 'PONG'));
+		await synchronize(ann);
+		clock.mockRestore();
+		ann.socket.resetAndDestroy();
+		const again = await logIn();
+		await zoe.submit('new', targetOf('@ann'));
+		await again.waitFor(/:new/);
+		expect(again.text).toContain(':in doubt');
 		expect(again.text).not.toContain(':seen');
 	});
 
