@@ -12,7 +12,7 @@ import {textOf} from '../source-files.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {testWithTools} from '../support/tools.ts';
-import {untilNextSecond} from '../support/wait.ts';
+import {pollUntil, untilNextSecond} from '../support/wait.ts';
 import {createEngine} from './engine.ts';
 import {Operator, recipeOf} from './operator.ts';
 import {createServices} from './services.ts';
@@ -262,6 +262,8 @@ describe('the recipe for a restore under systemd', () => {
 	const recipe = (words: string) => recipeOf('docs/operating.md', words);
 	const [stop, start] = [recipe('systemctl stop'), recipe('systemctl start')];
 	const [restore, moveAside] = [recipe('restore monday'), recipe('cp -p cluster.json')];
+	const [bring, startOldChat] = [recipe('mkdir monday'), recipe('--no-block')];
+	const check = recipe('paxos-chat monitor --once').trim().split('\n').at(-1)!;
 	const [send = '', unpack = ''] = recipe('chat-secret.tar').split('\n');
 
 	/** Starts a chat whose backup has only the first of its two messages. */
@@ -324,6 +326,7 @@ describe('the recipe for a restore under systemd', () => {
 
 			expect(secrets()).toEqual([newSecret, newSecret, newSecret]);
 			await pasteOn(hosts, start);
+			await pasteOn(['ant'], check);
 			await say('july');
 			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
 			const oldLogs = globSync('*/service/data.*/replica-*/chat.jsonl', {cwd: operator.home});
@@ -336,6 +339,49 @@ describe('the recipe for a restore under systemd', () => {
 		},
 		timeoutMs,
 	);
+
+	testWithNetwork(
+		'returns to the old chat after a refusal, and its check reports a machine that has kept it by mistake',
+		async () => {
+			const {operator, on, pathOn, run, pasteOn, copyTo} = await startChat();
+			await pasteOn(hosts, stop);
+			await operator.paste(on('ant', restore.replace('restore monday', 'restore tuesday')), 'fails');
+			const [dated] = globSync('data.*', {cwd: pathOn('ant')});
+			await run('ant', `mv ${dated} data`);
+			await pasteOn([...hosts, ...hosts], startOldChat);
+			const isHealthy = async () => (await operator.run(on('ant', `${check}; echo $?`))).endsWith('\n0\n');
+			await pollUntil(isHealthy, 'the check to succeed');
+			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'june']);
+
+			// Steps 3 and 4 are skipped.
+			await pasteOn(hosts, stop);
+			await pasteOn(['ant'], `${restore}${start}`);
+			await pasteOn(others, startOldChat);
+			const report = () => operator.run(on('ant', `! ${check} 2>&1`));
+			for (const host of others) {
+				await pollUntil(
+					async () => /another (?:secret|cluster)/.test(await report()),
+					`the check to report ${host}`,
+				);
+				await pasteOn([host], `${stop}${moveAside}`);
+				await copyTo(host);
+				await pasteOn([host], start);
+			}
+
+			await pasteOn(['ant'], check);
+		},
+		timeoutMs,
+	);
+
+	testWithNetwork('closes a backup that has lost its modes, and never unpacks over one', async () => {
+		const {operator, on} = createServices(hosts, network!);
+		await operator.run(on('ant', 'mkdir -m 777 monday && touch monday/secret && chmod 777 monday/secret'));
+		// The stand-in for sudo keeps root's rights, with which tar would ignore the umask.
+		await operator.paste(on('ant', `export TAR_OPTIONS=--no-same-permissions\n${bring}`));
+		await operator.paste(on('ant', bring), 'fails');
+		for (const path of ['monday', 'monday/secret'])
+			expect(statSync(join(operator.home, 'ant/service', path)).mode & 0o77).toBe(0);
+	});
 
 	testWithNetwork(
 		'moves nothing after a failed check, and still works if its steps are pasted twice',

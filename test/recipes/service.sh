@@ -22,8 +22,7 @@ escape() {
 
 setting() { sed -n "s/^$1=//p" "$machine/unit"; }
 
-# As with `Type=notify`, returns once the service has reported that it is ready.
-start() {
+launch() {
 	if [[ -e $machine/pid ]]; then return; fi
 	rm -f "$machine/ready"
 	export "$(setting Environment)" NOTIFY_SOCKET=$machine/ready
@@ -37,6 +36,11 @@ start() {
 			rm "$machine/pid"
 		} < /dev/null 2>> "$machine/log" &
 	)"
+}
+
+# As with `Type=notify`, returns once the service has reported that it is ready.
+start() {
+	launch
 	until [[ -e $machine/ready ]]; do
 		[[ -e $machine/pid ]] || fail "the service has failed: $(cat "$machine/log")"
 		sleep 0.05
@@ -50,6 +54,7 @@ stop() {
 
 case $* in
 	'sudo systemctl start paxos-chat') start ;;
+	'sudo systemctl start --no-block paxos-chat') launch ;;
 	'sudo systemctl stop paxos-chat') stop ;;
 	'sudo -iu paxos-chat '*) enter "$(escape "${@:4}")" ;;
 	'ssh '*) cd "$machine/../$2/operator" && HOME=$PWD exec sh -c "$3" ;;
