@@ -32,10 +32,18 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - name: Read the pinned version of Node
+        id: pinned
+        run: |
+          version=$(jq --exit-status --raw-output .devDependencies.node package.json)
+          echo "version=$version" >> "$GITHUB_OUTPUT"
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: ${{ steps.pinned.outputs.version }}
       - run: npm ci
+      # This must not be an npm script, where `node` is the package's copy, which would be compared with itself.
+      - name: Check that the Node to embed is the Node project's own build
+        run: cmp "$(command -v node)" node_modules/.bin/node
       - name: Build the executable, signed ad hoc on macOS
         run: npm run executable
       - name: Check that its version is the tag's
