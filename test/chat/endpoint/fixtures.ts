@@ -37,6 +37,7 @@ import {proofOf} from '../../../source/replication/wire/authentication.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readNoSlot, sectionOf} from '../../support/message-reader.ts';
+import {waitTimeoutMs} from '../../support/wait.ts';
 import {healthyState, statusOf} from '../client/fake-replica.ts';
 import {messageAt} from '../client/fixtures.ts';
 
@@ -113,7 +114,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 		host: systemHost,
 		network: new SocketClientNetwork(httpServer, quota),
 		...options,
-		limits: {sweepIntervalMs: 20, ...options.limits},
+		limits: {sweepIntervalMs: 20, helloTimeoutMs: waitTimeoutMs, ...options.limits},
 		handlers: {
 			submit: requests => received.push(...requests),
 			readMessages: log.read,

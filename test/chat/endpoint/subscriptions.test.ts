@@ -12,7 +12,7 @@ import {isLoad, isPrivate, loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
-import {pollUntil} from '../../support/wait.ts';
+import {pollUntil, waitTimeoutMs} from '../../support/wait.ts';
 import {messageAt as plainMessageAt} from '../client/fixtures.ts';
 import {
 	connectClient,
@@ -477,7 +477,8 @@ describe('Subscriptions with real connections', () => {
 	});
 
 	test('moves a slow subscriber out of the live room, and sends it pages from the log', async () => {
-		const fixture = await startEndpoint({limits: {softBytes: 300_000}});
+		// On a slow machine, sweeps would close the paused connection before it resumes.
+		const fixture = await startEndpoint({limits: {softBytes: 300_000, sweepIntervalMs: waitTimeoutMs}});
 		const slow = await openRawClient(fixture.port);
 		const quick = await connectClient(fixture.port);
 		const received: number[] = [];

@@ -8,6 +8,7 @@ import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
+import {waitTimeoutMs} from '../../support/wait.ts';
 import {InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 test('a gateway multiplexes many people over one connection, and each gets their private messages', async () => {
@@ -65,7 +66,8 @@ test.concurrent('a client whose idle session was evicted reopens it transparentl
 });
 
 test('a revoked member cannot write, even through a replica that is cut off from its peers', async () => {
-	const cluster = await InProcessCluster.create(1, {open: false});
+	// If r2 noticed that it is cut off, eve's client would move to a replica that turns her away.
+	const cluster = await InProcessCluster.create(1, {open: false, electionTimeoutMs: waitTimeoutMs});
 	await Promise.all(cluster.config.replicas.map(({id}) => cluster.start(id, {hasFaultInjection: true})));
 	const operatorCredentials = await cluster.operator();
 	const operator = cluster.connect({credentials: operatorCredentials});
