@@ -347,7 +347,9 @@ describe('the recipe for a restore under systemd', () => {
 			await pasteOn(hosts, stop);
 			await operator.paste(on('ant', restore.replace('restore monday', 'restore tuesday')), 'fails');
 			const [dated] = globSync('data.*', {cwd: pathOn('ant')});
-			await run('ant', `mv ${dated} data`);
+			const moveBack = on('ant', recipe('data.DATE').replace('data.DATE', dated!));
+			await operator.paste(moveBack);
+			await operator.paste(moveBack, 'fails');
 			await pasteOn([...hosts, ...hosts], startOldChat);
 			const isHealthy = async () => (await operator.run(on('ant', `${check}; echo $?`))).endsWith('\n0\n');
 			await pollUntil(isHealthy, 'the check to succeed');
