@@ -72,7 +72,7 @@ export class Interpreter {
 		const {context, isMember} = this.#options;
 		const client = this.#client.store.getSnapshot();
 		const status = [
-			`chat ${safeLine(context.name)}: ${connectionTextFor(client.connection, isMember)}`,
+			`chat ${safeLine(context.name)}: ${connectionTextFor(this.#client.store.connection, isMember)}`,
 			this.#describeDestination(state),
 			...(isMember ? [] : [`for all replicas ${monitorAdvice(context.flags)}`]),
 		];
@@ -105,7 +105,7 @@ export class Interpreter {
 		const original = await this.#lookUp(reference.position);
 		if (!isInPrivate) {
 			if (original && isPrivate(original))
-				log(`#${original.position} is private, but ${this.#describeDestination(state)}`);
+				log(`a reply to #${original.position} is private, but ${this.#describeDestination(state)}`);
 			return true;
 		}
 

@@ -38,11 +38,13 @@ export function runLine(
 	if (parsed.type === 'text') return {message: {text: parsed.text}};
 	if (parsed.type === 'wrong') return {lines: [parsed.reason]};
 	const {name, values} = parsed;
+	const topic = name === 'help' ? values.texts.command : undefined;
+	if (topic && isHistory(topic.replace(/^\/?/, '/'))) return {lines: [historyHelp]};
 	const refusal = refusalOfRole(name, context);
 	if (refusal !== null) return {lines: [refusal]};
 	const result = commandOf(name).runInLineMode?.({...context, ...values}) ?? {
 		lines: [`/${name} is only available in the TUI; /help lists the line mode commands`],
 	};
-	const isCommandList = name === 'help' && nameOf(values.texts.command) === undefined;
+	const isCommandList = name === 'help' && nameOf(topic) === undefined;
 	return isCommandList ? {lines: result.lines!.toSpliced(-1, 0, historyHelp)} : result;
 }

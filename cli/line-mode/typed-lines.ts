@@ -52,7 +52,7 @@ export class TypedLines implements AsyncIterable<ReadLine> {
 		this.#terminal.destroy();
 	}
 
-	/** Sets whether the report counts the line whose turn it is. At first it does not, since it may have been sent. */
+	/** Sets whether the line that was yielded last is reported as unsent. By default it is not, as it may be in the chat. */
 	countCurrent(isUnsent: boolean): void {
 		this.#isCurrentUnsent = isUnsent;
 	}

@@ -1,5 +1,5 @@
 /** Line mode as a person uses it: in a terminal, and under a shell that would run whatever it leaves unread. */
-import {existsSync, writeFileSync} from 'node:fs';
+import {existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {newWord} from '../../../source/chat/protocol/identity.ts';
@@ -76,7 +76,7 @@ describe('an entered line', () => {
 		await bob.waitUntil(/script: piped/);
 		await cluster.stop(0);
 		await bob.waitUntil(/offline/);
-		bob.enter('one', '/msg ann', 'touch ran', '/quit', 'touch ran');
+		bob.enter('one', '/status', '/msg ann', 'touch ran', '/quit', 'touch ran');
 		await bob.ask('\u001b[A', /not sent/);
 		pipe.process.stdin!.write('lost\n');
 		expect((await pipe.exited).code).toBe(4);
@@ -88,6 +88,7 @@ describe('an entered line', () => {
 			'#main one',
 			'@ann touch ran',
 		]);
+		expect(bob.text).toMatch(/^chat \S+ (?!offline|connecting|cannot reach)/m);
 		expect(bob.text).toContain('1 line was not sent');
 		expect(hasShellRun()).toBe(false);
 	});
@@ -110,12 +111,12 @@ describe('an entered line', () => {
 		async first => {
 			const {cluster, eve, open, hasShellRun} = await startChat();
 			await eve.submit('question');
-			const bob = await open('--timeout 3');
+			const bob = await open('--timeout 5');
 			await cluster.stop(0);
 			await bob.waitUntil(/offline/);
 			bob.enter(first, '', '/join #dev', 'touch ran');
 			expect(await bob.untilEnd()).toBe(4);
-			expect(bob.text).toMatch(/nothing was acknowledged for 3 s.*\n3 lines were not sent\n/);
+			expect(bob.text).toMatch(/nothing was acknowledged for 5 s.*\n3 lines were not sent\n/);
 			expect(bob.text).not.toMatch(/may or may not|writing in/);
 			expect(hasShellRun()).toBe(false);
 		},
@@ -123,7 +124,7 @@ describe('an entered line', () => {
 
 	test('does not wait behind /nick for longer than --timeout', async () => {
 		const {cluster, openAndWrite} = await startChat();
-		const bob = await openAndWrite('--timeout 3');
+		const bob = await openAndWrite('--timeout 5');
 		await cluster.stop(0);
 		bob.enter('/nick robert', 'one');
 		expect(await bob.untilEnd()).toBe(4);
@@ -132,7 +133,7 @@ describe('an entered line', () => {
 
 	test('is called uncertain only if a replica has received it', async () => {
 		const {cluster, openAndWrite} = await startChat(1);
-		const bob = await openAndWrite('--timeout 3');
+		const bob = await openAndWrite('--timeout 5');
 		await Promise.all([cluster.stop(1), cluster.stop(2)]);
 		bob.enter('one', 'two', 'three');
 		expect(await bob.untilEnd()).toBe(4);
@@ -185,6 +186,19 @@ describe('an entered line', () => {
 		expect(await bob.untilEnd()).toBe(0);
 		expect(existsSync(join(directory.path, 'ran'))).toBe(true);
 	});
+});
+
+test('--read-only leaves the terminal to the shell after Ctrl+D', async () => {
+	const {directory, eve, hasShellRun} = await startChat();
+	const bob = new Person(directory.path, '--read-only');
+	bob.write(`one\r${ctrlD}`);
+	await bob.waitUntil(/input is ignored/);
+	await eve.submit('hello');
+	await bob.waitUntil(/eve: hello/);
+	await bob.ask('touch ran', /touch ran/);
+	process.kill(Number(readFileSync(`/proc/${bob.pid}/task/${bob.pid}/children`, 'utf8')));
+	expect(await bob.untilEnd()).toBe(143);
+	expect(hasShellRun()).toBe(true);
 });
 
 describe('/msg with a text', () => {
@@ -245,8 +259,8 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 			'#main five',
 		]);
 		expect((await bob.waitUntil(/bob: five/)).match(/.*next line.*/g)).toEqual([
-			'#2 is private, but the next line goes to #main',
-			'#3 is private, but the next line goes to #main',
+			'a reply to #2 is private, but the next line goes to #main',
+			'a reply to #3 is private, but the next line goes to #main',
 		]);
 	});
 
@@ -275,16 +289,18 @@ test('/history prints the private messages that the start has left out', async (
 	const first = await openAndWrite();
 	await first.ask('/history 5', /^you have no private messages$/m);
 	await first.ask('/history', /as in \/history 50$/m);
-	await first.ask('/h', /^\/history <count>: print/m);
+	await first.ask('/h', /^\/help .*^\/history <count>: print.*^\/\/ begins/ms);
+	await first.ask('/help history', /^\/help history\n\/history <count>: print/m);
 	await ann.submit('cancelled', targetOf('@bob'));
 	for (let index = 1; index <= 9; index++) await eve.submit(`riddle ${index}`, targetOf('@bob'));
-	expect((await open()).text).toMatch(/cancelled[^/]*riddle 9\nyou are bob/);
+	const second = await open();
+	await second.waitUntil(/cancelled.*riddle 9/s);
+	await second.ask('/status', /next line/);
+	expect(second.text).not.toContain('left out');
 
 	await eve.submit('riddle 10', targetOf('@bob'));
 	const bob = await open();
-	expect(bob.text).toMatch(
-		/riddle 10\nearlier private messages are left out; \/history 50 prints the last 50\n/,
-	);
+	await bob.waitUntil(/riddle 10\nearlier private messages are left out; \/history 50 prints the last 50\n/);
 	expect(bob.text).not.toContain('cancelled');
 	expect((await bob.ask('/history 2', /left out/)).match(/riddle \d+/g)).toEqual(['riddle 9', 'riddle 10']);
 	const all = await bob.ask('/history 50', /riddle 10/);
