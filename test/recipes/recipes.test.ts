@@ -349,7 +349,7 @@ describe('the recipe for a restore under systemd', () => {
 			const [dated] = globSync('data.*', {cwd: pathOn('ant')});
 			const moveBack = on('ant', recipe('data.DATE').replace('data.DATE', dated!));
 			await operator.paste(moveBack);
-			await operator.paste(moveBack, 'fails');
+			expect(await operator.paste(moveBack, 'fails')).toMatch(/^NOT moved back: .*\n$/);
 			await pasteOn([...hosts, ...hosts], startOldChat);
 			const isHealthy = async () => (await operator.run(on('ant', `${check}; echo $?`))).endsWith('\n0\n');
 			await pollUntil(isHealthy, 'the check to succeed');
