@@ -1,0 +1,23 @@
+import type {ClientStore} from '../../source/chat/client/client-store.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
+import {isPrivate, mainRoom} from '../../source/chat/state/rooms.ts';
+import {safeLine, safeNick} from '../../source/common/safe-text.ts';
+import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
+import {printLines} from '../output.ts';
+import type {ShownMessage} from './json-lines.ts';
+
+/** Prints each message as one line of text, such as `#1 ann: hello` or `#2 #ops ann: hello`. */
+export function printMessages(messages: readonly ShownMessage[], store: ClientStore): void {
+	printLines(
+		messages.map(message => {
+			const {position, room} = message;
+			const nick = safeNick(message.nick);
+			const content = isAmendment(message)
+				? `${nick} ${describeAmendment(message)}`
+				: (noteOf(message, store.redacted) ?? `${nick}: ${annotatedText(message)}`);
+			const label = isPrivate(message) ? labelFrom(message, room, store.getSnapshot()) : room;
+			const place = room === mainRoom ? '' : `${label} `;
+			return `#${position} ${safeLine(place + content, {keepsTabs: true, keepsJoiners: true})}`;
+		}),
+	);
+}
