@@ -1,11 +1,17 @@
 /** Line mode as a person uses it: in a terminal, and under a shell that would run whatever it leaves unread. */
+import {generateKeyPairSync, X509Certificate} from 'node:crypto';
+import {once} from 'node:events';
 import {existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
+import {createServer} from 'node:tls';
 import {describe, expect, test} from '@jest/globals';
-import {newWord} from '../../../source/chat/protocol/identity.ts';
+import {createCertificate} from '../../../source/chat/directory/certificate.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import {roomOf, targetOf} from '../../../source/chat/state/rooms.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {startCluster, until} from '../../chat/server/test-cluster.ts';
+import {closeAfterTest} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {binCommand, runCommand, TestDirectory} from '../test-process.ts';
@@ -40,6 +46,15 @@ class Person extends TestTerminal {
 	}
 }
 
+/** Creates the folder of a joined chat whose only replica has this port, and returns its path. */
+function createJoinedFolder(port: number, settings: object = {}): string {
+	const path = temporaryDirectory();
+	const invitation = {cluster: '0'.repeat(32), word: newWord()};
+	const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation, ...settings};
+	writeFileSync(join(path, 'cluster.json'), JSON.stringify(config));
+	return path;
+}
+
 /** Starts a chat with ann and eve, which bob can open. */
 async function startChat(f = 0) {
 	const cluster = await startCluster(f);
@@ -66,6 +81,74 @@ async function startChat(f = 0) {
 	const hasShellRun = () => existsSync(join(directory.path, 'ran'));
 	return {cluster, directory, ann, eve, open, openAndWrite, logThrough, hasShellRun};
 }
+
+describe('line mode that opens during an outage', () => {
+	const hint = 'even /quit waits for the connection; Ctrl+C exits';
+	const hintCount = ({text}: Person) => text.split(hint).length - 1;
+	const untilHint = (person: Person) => person.waitUntil(text => text.includes(hint));
+
+	/** Starts a chat that bob has joined, so that his line mode cannot start its replica. */
+	async function startJoinedChat() {
+		const chat = await startChat();
+		const credentials = await chat.cluster.operator();
+		const invitation = {cluster: clusterIdOf(credentials.secret!), word: newWord(), nick: 'bob'};
+		const invite = {invitation: invitationHashOf(invitation.word), validForMs: 600_000};
+		await chat.cluster.connect({credentials}).administer({type: 'invite', access: 'write', ...invite}, 'bob');
+		const config = {f: 0, replicas: chat.cluster.config.replicas, invitation};
+		writeFileSync(join(chat.directory.path, 'cluster.json'), JSON.stringify(config));
+		const bob = new Person(chat.directory.path, '');
+		await bob.ask('hello', /#1 bob: hello/);
+		await bob.ask('/nick robert', /you are now robert/);
+		await chat.cluster.stop(0);
+		await bob.ask('/quit', /\[exit 0\]/);
+		expect(hintCount(bob)).toBe(0);
+		return chat;
+	}
+
+	test.concurrent('waits for longer than a pipe or --read-only does, and says how to leave', async () => {
+		const {cluster, directory, logThrough, hasShellRun} = await startJoinedChat();
+		const flags = ['', '--nick robert', '| cat'];
+		const people = flags.map(each => new Person(directory.path, each));
+		const impatient = new Person(directory.path, '--nick robert');
+		await Promise.all([...people, impatient].map(untilHint));
+		// No line is complete before the limit has passed.
+		for (const person of people) person.write('touch ');
+		const reader = new Person(directory.path, '--read-only');
+		const pipe = await directory.run([], 'piped\n');
+		expect([pipe.code, await reader.untilEnd()]).toEqual([3, 3]);
+		expect(pipe.stderr + reader.text).not.toContain(hint);
+
+		impatient.write(`touch ran${ctrlC}`);
+		expect(await impatient.untilEnd()).toBe(130);
+		for (const [index, person] of people.entries()) person.enter(`ran ${index}`, '/quit');
+		await cluster.start(0);
+		expect(await Promise.all(people.map(each => each.untilEnd()))).toEqual([0, 0, 0]);
+		expect((await logThrough('touch ran 0')).toSorted()).toEqual([
+			'#main hello',
+			...flags.map((_, index) => `#main touch ran ${index}`),
+		]);
+		expect(people.map(hintCount)).toEqual([1, 1, 1]);
+		expect(hasShellRun()).toBe(false);
+	});
+
+	test.each(['', '--nick other'])('reports a changed certificate (%s)', async flags => {
+		const newKey = () => generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey;
+		const key = newKey();
+		const cert = new X509Certificate(Buffer.from(await createCertificate(key), 'base64')).toString();
+		const server = closeAfterTest(createServer({key: key.export({type: 'pkcs8', format: 'pem'}), cert}));
+		server.on('secureConnection', socket => socket.destroy());
+		const [port] = await freePorts(1);
+		await once(server.listen(port, '127.0.0.1'), 'listening');
+		const cwd = createJoinedFolder(port!, {tls: true, certificate: await createCertificate(newKey())});
+		const bob = new Person(cwd, flags);
+		await untilHint(bob);
+		bob.write(ctrlC);
+		expect(await bob.untilEnd()).toBe(130);
+		expect(bob.text.match(/.*certificate.*/g)).toEqual([
+			"the server's certificate has changed: ask whoever runs the chat",
+		]);
+	});
+});
 
 describe('an entered line', () => {
 	test.concurrent('waits for longer than a pipe does, and runs in its turn', async () => {
@@ -160,11 +243,8 @@ describe('an entered line', () => {
 	test.each(['', '--nick other'])(
 		'is kept from the shell if the first connection fails (%s)',
 		async flags => {
-			const cwd = temporaryDirectory();
 			const [port] = await freePorts(1);
-			const invitation = {cluster: '0'.repeat(32), word: newWord()};
-			const config = {f: 0, replicas: [{id: 0, host: '127.0.0.1', port}], invitation};
-			writeFileSync(join(cwd, 'cluster.json'), JSON.stringify(config));
+			const cwd = createJoinedFolder(port!);
 			const bob = new Person(cwd, `--timeout 2 ${flags}`);
 			bob.enter('one', 'touch ran');
 			expect(await bob.untilEnd()).toBe(3);
