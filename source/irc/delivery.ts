@@ -10,8 +10,7 @@ import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {formatLine} from './line.ts';
 import {MentionNotices} from './mention-notices.ts';
-import {serverName, toHistoryLines, toLines} from './messages.ts';
-import type {People} from './people.ts';
+import {maskOf, serverName, toHistoryLines, toLines} from './messages.ts';
 import {Progress} from './progress.ts';
 import {WrittenLines} from './written-lines.ts';
 
@@ -41,7 +40,6 @@ export type Speaker = {
 
 /** The gateway's interface for `Delivery`. */
 export type DeliveryHost = {
-	readonly people: People;
 	readonly renames: Renames;
 	readonly history: History;
 	/** See `IrcGatewayOptions.maxMissed`. */
@@ -556,8 +554,8 @@ export class Delivery {
 	 * them in the right conversation.
 	 */
 	#maskOf(message: ChatMessage): string {
-		const {people, renames} = this.#host;
-		if (this.#isFromSelf(message)) return people.maskOf(safeNick(this.#connection.nick!));
-		return people.maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
+		const {renames} = this.#host;
+		if (this.#isFromSelf(message)) return maskOf(safeNick(this.#connection.nick!));
+		return maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
 	}
 }

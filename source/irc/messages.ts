@@ -21,7 +21,17 @@ export const capabilities = [
 
 export const serverName = 'paxos-chat';
 
-export const maskOf = (nick: string, userName = nick): string => `${nick}!${userName}@${serverName}`;
+/** The user name in every mask. A client's own is not shown, because it could copy that of somebody else. */
+export const maskUser = 'chat';
+
+/**
+ * Returns a nick's host. Clients and bots recognise people by their hosts, so no two nicks share one. It has no dot,
+ * because bots would widen it to a domain. The nick is not normalised, which could give it spaces.
+ */
+export const hostOf = (nick: string): string => `paxos/${nick}`;
+
+/** Returns a nick's `nick!user@host` prefix (RFC 2812, section 2.3.1), such as `ann!chat@paxos/ann`. */
+export const maskOf = (nick: string): string => `${nick}!${maskUser}@${hostOf(nick)}`;
 
 /** The tags that a client has negotiated: `time` (IRCv3 server-time) and `msgid` (message-tags). */
 export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
@@ -105,8 +115,9 @@ const nameOf = (message: ChatMessage): string =>
 const actionOf = (nick: string): string => `* ${nick} `;
 
 /**
- * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick and user
- * name. Names change over time, but the points where a text is split must not, because msgids refer to them.
+ * Bytes that each line reserves for the sender's mask and the target: enough for any ASCII nick. Nicks change
+ * over time, but the points where a text is split must not, because msgids refer to them. For the same reason, a
+ * new form of the mask must keep its length.
  */
 const reservedNickBytes = 16;
 const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;

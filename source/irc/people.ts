@@ -1,6 +1,5 @@
 import type {Presence} from '../chat/protocol/events.ts';
 import {toRoomName} from '../chat/state/rooms.ts';
-import {maskOf} from './messages.ts';
 
 /** A change in a person's rooms, announced to the IRC clients in those rooms. */
 export type PeopleChange = {
@@ -9,8 +8,6 @@ export type PeopleChange = {
 	readonly parted: readonly string[];
 	/** Whether the person has gone offline. */
 	readonly hasLeft: boolean;
-	/** See `People.maskOf`. */
-	readonly mask: string;
 };
 
 /**
@@ -49,11 +46,6 @@ export class People {
 		return this.#earlier.filter(each => toRoomName(each.nick) === key).reverse();
 	}
 
-	/** Returns a nick's `nick!user@host` prefix (RFC 2812, section 2.3.1). */
-	maskOf(nick: string): string {
-		return maskOf(nick, this.get(nick)?.userName);
-	}
-
 	/** This gateway's users, as reported to the cluster. */
 	get own(): readonly Presence[] {
 		return this.in().filter(({nick}) => this.#own.get(toRoomName(nick)) === null);
@@ -75,16 +67,15 @@ export class People {
 
 	/**
 	 * Gives the users of other gateways and clients the nicks that they have now. Returns those whose nick has
-	 * changed, each with the mask that they had before.
+	 * changed, each with the nick that they had before.
 	 */
-	rename(currentNickOf: (nick: string) => string): Array<Presence & {readonly mask: string}> {
+	rename(currentNickOf: (nick: string) => string): Array<Presence & {readonly formerNick: string}> {
 		return [...this.#people].flatMap(([key, before]) => {
 			const after = {...before, nick: currentNickOf(before.nick)};
 			if (after.nick === before.nick || this.#own.has(key)) return [];
-			const mask = this.maskOf(before.nick);
 			this.#forget(key);
 			if (!this.#own.has(toRoomName(after.nick))) this.#people.set(toRoomName(after.nick), after);
-			return [{...after, mask}];
+			return [{...after, formerNick: before.nick}];
 		});
 	}
 
@@ -98,13 +89,12 @@ export class People {
 			if (this.#own.has(key)) continue;
 			const [before, after] = [this.#people.get(key), others.get(key)];
 			const {nick} = (after ?? before)!;
-			const mask = maskOf(nick, (after ?? before)!.userName);
 			if (after) this.#people.set(key, after);
 			else this.#forget(key);
 			const [from, to] = [before?.rooms ?? [], after?.rooms ?? []];
 			const joined = to.filter(room => !from.includes(room));
 			const parted = from.filter(room => !to.includes(room));
-			if (joined.length > 0 || parted.length > 0) changes.push({nick, joined, parted, hasLeft: !after, mask});
+			if (joined.length > 0 || parted.length > 0) changes.push({nick, joined, parted, hasLeft: !after});
 		}
 
 		this.count();

@@ -47,7 +47,7 @@ const messageOf = (text: string) => ({
 	at: Date.UTC(2026, 0, 2),
 });
 
-const mask = 'alice!alice@paxos-chat';
+const mask = 'alice!chat@paxos/alice';
 const plain = {hasTime: false, hasIds: false};
 
 test('a message keeps the joiners that spell its words', () => {
@@ -57,7 +57,7 @@ test('a message keeps the joiners that spell its words', () => {
 
 test('a message becomes valid IRC lines, with a time tag for clients that request it', () => {
 	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(
-		':alice!alice@paxos-chat PRIVMSG #main :one\r\n:alice!alice@paxos-chat PRIVMSG #main :two\r\n',
+		':alice!chat@paxos/alice PRIVMSG #main :one\r\n:alice!chat@paxos/alice PRIVMSG #main :two\r\n',
 	);
 	expect(toLines(messageOf('hi'), {hasTime: true, hasIds: true}, mask)).toMatch(
 		/^@time=2026-01-02T00:00:00\.000Z;msgid=1 :alice!/,
@@ -78,17 +78,17 @@ test("a CTCP ACTION is converted to the chat's action format", () => {
 
 test('a cleared topic is sent as empty', () => {
 	const message = {...messageOf(' '), target: {room: '#ops', isTopic: true}} as const;
-	expect(toLines(message, plain, mask)).toBe(':alice!alice@paxos-chat TOPIC #ops :\r\n');
+	expect(toLines(message, plain, mask)).toBe(':alice!chat@paxos/alice TOPIC #ops :\r\n');
 });
 
 test('invitations and notices are sent as INVITE and NOTICE', () => {
 	const invitation = {...messageOf(invitationTo('alice', '#ops')), target: {room: '@bob', readers: []}};
-	expect(toLines(invitation, plain, mask)).toBe(':alice!alice@paxos-chat INVITE bob #ops\r\n');
+	expect(toLines(invitation, plain, mask)).toBe(':alice!chat@paxos/alice INVITE bob #ops\r\n');
 	expect(toLines({...invitation, target: {room: '#dev'}}, plain, mask)).toContain(
 		'ACTION invites you to #ops',
 	);
 	const notice = {...messageOf('done'), target: {isNotice: true}} as const;
-	expect(toLines(notice, plain, mask)).toBe(':alice!alice@paxos-chat NOTICE #main :done\r\n');
+	expect(toLines(notice, plain, mask)).toBe(':alice!chat@paxos/alice NOTICE #main :done\r\n');
 });
 
 test("SharedLines formats messages once and omits each client's own", () => {

@@ -5,18 +5,15 @@ const here = (nick: string, ...rooms: readonly string[]) => ({nick, rooms, away:
 
 test('reports each remote join, part and quit once', () => {
 	const people = new People();
-	const mask = 'Zoe!Zoe@paxos-chat';
 	expect(people.update([here('Zoe', '#main', '#ops')], 0)).toEqual([
-		{nick: 'Zoe', joined: ['#main', '#ops'], parted: [], hasLeft: false, mask},
+		{nick: 'Zoe', joined: ['#main', '#ops'], parted: [], hasLeft: false},
 	]);
 	expect(people.update([here('Zoe', '#main', '#ops')], 1000)).toEqual([]);
 	expect(people.update([here('Zoe', '#main')], 2000)).toEqual([
-		{nick: 'Zoe', joined: [], parted: ['#ops'], hasLeft: false, mask},
+		{nick: 'Zoe', joined: [], parted: ['#ops'], hasLeft: false},
 	]);
 	expect(people.get('zoe')).toEqual(here('Zoe', '#main'));
-	expect(people.update([], 3000)).toEqual([
-		{nick: 'Zoe', joined: [], parted: ['#main'], hasLeft: true, mask},
-	]);
+	expect(people.update([], 3000)).toEqual([{nick: 'Zoe', joined: [], parted: ['#main'], hasLeft: true}]);
 });
 
 test("ignores the cluster's list for local users until some time after they have left", () => {
@@ -33,11 +30,10 @@ test("ignores the cluster's list for local users until some time after they have
 	expect(people.update([here('bob', '#main')], 20_000)).toMatchObject([{nick: 'bob', joined: ['#main']}]);
 });
 
-test('remembers departed users, with their user names and real names', () => {
+test('remembers departed users, with their real names', () => {
 	const people = new People();
-	const bob = (realName: string) => ({...here('bob', '#main'), userName: 'b', realName});
+	const bob = (realName: string) => ({...here('bob', '#main'), realName});
 	people.set(bob('Bob'));
-	expect(people.maskOf('bob')).toBe('bob!b@paxos-chat');
 	people.remove('bob', 0);
 	people.set(bob('Robert'));
 	people.remove('bob', 0);

@@ -7,6 +7,7 @@ import {binCommand, TestDirectory, type TestProcess, waitUntil} from '../cli/tes
 import {onCleanup} from '../support/cleanup.ts';
 import {Tmux} from '../support/tmux.ts';
 import {testWithTools} from '../support/tools.ts';
+import {TestIrcClient} from './irc-client.ts';
 
 /** Runs these tests concurrently, each with its own cluster, since they mostly wait for their IRC clients. */
 const testWithClients = (...tools: readonly string[]) => testWithTools(tools, undefined, test.concurrent);
@@ -211,6 +212,35 @@ testWithClients(
 	const text = await irssi.waitUntil(/< ?zoe> meanwhile/);
 	expect(text.match(/not confirmed yet/g)).toHaveLength(1);
 });
+
+testWithClients('irssi', 'tmux')(
+	'irssi keeps a private answer for a person who has left when another with the same user name writes',
+	async () => {
+		const {directory, startGateway, contentOf} = await startReplicas(0);
+		const [port] = await freePorts(1);
+		await startGateway(String(port));
+		const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n bob`);
+		await irssi.waitUntil(/Welcome/);
+		irssi.sendKeys('/join #main', 'Enter');
+		await irssi.waitUntil(/was synced/);
+		const [ann, cat] = [
+			await new TestIrcClient(port!).join('ann'),
+			await new TestIrcClient(port!).join('cat'),
+		];
+		ann.send('PRIVMSG bob :hello', 'PRIVMSG bob :question');
+		await irssi.waitUntil(/Act: 3/);
+		irssi.sendKeys('M-3');
+		await irssi.waitUntil(/< ?ann> question/);
+		ann.send('QUIT');
+		await irssi.waitUntil(/has quit/);
+		cat.send('PRIVMSG bob :lunch?');
+		await irssi.waitUntil(/Act: [\d,]*4|lunch/);
+		irssi.sendKeys('answer', 'Enter');
+		const answer = () => /.*"answer".*/.exec(contentOf('data', 'replica-0', 'chat.jsonl'))?.[0];
+		await waitUntil(() => answer() !== undefined, 'the answer');
+		expect(answer()).toContain('"@ann"');
+	},
+);
 
 testWithClients('catgirl', 'tmux')(
 	'catgirl connects over TLS with an invitation as its password, and gets missed messages',
