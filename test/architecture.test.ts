@@ -61,8 +61,8 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 /** The parts of `cli`, from the bottom up, each with the other parts that it may import. */
 const allowedCliImports: Readonly<Record<string, readonly string[]>> = {
 	'cli/cluster': ['arguments/flags.ts', 'output.ts', 'shutdown.ts'],
-	'cli/line-mode': ['arguments/flags.ts', 'cluster', 'output.ts', 'shutdown.ts'],
-	'cli/tui': ['arguments/flags.ts', 'cluster', 'output.ts', 'shutdown.ts'],
+	'cli/line-mode': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts'],
+	'cli/tui': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts'],
 	'cli/commands': ['arguments', 'cluster', 'line-mode', 'tui', 'output.ts', 'shutdown.ts'],
 };
 

@@ -131,7 +131,8 @@ export class Interpreter {
 		if (message.text === '') return describeDenial('messageRedacted');
 		const {profile} = this.#client.store;
 		if (profile && profile.person !== message.author) return describeDenial('notAuthor');
-		return `not deleted yet: /delete ${message.position}! deletes your message "${safeLine(message.text)}"`;
+		// A screen reader does not speak the mark itself.
+		return `not deleted yet: /delete ${message.position}! (with the exclamation mark) deletes your message "${safeLine(message.text)}"`;
 	}
 
 	async #printHistory(count: number): Promise<void> {

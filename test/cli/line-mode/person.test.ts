@@ -14,6 +14,7 @@ import {startCluster, until} from '../../chat/server/test-cluster.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
+import {pollUntil} from '../../support/wait.ts';
 import {binCommand, runCommand, TestDirectory} from '../test-process.ts';
 
 const [ctrlC, ctrlD, ctrlU, backspace] = ['\u0003', '\u0004', '\u0015', '\u007f'];
@@ -23,6 +24,11 @@ class Person extends TestTerminal {
 	constructor(cwd: string, flags: string) {
 		const script = `trap : INT; ${binCommand} --plain ${flags}; echo "[exit $?]"; exec sh`;
 		super(['-c', script], {cwd, program: ['sh'], columns: 200, rows: 120});
+	}
+
+	/** The process id of line mode. */
+	get childPid(): number {
+		return Number(readFileSync(`/proc/${this.pid}/task/${this.pid}/children`, 'utf8'));
 	}
 
 	enter(...lines: readonly string[]): void {
@@ -276,7 +282,7 @@ test('--read-only leaves the terminal to the shell after Ctrl+D', async () => {
 	await eve.submit('hello');
 	await bob.waitUntil(/eve: hello/);
 	await bob.ask('touch ran', /touch ran/);
-	process.kill(Number(readFileSync(`/proc/${bob.pid}/task/${bob.pid}/children`, 'utf8')));
+	process.kill(bob.childPid);
 	expect(await bob.untilEnd()).toBe(143);
 	expect(hasShellRun()).toBe(true);
 });
@@ -346,12 +352,106 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 
 	test('delete a message only with an exclamation mark, after a quotation', async () => {
 		const {bob, logThrough} = await openWithMessages();
-		await bob.ask('/delete 1', /^not deleted yet: \/delete 1! deletes your message "hello"$/m);
+		await bob.ask(
+			'/delete 1',
+			/^not deleted yet: \/delete 1! \(with the exclamation mark\) deletes your message "hello"$/m,
+		);
 		await bob.ask('/delete 6', /^only the author can/m);
 		await bob.ask('/delete 5', /^there is no message with this number$/m);
 		bob.enter('y');
 		expect((await logThrough('y')).slice(6)).toEqual(['#main y']);
 		await bob.ask('/delete 1!', /bob deleted #1/);
+	});
+});
+
+describe('the bell', () => {
+	const bellCount = ({rawOutput}: Person) => rawOutput.split('\u0007').length - 1;
+	/** Resolves with the number of bells so far. The answer to /status follows the bells of all printed messages. */
+	const bellsThrough = async (person: Person, printed: RegExp) => {
+		await person.waitUntil(printed);
+		await person.ask('/status', /next line/);
+		return bellCount(person);
+	};
+
+	test.each([
+		['a private message', 'psst', targetOf('@bob')],
+		['a mention in another room', '@bob psst', targetOf('#dev')],
+		['a bare nick', 'psst, bob', targetOf('#main')],
+		['a reply', 'psst', targetOf('#main', {reference: {kind: 'reply', position: 1}})],
+	])('rings for %s', async (_, text, target) => {
+		const {ann, openAndWrite} = await startChat();
+		const bob = await openAndWrite();
+		await ann.submit(text, target);
+		expect(await bellsThrough(bob, /psst/)).toBe(1);
+	});
+
+	test("stays silent for history, topics, amendments, other messages and one's own", async () => {
+		const {ann, open, openAndWrite} = await startChat();
+		const otherWindow = await openAndWrite();
+		await ann.submit('earlier', targetOf('@bob'));
+		await ann.submit('@bob, earlier');
+		const bob = await open();
+		await bob.waitUntil(/@bob, earlier/);
+		await bob.ask('/history 5', /ann: earlier/);
+		await ann.submit('ask bob', targetOf('#dev'));
+		await ann.submit('@bob', targetOf('#main', {isTopic: true}));
+		await ann.submit('@bob', targetOf('#main', {reference: {kind: 'edit', position: 2}}));
+		await ann.submit('', targetOf('#main', {reference: {kind: 'react', position: 1, emoji: '+1'}}));
+		await ann.submit('for everybody');
+		otherWindow.enter('@bob, a note', '/nick robert');
+		await bob.waitUntil(/you are now robert/);
+		otherWindow.enter('/msg ann last');
+		expect(await bellsThrough(bob, /set the topic.*edited.*react.*a note.*robert: last/s)).toBe(0);
+	});
+
+	test('rings at most every two seconds, and then again', async () => {
+		const {ann, openAndWrite} = await startChat();
+		const bob = await openAndWrite();
+		const startMs = performance.now();
+		await pollUntil(
+			async () => {
+				await ann.submit('psst', targetOf('@bob'));
+				return bellCount(bob) >= 2;
+			},
+			'the second bell',
+			50,
+		);
+		expect(performance.now() - startMs).toBeGreaterThanOrEqual(2000);
+	});
+
+	test('rings for a message that arrives by catching up', async () => {
+		const {cluster, ann, openAndWrite} = await startChat();
+		const bob = await openAndWrite();
+		process.kill(bob.childPid, 'SIGSTOP');
+		await cluster.stop(0);
+		await cluster.start(0);
+		await ann.submit('missed', targetOf('@bob'));
+		process.kill(bob.childPid, 'SIGCONT');
+		expect(await bellsThrough(bob, /missed/)).toBe(1);
+	});
+
+	test('rings on standard error, only if that and the input are terminals, and not with --json', async () => {
+		const {directory, ann, open} = await startChat();
+		const piped = await open('| tee output');
+		const openInShell = (command: string) =>
+			new TestTerminal(['-c', command], {cwd: directory.path, program: ['sh'], columns: 400});
+		const silent = [
+			`${binCommand} --nick bob --plain 2> errors`,
+			`${binCommand} --nick bob --json`,
+			`cat | ${binCommand} --nick bob`,
+		].map(openInShell);
+		for (const [index, terminal] of silent.entries()) {
+			terminal.write(`{"text": "window ${index}"}\r`);
+			await piped.waitUntil(new RegExp(`window ${index}`));
+		}
+
+		await ann.submit('psst', targetOf('@bob'));
+		expect(await bellsThrough(piped, /psst/)).toBe(1);
+		await Promise.all(silent.map(terminal => terminal.waitUntil(/psst/)));
+		await ann.submit('last');
+		await Promise.all(silent.map(terminal => terminal.waitUntil(/last/)));
+		const files = ['output', 'errors'].map(name => readFileSync(join(directory.path, name), 'utf8'));
+		expect([...files, ...silent.map(({rawOutput}) => rawOutput)].join('')).not.toContain('\u0007');
 	});
 });
 
