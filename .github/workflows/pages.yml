@@ -20,7 +20,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - run: npm ci
+      - run: npm ci --ignore-scripts
       - run: npm run build
       - run: install -D -m 644 dist/playground.html _site/index.html
       - uses: actions/upload-pages-artifact@v5

@@ -1,5 +1,6 @@
 # Builds a draft release for a tag such as v1.0.0: the executables, the two npm packages, and their checksums.
 # A run that is started by hand builds the same files as artifacts, and makes no release.
+# The jobs run no install scripts, so they use the Node project's own Node, and never fetch that of the package `node`.
 name: Release
 
 on:
@@ -40,10 +41,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ steps.pinned.outputs.version }}
-      - run: npm ci
-      # This must not be an npm script, where `node` is the package's copy, which would be compared with itself.
-      - name: Check that the Node to embed is the Node project's own build
-        run: cmp "$(command -v node)" node_modules/.bin/node
+      - run: npm ci --ignore-scripts
       - name: Build the executable, signed ad hoc on macOS
         run: npm run executable
       - name: Check that its version is the tag's
@@ -70,7 +68,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - run: npm ci
+      - run: npm ci --ignore-scripts
       - run: npm pack
       - run: npm run pack:node
       - uses: actions/upload-artifact@v7

@@ -1,5 +1,5 @@
 import {execFile} from 'node:child_process';
-import {existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {promisify} from 'node:util';
@@ -10,7 +10,33 @@ import {TestTerminal} from '../support/terminal.ts';
 import {TestDirectory} from './test-process.ts';
 
 const execute = promisify(execFile);
+const buildScript = join(root, 'test/tools/executable.ts');
 const manifest = JSON.parse(textOf('package.json'));
+
+describe('the build of the executable', () => {
+	/** Builds with a copy of this Node in the layout of an archive from nodejs.org, which has this licence. */
+	async function buildWith(license: string | undefined) {
+		const prefix = temporaryDirectory();
+		const node = join(prefix, 'bin/node');
+		cpSync(process.execPath, node);
+		if (license !== undefined) writeFileSync(join(prefix, 'LICENSE'), license);
+		const release = join(prefix, 'release');
+		await execute(node, [buildScript, release]);
+		return readFileSync(join(release, 'LICENSES.txt'), 'utf8');
+	}
+
+	test('takes the licence of the Node that runs it', async () => {
+		const license = 'Node.js is licensed for use in this test.\n';
+		expect(await buildWith(license)).toContain(`Node.js ${process.versions.node}\n\n${license}`);
+	}, 180_000);
+
+	test.each([undefined, 'MIT License\n'])('says what it needs if the licence there is %j', async license => {
+		await expect(buildWith(license)).rejects.toMatchObject({
+			code: 1,
+			stderr: expect.stringMatching(/^[^\n]*must include Node's licence[^\n]*nodejs\.org[^\n]*\n$/),
+		});
+	});
+});
 
 describe('the single executable, without Node on the PATH', () => {
 	const release = temporaryDirectory();
@@ -24,7 +50,7 @@ describe('the single executable, without Node on the PATH', () => {
 		return running;
 	}
 
-	beforeAll(() => execute(process.execPath, [join(root, 'test/tools/executable.ts'), release]), 180_000);
+	beforeAll(() => execute(process.execPath, [buildScript, release]), 180_000);
 
 	test('knows its version, and comes with the licences of Node and of every dependency', async () => {
 		expect((await run(temporaryDirectory(), ['--version'])).stdout).toBe(`${manifest.version}\n`);

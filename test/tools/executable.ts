@@ -1,4 +1,6 @@
 import {buildExecutable} from '../../cli/executable/build.ts';
+import {logError} from '../../cli/output.ts';
+import {UserError} from '../../source/common/errors.ts';
 import {parseCommandLine} from './command-line.ts';
 
 const {argument: destination} = parseCommandLine({
@@ -8,4 +10,9 @@ const {argument: destination} = parseCommandLine({
 	defaultArgument: 'dist/release',
 	flags: {},
 });
-process.stdout.write(`${await buildExecutable(destination)}\n`);
+try {
+	process.stdout.write(`${await buildExecutable(destination)}\n`);
+} catch (error) {
+	if (!(error instanceof UserError)) throw error;
+	process.exitCode = logError(error);
+}
