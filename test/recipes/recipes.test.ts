@@ -341,14 +341,21 @@ describe('the recipe for a restore under systemd', () => {
 	);
 
 	testWithNetwork(
-		'returns to the old chat after a refusal, and its check reports a machine that has kept it by mistake',
+		'returns to the old chat after a refusal, and repairs a machine that has kept it by mistake',
 		async () => {
 			const {operator, on, pathOn, run, pasteOn, copyTo} = await startChat();
 			await pasteOn(hosts, stop);
 			await operator.paste(on('ant', restore.replace('restore monday', 'restore tuesday')), 'fails');
 			const [dated] = globSync('data.*', {cwd: pathOn('ant')});
 			const moveBack = on('ant', recipe('data.DATE').replace('data.DATE', dated!));
+			// An interrupted `restore` has left an unfinished directory.
+			await run('ant', 'mkdir -p data/replica-0');
+			await operator.paste(moveBack, 'fails');
+			const moveUnfinished = on('ant', /`([^`]* data\.unfinished)`/.exec(textOf('docs/operating.md'))![1]!);
+			await operator.paste(moveUnfinished);
 			await operator.paste(moveBack);
+			// Whether `mv -n` fails in this case depends on its version, but it must not move the old chat.
+			await operator.run(`${moveUnfinished}\ntrue`);
 			expect(await operator.paste(moveBack, 'fails')).toMatch(/^NOT moved back: .*\n$/);
 			await pasteOn([...hosts, ...hosts], startOldChat);
 			const isHealthy = async () => (await operator.run(on('ant', `${check}; echo $?`))).endsWith('\n0\n');
@@ -358,19 +365,19 @@ describe('the recipe for a restore under systemd', () => {
 			// Steps 3 and 4 are skipped.
 			await pasteOn(hosts, stop);
 			await pasteOn(['ant'], `${restore}${start}`);
-			await pasteOn(others, startOldChat);
-			const report = () => operator.run(on('ant', `! ${check} 2>&1`));
 			for (const host of others) {
-				await pollUntil(
-					async () => /another (?:secret|cluster)/.test(await report()),
-					`the check to report ${host}`,
-				);
+				// A start that hangs and is interrupted leaves the service running, as one without waiting does.
+				const startCount = () => read(pathOn(host, '../log')).split(' is listening on ').length;
+				const before = startCount();
+				await pasteOn([host], startOldChat);
+				await pollUntil(() => startCount() > before, `the old replica on ${host} to start`);
 				await pasteOn([host], `${stop}${moveAside}`);
 				await copyTo(host);
 				await pasteOn([host], start);
 			}
 
 			await pasteOn(['ant'], check);
+			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january']);
 		},
 		timeoutMs,
 	);
