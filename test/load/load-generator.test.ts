@@ -63,7 +63,8 @@ describe('runLoad', () => {
 			viewChanges: 0,
 		});
 		expect(report.seconds).toBeGreaterThan(0);
-		expect((report.throughput * report.seconds) / 301).toBeCloseTo(1, 2);
+		// The duration is rounded to a millisecond, which is a large share of a short load.
+		expect(Math.abs(301 / report.throughput - report.seconds)).toBeLessThan(0.001);
 		expect(new Set(operations.map(({client}) => client)).size).toBe(7);
 		expect(new Set(operations.map(({text}) => text)).size).toBe(301);
 		expect(new Set(operations.map(({text}) => Buffer.byteLength(text)))).toEqual(new Set([64]));
