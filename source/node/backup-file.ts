@@ -9,8 +9,8 @@ import type {Disk} from '../replication/index.ts';
 import {refusal} from './node-errors.ts';
 import {hashOf} from './snapshot-fetcher.ts';
 
-/** The start of every such file, up to the first key of the snapshot's header. */
-const startPattern = /^[\da-f]{64}\n\{"slot":/;
+/** The start of every such file, in any format, up to the first key of the snapshot's header. */
+const startPattern = /^[\da-f]{64}\n\{"/;
 const startBytes = 128;
 
 /** Returns the content of the file for a snapshot. */

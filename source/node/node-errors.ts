@@ -89,6 +89,13 @@ export const replayDiffers = (slot: Slot): Error =>
 		`replaying the log up to slot ${slot} gives different results than before: \`apply\` has changed without a new \`version\`, or is not deterministic; no file was changed: start this node with the code that it ran before, or with an empty directory and \`join\``,
 	);
 
+/** Creates the error for a snapshot or a backup whose format only a newer release can read. */
+export const snapshotTooNew = (format: number, latest: number): Error =>
+	refusal(
+		'INCOMPATIBLE_CODE',
+		`the snapshot has format ${format}, but this release reads only up to format ${latest}: the data is too new, not damaged; update this library, and try again`,
+	);
+
 /** Describes how far this node's clock is ahead of the cluster's; 0 means that they agree again. */
 export function describeClockDifference(differenceMs: number): string {
 	if (differenceMs === 0) return "this node's clock agrees with the cluster's again";

@@ -2,6 +2,7 @@ import {type Configuration, noVoters, type ReplicaId, type Slot, type Value} fro
 import {chainStart, type LogVersion, nextHash, RecentHashes, releases} from '../replication/index.ts';
 import {typesOf} from './by-type.ts';
 import {assertHandled, assertTableFits, refuseUnlisted} from './command-types.ts';
+import {snapshotTooNew} from './node-errors.ts';
 import {NodeSession, type SessionContent} from './node-session.ts';
 import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
 import {type Outcome, outcomeOf} from './outcome.ts';
@@ -29,6 +30,8 @@ export type StateListener = {
 /** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
 type SnapshotHeader = {
 	readonly slot: Slot;
+	/** The `snapshotFormat` of the writer. Absent in format 1. */
+	readonly format?: number;
 	readonly hash: string;
 	readonly time: number;
 	readonly generation: number;
@@ -41,6 +44,8 @@ type SnapshotHeader = {
 	readonly retries: readonly RetryEntry[];
 };
 
+/** The format of snapshots, and so of backups. Every format begins with a line of JSON that has its number. */
+const snapshotFormat = 2;
 /** The number of recent hashes kept, so that nodes at different slots can be compared. */
 const retainedHashes = 10_000;
 /** The serialized state has to fit into one string when it is restored. V8 allows 536 million characters. */
@@ -161,6 +166,7 @@ export class NodeState {
 	encode(): Buffer {
 		const header: SnapshotHeader = {
 			slot: this.#slot,
+			format: snapshotFormat,
 			hash: this.#hash,
 			time: this.time,
 			generation: this.generation,
@@ -182,11 +188,13 @@ export class NodeState {
 
 	/**
 	 * Replaces the state with the result of `encode`, which may come from another node. Throws, and changes
-	 * nothing, if the application does not implement its version and its command types.
+	 * nothing, if its format is too new, or the application does not implement its version and its command types.
 	 */
 	restore(snapshot: Buffer): void {
 		const headerEnd = snapshot.indexOf('\n');
 		const header: SnapshotHeader = JSON.parse(snapshot.toString('utf8', 0, headerEnd));
+		const {format = 1} = header;
+		if (format > snapshotFormat) throw snapshotTooNew(format, snapshotFormat);
 		const {version} = header.logVersion;
 		const holder = `the snapshot of slot ${header.slot}`;
 		assertImplemented(this.#application, version, holder);

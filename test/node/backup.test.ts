@@ -11,6 +11,7 @@ import {
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {encodeBackup} from '../../source/node/backup-file.ts';
 import {recoverCluster} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../support/mounted-disk.ts';
@@ -102,6 +103,13 @@ describe('backup, on a real disk', () => {
 		expect(readdirSync(backups)).toEqual([]);
 		await disk.resize(1024);
 		await node.backup(join(backups, 'monday'));
+	});
+
+	test('is refused as too new if it has a later format', async () => {
+		const path = join(backups, 'monday');
+		writeFileSync(path, encodeBackup(Buffer.from('{"format":3}\nanything')));
+		await expect(recover(path)).rejects.toMatchObject(refusedWith('INCOMPATIBLE_CODE', 'too new'));
+		expect(existsSync(join(directory, 'recovered'))).toBe(false);
 	});
 
 	test('cannot be recovered if it is damaged, and neither can another file or directory', async () => {
