@@ -1,4 +1,4 @@
-import {readdirSync, renameSync, rmSync} from 'node:fs';
+import {readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
@@ -10,7 +10,8 @@ import {
 	validItems,
 } from '../../source/chat/protocol/schema-parts.ts';
 import {clientTargetSchema} from '../../source/chat/state/requests.ts';
-import {messageOf} from '../../source/common/errors.ts';
+import {keepAside, refuseNewerFormat} from '../../source/common/device-file.ts';
+import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {withRegularFile} from '../../source/common/regular-file.ts';
 import {unlessMissing} from '../../source/common/system-errors.ts';
 import {createUserDirectory, writeUserFile} from '../../source/common/user-file.ts';
@@ -36,7 +37,7 @@ type LockedFile = OutboxFile & {readonly unlock: Unlock};
 /**
  * Opens a window's outbox, which takes over the messages of all closed windows if it `adopts`. It is a file
  * `N.json` in `directory`, guarded by `N.lock`. Problems go to `onProblem`, and if the directory is unusable,
- * the result is undefined.
+ * the result is undefined. Rejects with a TooNewError if a newer release has left a file there.
  */
 export async function openOutbox(
 	directory: string,
@@ -63,6 +64,7 @@ export async function openOutbox(
 		};
 		return {...file, write: tryWrite};
 	} catch (error) {
+		if (error instanceof TooNewError) throw error;
 		report(error);
 		return undefined;
 	}
@@ -87,7 +89,7 @@ async function claimFile(
 			// A process that is killed while writing leaves texts in a temporary file.
 			for (const name of names)
 				if (name.startsWith(`${number}.json.`)) rmSync(join(directory, name), {force: true});
-			files.push(await readFile(join(directory, `${number}`), onProblem));
+			files.push(await readFile(join(directory, `${number}.json`), onProblem));
 		}
 
 		const own = files.shift()!;
@@ -98,21 +100,21 @@ async function claimFile(
 	}
 }
 
-async function readFile(stem: string, onProblem: (line: string) => void): Promise<OutboxFile> {
-	const path = `${stem}.json`;
-	const text = await unlessMissing(withRegularFile(path, 'read', file => file.readFile('utf8')));
-	const items = decodeList(text ?? '[]');
+async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
+	const bytes =
+		(await unlessMissing(withRegularFile(path, 'read', file => file.readFile()))) ?? Buffer.from('[]');
+	const text = bytes.toString();
+	refuseNewerFormat(path, text);
+	const items = decodeList(text);
 	const entries = v.parse(validItems(entrySchema), items);
+	const write = (content: readonly OutboxEntry[]): void => {
+		if (content.length === 0) rmSync(path, {force: true});
+		else writeUserFile(path, `${JSON.stringify(content)}\n`);
+	};
 	if (entries.length !== items?.length) {
-		renameSync(path, `${stem}.damaged`);
-		onProblem(`a file of unsent messages is damaged: look for their texts in ${stem}.damaged`);
+		onProblem(`a file of unsent messages is damaged: look for their texts in ${keepAside(path, bytes)}`);
+		write(entries);
 	}
 
-	return {
-		entries,
-		write(content) {
-			if (content.length === 0) rmSync(path, {force: true});
-			else writeUserFile(path, `${JSON.stringify(content)}\n`);
-		},
-	};
+	return {entries, write};
 }

@@ -5,26 +5,31 @@ import type {Screen} from '../../source/screen/screen-controller.ts';
 import {themeChoices} from '../../source/screen/theme.ts';
 import {StateFile} from './state-file.ts';
 
-/** An invalid setting counts as unset. */
-const setting = <Value>(type: v.GenericSchema<Value>) => v.fallback(v.optional(type), undefined);
-const schema = v.object({
-	chatView: setting(v.picklist(['chat', 'split'])),
-	theme: setting(v.picklist(themeChoices)),
-	hasNotices: setting(v.boolean()),
-	hasSidebar: setting(v.boolean()),
-	isMouseOn: setting(v.boolean()),
-	notifier: setting(v.nullable(v.string())),
-});
-type SavedSettings = v.InferOutput<typeof schema>;
-const names = Object.keys(schema.entries) as ReadonlyArray<keyof SavedSettings>;
+const settings = {
+	chatView: v.picklist(['chat', 'split']),
+	theme: v.picklist(themeChoices),
+	hasNotices: v.boolean(),
+	hasSidebar: v.boolean(),
+	isMouseOn: v.boolean(),
+	notifier: v.nullable(v.string()),
+};
+const names = Object.keys(settings) as ReadonlyArray<keyof typeof settings>;
+const whole = v.partial(v.strictObject(settings));
+type SavedSettings = v.InferOutput<typeof whole>;
+/** An invalid or unknown setting counts as unset. */
+const salvaged = v.pipe(
+	v.record(v.string(), v.unknown()),
+	v.transform(saved => Object.entries(saved).filter(entry => v.is(whole, Object.fromEntries([entry])))),
+	v.transform((entries): SavedSettings => Object.fromEntries(entries)),
+);
 
 /** Persists the settings that apply to all conversations across restarts. */
 export class SettingsFile {
-	readonly #file = new StateFile(join(userDirectory('STATE'), 'settings.json'));
+	readonly #file = new StateFile(join(userDirectory('STATE'), 'settings.json'), {whole, salvaged});
 	readonly problem = this.#file.problem;
 
 	read(): SavedSettings {
-		return this.#file.read(value => v.parse(schema, value)) ?? {};
+		return this.#file.read() ?? {};
 	}
 
 	/**

@@ -1,38 +1,57 @@
 import {readFileSync} from 'node:fs';
-import {messageOf} from '../../source/common/errors.ts';
+import * as v from 'valibot';
+import {keepAside, refuseNewerFormat} from '../../source/common/device-file.ts';
+import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {attempt, codeOf} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 
-/** A JSON file that the TUI can do without. Nothing throws, and only the first problem is reported. */
-export class StateFile {
+type Schemas<Content> = {
+	/** Accepts only a file that is understood in full. */
+	readonly whole: v.GenericSchema<unknown, Content>;
+	/** Takes from a damaged file whatever is still valid. */
+	readonly salvaged: v.GenericSchema<unknown, Content>;
+};
+
+/**
+ * A JSON file that the TUI can do without. It is overwritten only if it was understood, or a copy is kept. Only the
+ * constructor throws, and only the first problem is reported.
+ */
+export class StateFile<Content> {
 	readonly #path: string;
+	readonly #schemas: Schemas<Content>;
 	readonly #problem = Promise.withResolvers<string>();
 	/** Resolves with a notice once the file turns out to be damaged, unreadable or unwritable. */
 	readonly problem = this.#problem.promise;
 	/** The text that was last read or written. */
 	#text = '';
+	/** False if the last read has failed, so that a write would destroy unknown content. */
+	#mayWrite = true;
 
-	constructor(path: string) {
+	/** Throws a TooNewError if a newer release has written the file. */
+	constructor(path: string, schemas: Schemas<Content>) {
 		this.#path = path;
+		this.#schemas = schemas;
+		refuseNewerFormat(path, attempt(() => readFileSync(path, 'utf8')) ?? '');
 	}
 
-	/** Returns the content, or undefined if there is none. `decode` throws or returns undefined if it is invalid. */
-	read<Content>(decode: (value: unknown) => Content | undefined): Content | undefined {
+	/** Returns as much of the content as is valid, or undefined if there is none. */
+	read(): Content | undefined {
 		try {
-			const text = readFileSync(this.#path, 'utf8');
-			this.#text = text;
-			const content = attempt(() => decode(JSON.parse(text)));
-			if (content === undefined) this.#problem.resolve(`starting without a damaged file: ${this.#path}`);
-			return content;
+			const bytes = readFileSync(this.#path);
+			this.#text = bytes.toString();
+			refuseNewerFormat(this.#path, this.#text);
+			this.#mayWrite = true;
+			return this.#decode(this.#schemas.whole) ?? this.#salvage(bytes);
 		} catch (error) {
-			if (codeOf(error) !== 'ENOENT') this.#report('read', error);
+			this.#mayWrite = codeOf(error) === 'ENOENT';
+			if (!this.#mayWrite) this.#report('read', error);
 			return undefined;
 		}
 	}
 
 	write(content: object): void {
 		const text = `${JSON.stringify(content)}\n`;
-		if (text === this.#text) return;
+		if (text === this.#text || !this.#mayWrite) return;
 		try {
 			writeUserFile(this.#path, text, {flush: false});
 			this.#text = text;
@@ -41,9 +60,28 @@ export class StateFile {
 		}
 	}
 
+	#decode(schema: v.GenericSchema<unknown, Content>): Content | undefined {
+		return attempt(() => v.parse(schema, JSON.parse(this.#text)));
+	}
+
+	#salvage(bytes: Buffer): Content | undefined {
+		try {
+			this.#problem.resolve(
+				`a file is damaged: what could not be read is in ${keepAside(this.#path, bytes)}`,
+			);
+		} catch (error) {
+			this.#mayWrite = false;
+			this.#report('keep a copy of the damaged', error);
+		}
+
+		return this.#decode(this.#schemas.salvaged);
+	}
+
 	#report(verb: string, error: unknown): void {
-		this.#problem.resolve(
-			`changes may be lost when you quit: cannot ${verb} ${this.#path} (${codeOf(error) ?? messageOf(error)})`,
-		);
+		const problem =
+			error instanceof TooNewError
+				? error.problem
+				: `cannot ${verb} ${this.#path} (${codeOf(error) ?? messageOf(error)})`;
+		this.#problem.resolve(`changes may be lost when you quit: ${problem}`);
 	}
 }

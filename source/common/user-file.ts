@@ -32,7 +32,7 @@ type WriteOptions = {
  */
 export function writeUserFile(
 	path: string,
-	text: string,
+	text: string | Buffer,
 	{flush = true, keepExisting = false, replaceLink = false}: WriteOptions = {},
 ): void {
 	const target = replaceLink ? path : followLinks(path);
@@ -64,7 +64,7 @@ function tryLink(existing: string, path: string): boolean {
 }
 
 /** Creates a private file that must not exist. Unlike a hard link, it is visible while it is still empty. */
-function createExclusively(path: string, text: string, flush: boolean): void {
+function createExclusively(path: string, text: string | Buffer, flush: boolean): void {
 	const file = openSync(path, 'wx', 0o600);
 	try {
 		writeFileSync(file, text, {flush});

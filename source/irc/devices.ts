@@ -34,6 +34,8 @@ export type DevicesFile = {
 	readonly read: () => string | undefined;
 	readonly write: (text: string) => void;
 	readonly append: (text: string) => void;
+	/** Saves a copy of the file, and returns its path. */
+	readonly keepAside: () => string;
 };
 
 /**
@@ -101,7 +103,7 @@ const maxAppendedLength = 1_048_576;
  * worst, recent messages are replayed.
  */
 export class Devices {
-	readonly #file: DevicesFile | undefined;
+	#file: DevicesFile | undefined;
 	readonly #devices = new Map<string, Device>();
 	/** The record last saved for each device. */
 	readonly #saved = new WeakMap<Device, string>();
@@ -169,6 +171,7 @@ export class Devices {
 		}
 
 		const valid = last && (await contains(chat, last.knownMessage)) ? last : undefined;
+		if (isDamaged) this.#keepAside(this.#file!);
 		for (const [key, line] of lines) {
 			const [, , clients, text, later] = line;
 			const warning = text === '' ? undefined : {text, since: later?.warningSince ?? Date.now()};
@@ -180,13 +183,22 @@ export class Devices {
 			});
 		}
 
-		if (isDamaged)
-			this.#log(
-				`${this.#file!.path} is damaged, and will be rewritten: devices may get some messages again`,
-				'warn',
-			);
 		if (valid) this.#knownMessage = valid.knownMessage;
 		this.#cluster = chat.cluster;
+	}
+
+	/** Saves a copy of a damaged file. Without one, the file is left as it is, so that logins need not wait for a disk. */
+	#keepAside(file: DevicesFile): void {
+		const problem = `${file.path} is damaged, so devices may get some messages again`;
+		try {
+			this.#log(`${problem}; a copy is in ${file.keepAside()}`, 'warn');
+		} catch (error) {
+			this.#file = undefined;
+			this.#log(
+				`${problem}; no copy can be kept (${messageOf(error)}): remove it, and restart the gateway`,
+				'warn',
+			);
+		}
 	}
 
 	/**

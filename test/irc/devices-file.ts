@@ -4,6 +4,7 @@ export function createDevicesFile(text = '') {
 		path: 'irc-6667.json',
 		text,
 		read: () => file.text || undefined,
+		keepAside: () => 'irc-6667.damaged.json',
 		write(text: string) {
 			file.text = text;
 		},

@@ -224,7 +224,16 @@ describe("the operator's log", () => {
 
 	test.each(['', 'x\ny\n', '{"se'])('reports the damaged file %j once', async text => {
 		expect(await linesLoggedWith({read: () => text})).toEqual([
-			expect.stringMatching(/^irc-6667.json is damaged/),
+			expect.stringMatching(/^irc-6667.json is damaged.* a copy is in irc-6667.damaged.json$/),
+		]);
+	});
+
+	test('says that a damaged file cannot be copied, which is then never written', async () => {
+		const fail = () => {
+			throw new Error('ENOSPC');
+		};
+		expect(await linesLoggedWith({read: () => 'x\n', keepAside: fail, write: fail, append: fail})).toEqual([
+			expect.stringMatching(/no copy can be kept \(ENOSPC\)/),
 		]);
 	});
 

@@ -85,7 +85,27 @@ describe('openOutbox', () => {
 		await (await open()).unlock();
 		expect((await open()).entries).toEqual([]);
 		expect(problems).toEqual([expect.stringContaining('1.damaged')]);
-		expect(readFileSync(join(directory, '1.damaged'), 'utf8')).toBe('[{"text":"hel');
+		expect(readFileSync(problems[0]!.split(' in ').at(-1)!, 'utf8')).toBe('[{"text":"hel');
+	});
+
+	test('does not replace the copy of one damaged file with that of the next', async () => {
+		const {directory, open, dataFiles} = setUp();
+		for (const text of ['one', 'two']) {
+			writeFileSync(join(directory, '1.json'), text);
+			await (await open()).unlock();
+		}
+
+		const texts = dataFiles().map(name => readFileSync(join(directory, name), 'utf8'));
+		expect(texts.sort()).toEqual(['one', 'two']);
+	});
+
+	test('refuses the file of a newer release, and changes nothing', async () => {
+		const {directory, open} = setUp();
+		const files = {'1.json': JSON.stringify([entryOf('one')]), '2.json': '{"format":2,"entries":[]}'};
+		for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+		await expect(open()).rejects.toMatchObject({exitCode: 2});
+		for (const [name, text] of Object.entries(files))
+			expect(readFileSync(join(directory, name), 'utf8')).toBe(text);
 	});
 
 	test('keeps the other messages of a file with one bad entry', async () => {
