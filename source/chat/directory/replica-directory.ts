@@ -17,7 +17,7 @@ import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
 import type {ReplicaPaths} from './paths.ts';
-import {findChatLog, markerPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
+import {markerPath, migrateChatLog, newChatLogPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
 
 /** A replica's storage directory (DATA/replica-ID), locked by this process. */
 export type ReplicaDirectory = {
@@ -71,7 +71,7 @@ export async function openReplicaDirectory(
 		try {
 			const identity = await readReplicaIdentity(path, disk);
 			checkReplicaIdentity(path, identity, expected);
-			const paths = {...replicaPaths(path), chatLog: await findChatLog(path, disk)};
+			const paths = {...replicaPaths(path), chatLog: newChatLogPath(path)};
 			if (!(await disk.exists(paths.journal))) throw storageLostError(`${paths.journal} is missing`);
 			// An earlier start may have crashed before the data directory was fsynced.
 			if (await disk.exists(marker)) await disk.syncDirectory(dataDirectory);
@@ -94,6 +94,10 @@ export async function openReplicaDirectory(
 	}
 
 	const release = () => lease.release().finally(directory.unlock);
+	await migrateChatLog(path, disk).catch(async (error: unknown) => {
+		await release();
+		throw error;
+	});
 	return {...directory, lost: lease.lost, unlock: release};
 }
 
