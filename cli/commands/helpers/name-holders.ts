@@ -72,7 +72,7 @@ function holdersIn(
 		names.filter(hasKey).map(owned => ({nick, owned, isMember, alsoInvited: invitedAmong(names)}));
 	const [owner] = [
 		...members.flatMap(({nick, formerNicks}) =>
-			nick === null ? [] : ownerAmong(nick, [nick, ...(formerNicks ?? renames.nicksOf(nick))], true),
+			nick === null ? [] : ownerAmong(nick, [nick, ...formerNicks], true),
 		),
 		...(own.nick === null ? [] : ownerAmong(own.nick, nicksOf(own), false)),
 		...(renames.isKnown(name) ? ownerAmong(renames.nickOf(name), renames.nicksOf(name), false) : []),

@@ -170,6 +170,3 @@ export type PeerPeople = InferOutput<typeof peerPeople>;
 export type ReadMarks = FromServer['readMarks'];
 /** Read marks by the id of the device that set them. */
 export type DeviceReadMarks = InferOutput<typeof deviceReadMarks>;
-
-/** Whether a replica may lack decided slots when it welcomes a client. Older replicas do not send the field. */
-export const mayLag = (welcome: Welcome): boolean => welcome.mayLag ?? !welcome.serviceState.hasQuorum;

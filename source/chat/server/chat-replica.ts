@@ -15,7 +15,8 @@ import type {ReportedEvent} from '../protocol/events.ts';
 import {protocolVersion} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {chatCodecs} from '../protocol/peer-codec.ts';
-import {chatVersioning, oldestLogVersion} from '../state/log-version.ts';
+import {oldestProtocolVersion} from '../protocol/versions.ts';
+import {chatVersioning} from '../state/log-version.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
 import type {Request, RequestResult} from '../state/types.ts';
 import {ChatVoters} from './chat-voters.ts';
@@ -62,7 +63,7 @@ export async function startChatReplica(
 		protocol: {
 			...chatCodecs,
 			version: protocolVersion,
-			oldestVersion: oldestLogVersion,
+			oldestVersion: oldestProtocolVersion,
 			rules: rulesHash(cluster),
 		},
 		versioning: chatVersioning,

@@ -8,12 +8,12 @@ export const firstLogVersion: LogVersion = {version: 0, slot: 0};
  * The log and protocol version of this release. A release that adds to values or log lines, or applies them
  * differently, increments it and uses the new behavior only once `ReplicatedState.logVersion` has reached it.
  */
-export const latestLogVersion = 20;
+export const latestLogVersion = 21;
 
 /** From this version on, claims of a name carry its `Name.spelling`, and renames are remembered. */
 export const spellingLogVersion = 20;
 
-/** The oldest supported version. Programs that speak an earlier one are refused. */
+/** The oldest released version. It is never raised, because every log from this version on stays readable. */
 export const oldestLogVersion = 19;
 
 /** Creates the request with which a leader raises the log version. */

@@ -9,7 +9,7 @@ export type Name = {
 	readonly nick: string;
 	/**
 	 * `toRoomName(nick)`, by which clients compare names. It depends on the version of Unicode, so the receiving
-	 * replica stamps it on the claim. Absent if that replica had not reached `spellingLogVersion`.
+	 * replica stamps it on the claim. Absent in logs from before `spellingLogVersion`.
 	 */
 	readonly spelling?: string;
 };

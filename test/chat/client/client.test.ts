@@ -555,7 +555,7 @@ describe('Client', () => {
 		expect(connectionOf(client)).toMatchObject({
 			isDenied: true,
 			description: expect.stringMatching(
-				/^replica 2 speaks protocol 18, but at least 19 is needed: update it/,
+				/^replica 2 speaks protocol 19, but at least 20 is needed: update it/,
 			),
 		});
 	});

@@ -110,7 +110,7 @@ describe('the client handshake', () => {
 			await client.waitForServer();
 		}
 
-		const opener = {nameKey: 'allce', claimsName: true};
+		const opener = {nameKey: 'allce', spelling: 'alice', claimsName: true};
 		expect(requests.map(request => (request.type === 'openSession' ? request.opener : undefined))).toEqual([
 			{
 				...opener,

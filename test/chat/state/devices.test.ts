@@ -45,7 +45,12 @@ class Chat {
 
 	complete(device: string, request: ClientRequest, {word, hasSecret = false}: Rights = {}): Request {
 		const visitor = {device: idOf(device), invitation: word ? idOf(word) : null, isTrusted: hasSecret};
-		return completeRequest(request, visitor, this.state, this.#isOpen, newNonce) as Request;
+		const completed = completeRequest(request, visitor, this.state, this.#isOpen, newNonce) as Request;
+		if (this.state.logVersion.version !== 19) return completed;
+		// Stored logs of version 19 have no stamps.
+		return JSON.parse(
+			JSON.stringify(completed, (key, value) => (/spelling$/i.test(key) ? undefined : value)),
+		);
 	}
 
 	/** Returns the denial of a change, or undefined if it was made. */
