@@ -540,7 +540,7 @@ describe('Client', () => {
 	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
 
 	test('avoids replicas of an unsupported protocol, and says so if there are no others', async () => {
-		const older = {version: 18};
+		const older = {version: 19};
 		const updated = await startFakeCluster(3, [older, {}, {}]);
 		const session = createClient({cluster: updated.cluster}).session('alice');
 		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
