@@ -92,7 +92,8 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	...share(
 		'source/chat/backup',
 		['journal-values', 'copy-chat', 'restore', 'keep-last'],
-		...within('chat/backup', 'journal-values', 'restore', 'stored-backups'),
+		...within('chat/backup', 'journal-values', 'restore'),
+		'releases/stored-chat',
 	),
 	'source/chat/client/outbox.ts': ['chat/client/outbox', 'simulation/outbox'],
 	'source/chat/log/log-fetcher.ts': ['chat/log/log-fetcher'],
