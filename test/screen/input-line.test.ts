@@ -95,7 +95,7 @@ describe('replying and editing', () => {
 	});
 
 	test.each(["'/reply 1' enter", "'/edit' enter ctrl+u"])('do not publish a command after %s', script => {
-		expect(typed(`${script} '/msg bob secret' enter alt+1 'hi' enter`)).toEqual([
+		expect(typed(`${script} '/msg bob secret' enter alt+1 'hi' enter right enter`)).toEqual([
 			{text: 'secret', room: '@bob'},
 			{text: 'hi'},
 		]);

@@ -379,7 +379,8 @@ describe('/edit without a number', () => {
 			expect(result.state.toast?.text).toMatch(/on its way|failed here/);
 		}
 
-		expect(sent(enter('/edit 2 fixed', pending))).toEqual(edit);
+		expect(sent(enter('/edit #2 fixed', pending))).toEqual(edit);
+		expect(sent(enter('/edit 2 fixed', pending))).toEqual([]);
 	});
 
 	test('is not held up by earlier failures, other conversations, topics or reactions', () => {

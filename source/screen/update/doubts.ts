@@ -1,0 +1,31 @@
+/** Signs that a text is not what its writer means to send, or not meant for the conversation that it is in. */
+import {maxDraftLength} from '../line-editor.ts';
+import {current, type UiState} from '../state.ts';
+
+/** Input methods for Chinese and Japanese type `、` or `・` with the slash key. */
+const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
+
+/** Returns the name of a command for private messages that a text has outside code, also in full-width characters. */
+export const findPrivateCommand = (text: string): string | undefined =>
+	privateCommand.exec(text.normalize('NFKC').replace(/`[^`]*`/g, ''))?.[1];
+
+/** Returns the label of the private conversation that the input line is for, if any. */
+export function privateDestinationOf(state: UiState): string | null {
+	const {label, line} = current(state);
+	if (state.conversation.startsWith('@')) return label;
+	return findPrivateCommand(line.text) === undefined ? null : 'a private message';
+}
+
+/** Returns why the user must confirm that the input line is to be sent, or null. `next` is the state after sending. */
+export function doubtAboutSending(state: UiState, next: UiState, sentText: string): string | null {
+	const {text} = current(state).line;
+	if (next.leftByDigit !== null)
+		return `You left ${next.leftByDigit} by Alt and a digit, which a terminal can mistake for typing.`;
+	if (text.length >= maxDraftLength)
+		return `The end may be missing, because a draft holds only ${maxDraftLength} characters.`;
+	// A doubled slash says that the command behind it is meant as text.
+	const name = findPrivateCommand(text.startsWith('//') ? sentText.slice(1) : sentText);
+	return name === undefined
+		? null
+		: `The text contains /${name.toLowerCase()}, which is a command only at the start, with a plain slash.`;
+}

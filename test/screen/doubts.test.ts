@@ -1,0 +1,117 @@
+import {describe, expect, test} from '@jest/globals';
+import {emptyLine, maxDraftLength, withText} from '../../source/screen/line-editor.ts';
+import {current, type UpdateResult} from '../../source/screen/state.ts';
+import {applyEvents, chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const own = ['see you at noon', 'two people are comming'];
+const input = screenInputOf({
+	client: {messages: own.map((text, index) => chatMessageOf(index + 1, {nick: 'alice', text}))},
+});
+const start = uiStateOf({view: 'chat'});
+const sent = ({effects}: UpdateResult) =>
+	effects.flatMap(effect =>
+		effect.type === 'say' ? `${effect.target?.room ?? '#main'} ${effect.text}` : [],
+	);
+const typed = (script: string, state = start) => press(state, script, input);
+
+/** Checks that a script ends in a question, at which Enter keeps the line and confirming sends it. */
+function expectQuestion(script: string, reason: string, confirmed: string): void {
+	const asked = typed(script);
+	expect(sent(asked)).toEqual([]);
+	expect(pictureOf(asked.state, input)).toContain(reason);
+	const cancelled = typed('enter', asked.state);
+	expect(sent(cancelled)).toEqual([]);
+	expect(current(cancelled.state).line.text).not.toBe('');
+	expect(sent(typed("right enter 'next' enter", asked.state))).toEqual([
+		confirmed,
+		`${confirmed.split(' ')[0]} next`,
+	]);
+}
+
+describe('the first message after Alt and a digit', () => {
+	const opened = "'/join #ops' enter '/msg eve' enter '/msg ann' enter";
+
+	test.each([
+		["alt+1 '234 is the code' enter", 'You left @ann', '#main 234 is the code'],
+		["'it is ' alt+1 alt+2 '34' enter", 'You left @ann', '#ops 34'],
+		["'it is ' alt+3 '4' enter", 'You left @ann', '@eve 4'],
+		["alt+1 '//2 of it' enter", 'You left @ann', '#main /2 of it'],
+		["alt+1 '/topic 2' enter", 'You left @ann', '#main 2'],
+		["'/join #main' enter '/msg ann it is ' alt+2 '34' enter", 'You left a private message', '#ops 34'],
+	])('asks if a private place was left: %s', (script, reason, confirmed) => {
+		expectQuestion(`${opened} ${script}`, reason, confirmed);
+	});
+
+	test.each([
+		["alt+1 alt+4 'hi' enter", '@ann hi'],
+		["alt+4 'hi' enter", '@ann hi'],
+		["alt+1 '/msg eve hi' enter", '@eve hi'],
+		["alt+1 '/join #main' enter 'hi' enter", '#main hi'],
+		["'/join #main' enter alt+2 'hi' enter", '#ops hi'],
+		["'/join #main' enter alt+4 'hi' enter", '@ann hi'],
+	])('does not ask otherwise: %s', (script, message) => {
+		expect(sent(typed(`${opened} ${script}`))).toEqual([message]);
+	});
+});
+
+describe('a message with a private command in it', () => {
+	test.each([
+		'a thought/msg ann 1234',
+		'／msg ann 1234',
+		'／ｍｓｇ　ａｎｎ',
+		'、query ann 1234',
+		'\\msg ann 1234',
+	])('asks first: %s', text => expectQuestion(`'${text}' enter`, 'The text contains /', `#main ${text}`));
+
+	test.each([
+		['type `/msg ann hi`', '#main type `/msg ann hi`'],
+		['//msg ann hi', '#main /msg ann hi'],
+		['try /msg', '#main try /msg'],
+		['/msg ann hi', '@ann hi'],
+	])('does not ask if its meaning is clear: %s', (text, message) => {
+		expect(sent(typed(`'${text}' enter`))).toEqual([message]);
+	});
+});
+
+describe('keys that were typed during the start', () => {
+	const afterStart = (text: string, reference = null) =>
+		applyEvents(
+			uiStateOf({view: 'chat', line: {...withText(emptyLine, text), reference}}),
+			[{type: 'typedAhead'}],
+			input,
+		).state;
+
+	test('neither join nor send the saved draft, which the history keeps', () => {
+		const state = afterStart('a thought');
+		expect(sent(typed("enter 'hi' enter", state))).toEqual(['#main hi']);
+		expect(pictureOf(state, input)).toContain('brings your saved draft back');
+		expect(current(typed('up', state).state).line.text).toBe('a thought');
+	});
+
+	test.each(['', 'half an edit'])('do not become a saved edit with the text %j', text => {
+		const state = afterStart(text, {kind: 'edit', position: 1});
+		expect(typed("'hi' enter", state).effects[0]).toEqual({type: 'say', text: 'hi', target: undefined});
+	});
+});
+
+describe('/edit with a number and a text', () => {
+	test('quotes an older message before it replaces it', () => {
+		const asked = typed("'/edit 1 person is coming' enter");
+		expect(sent(asked)).toEqual([]);
+		expect(pictureOf(asked.state, input)).toContain('alice: see you at noon');
+		expect(current(typed('enter up', asked.state).state).line.text).toBe('/edit 1 person is coming');
+		expect(sent(typed('right enter', asked.state))).toEqual(['#main person is coming']);
+	});
+
+	test.each(['/edit 2 fixed', '/edit #1 fixed', '/edit fixed'])('does not ask for %s', line => {
+		expect(sent(typed(`'${line}' enter`))).toEqual(['#main fixed']);
+	});
+});
+
+test('a paste without marks that overfills the draft is reported, and its Enter does not send it', () => {
+	const pasted = typed(`'${'word '.repeat(maxDraftLength / 5 + 400)}'`);
+	expect(pasted.state.toast).toMatchObject({isError: true, text: expect.stringContaining('truncated')});
+	const entered = typed('enter', pasted.state);
+	expect(sent(entered)).toEqual([]);
+	expect(pictureOf(entered.state, input)).toContain('The end may be missing');
+});
