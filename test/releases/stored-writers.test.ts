@@ -103,7 +103,7 @@ test.each(joinableSets)(
 		await chat.start({ids: [0, 1]});
 		const [invitation, link] = [newWord(), newWord()];
 		const operator = chat.client({...newCredentials(), secret: await readSecret({data: chat.path('data')})});
-		const invite = {type: 'invite', access: 'write', validForMs: 3_600_000} as const;
+		const invite = {type: 'invite', access: 'write', validForMs: 3_600_000, inviter: 'admin'} as const;
 		const erin = chat.client({...newCredentials(), invitation}).userSession('erin');
 		const failures = [
 			await operator.administer({...invite, invitation: invitationHashOf(invitation)}, 'erin'),
