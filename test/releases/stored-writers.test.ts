@@ -104,17 +104,15 @@ test.each(joinableSets)(
 		const [invitation, link] = [newWord(), newWord()];
 		const operator = chat.client({...newCredentials(), secret: await readSecret({data: chat.path('data')})});
 		const invite = {type: 'invite', access: 'write', validForMs: 3_600_000, inviter: 'admin'} as const;
-		const erin = chat.client({...newCredentials(), invitation}).userSession('erin');
-		const failures = [
+		expect(
 			await operator.administer({...invite, invitation: invitationHashOf(invitation)}, 'erin'),
-			await erin.open(),
-			await erin.change({type: 'link', invitation: invitationHashOf(link)}),
-			await chat
-				.client({...newCredentials(), invitation: link})
-				.administer({type: 'addDevice', name: 'pad'}, 'erin'),
-			await erin.rename('erica'),
-		];
-		expect(failures.filter(Boolean)).toEqual([]);
+		).toBeUndefined();
+		const erin = chat.client({...newCredentials(), invitation}).userSession('erin');
+		expect(await erin.open()).toBeUndefined();
+		expect(await erin.change({type: 'link', invitation: invitationHashOf(link)})).toBeUndefined();
+		const pad = chat.client({...newCredentials(), invitation: link});
+		expect(await pad.administer({type: 'addDevice', name: 'pad'}, 'erin')).toBeUndefined();
+		expect(await erin.rename('erica')).toBeUndefined();
 		const results = [
 			await erin.submit('public'),
 			await erin.submit('private', {room: '@alice'}),
