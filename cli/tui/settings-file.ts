@@ -14,9 +14,11 @@ const settings = {
 	notifier: v.nullable(v.string()),
 };
 const names = Object.keys(settings) as ReadonlyArray<keyof typeof settings>;
-const whole = v.partial(v.strictObject(settings));
-type SavedSettings = v.InferOutput<typeof whole>;
-/** An invalid or unknown setting counts as unset. */
+const known = v.partial(v.object(settings));
+type SavedSettings = v.InferOutput<typeof known>;
+/** A later release may add settings within the same format, so unknown ones stay in the file. */
+const whole = v.partial(v.looseObject(settings));
+/** An invalid setting counts as unset. */
 const salvaged = v.pipe(
 	v.record(v.string(), v.unknown()),
 	v.transform(saved => Object.entries(saved).filter(entry => v.is(whole, Object.fromEntries([entry])))),
@@ -29,7 +31,14 @@ export class SettingsFile {
 	readonly problem = this.#file.problem;
 
 	read(): SavedSettings {
-		return this.#file.read() ?? {};
+		return v.parse(known, this.#load());
+	}
+
+	/** Returns all valid entries. They replace a damaged file, which would otherwise be reported at every start. */
+	#load(): object {
+		const saved = this.#file.read() ?? {};
+		if (this.#file.isDamaged) this.#file.write(saved);
+		return saved;
 	}
 
 	/**
@@ -41,7 +50,7 @@ export class SettingsFile {
 		screen.subscribe(() => {
 			const {state} = screen;
 			for (const name of names)
-				if (state[name] !== before[name]) this.#file.write({...this.read(), [name]: state[name]});
+				if (state[name] !== before[name]) this.#file.write({...this.#load(), [name]: state[name]});
 			before = state;
 		});
 	}

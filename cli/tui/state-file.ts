@@ -26,6 +26,7 @@ export class StateFile<Content> {
 	#text = '';
 	/** False if the last read has failed, so that a write would destroy unknown content. */
 	#mayWrite = true;
+	#isDamaged = false;
 
 	/** Throws a TooNewError if a newer release has written the file. */
 	constructor(path: string, schemas: Schemas<Content>) {
@@ -34,8 +35,14 @@ export class StateFile<Content> {
 		refuseNewerFormat(path, attempt(() => readFileSync(path, 'utf8')) ?? '');
 	}
 
+	/** Whether the last read has found the file damaged. */
+	get isDamaged(): boolean {
+		return this.#isDamaged;
+	}
+
 	/** Returns as much of the content as is valid, or undefined if there is none. */
 	read(): Content | undefined {
+		this.#isDamaged = false;
 		try {
 			const bytes = readFileSync(this.#path);
 			this.#text = bytes.toString();
@@ -65,6 +72,7 @@ export class StateFile<Content> {
 	}
 
 	#salvage(bytes: Buffer): Content | undefined {
+		this.#isDamaged = true;
 		try {
 			this.#problem.resolve(
 				`a file is damaged: what could not be read is in ${keepAside(this.#path, bytes)}`,
