@@ -61,8 +61,16 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 /** The parts of `cli`, from the bottom up, each with the other parts that it may import. */
 const allowedCliImports: Readonly<Record<string, readonly string[]>> = {
 	'cli/cluster': ['arguments/flags.ts', 'output.ts', 'shutdown.ts'],
-	'cli/line-mode': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts'],
 	'cli/tui': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts'],
+	'cli/line-mode': [
+		'arguments/flags.ts',
+		'bell.ts',
+		'cluster',
+		'output.ts',
+		'shutdown.ts',
+		'tui/outbox-file.ts',
+		'tui/terminal/input-decoder.ts',
+	],
 	'cli/commands': ['arguments', 'cluster', 'line-mode', 'tui', 'output.ts', 'shutdown.ts'],
 };
 
@@ -283,13 +291,17 @@ describe('processes', () => {
 			'source/chat/server/server.ts',
 			'source/demo/harness/test-cluster.ts',
 			'source/supervisor/stop-replicas.ts',
+			'cli/line-mode/keyboard.ts',
 			'cli/tui/terminal/terminal-session.tsx',
 		]);
 	});
 
 	test('handle signals in cli/shutdown.ts, except for terminals', () => {
 		const listeners = program.filter(path => /process\.on\(\s*(?:\w*[sS]ignal|'SIG)/.test(textOf(path)));
-		expect(listeners.filter(path => !path.startsWith('cli/tui/'))).toEqual(['cli/shutdown.ts']);
+		expect(listeners.filter(path => !path.startsWith('cli/tui/'))).toEqual([
+			'cli/line-mode/keyboard.ts',
+			'cli/shutdown.ts',
+		]);
 	});
 
 	test('print from the command line only', () => {
@@ -298,8 +310,8 @@ describe('processes', () => {
 });
 
 describe('the screen', () => {
-	/** This file carries out actions through a client. */
-	const outer = ['source/screen/user-actions.ts'];
+	/** These files carry out actions through a client. */
+	const outer = ['source/screen/user-actions.ts', 'source/screen/line-mode/line-screen.ts'];
 	const inner = within('source/screen').filter(path => !outer.includes(path));
 	/** The other files that the screen may import: data types, formatters and the program name. */
 	const shown = [

@@ -1,18 +1,22 @@
-/** A line of input: its text, or why it is invalid. */
-export type ReadLine = {readonly number: number} & ({readonly text: string} | {readonly problem: string});
+import {log} from '../output.ts';
+
+/** A line of input: its text, or why it is invalid and how it starts. */
+export type ReadLine = {readonly number: number} & (
+	| {readonly text: string}
+	| {readonly problem: string; readonly start: string}
+);
 
 const newline = 0x0a;
 const carriageReturn = 0x0d;
+const startBytes = 32;
 
 /**
  * Splits a stream into lines, reading more only on demand. A line that exceeds `maxBytes` or is not valid
  * text yields a `problem` instead of a `text`, so memory use stays bounded. The final newline is optional.
- * A line with a NUL byte counts as text only with `allowsNul`.
  */
 export async function* readLines(
 	stream: AsyncIterable<string | Uint8Array>,
 	maxBytes: number,
-	{allowsNul = false} = {},
 ): AsyncGenerator<ReadLine> {
 	let number = 0;
 	let parts: Buffer[] = [];
@@ -20,10 +24,11 @@ export async function* readLines(
 	const append = (part: Buffer) => {
 		bytes += part.length;
 		// Keep one byte beyond the limit, for a trailing carriage return.
-		if (bytes <= maxBytes + 1) parts.push(part);
+		const room = maxBytes + 1 - (bytes - part.length);
+		if (room > 0) parts.push(part.subarray(0, room));
 	};
 	const finish = (): ReadLine => {
-		const line = decodeLine(++number, parts, bytes, maxBytes, allowsNul);
+		const line = decodeLine(++number, parts, bytes, maxBytes);
 		parts = [];
 		bytes = 0;
 		return line;
@@ -46,25 +51,30 @@ export async function* readLines(
 	if (bytes > 0) yield finish();
 }
 
-function decodeLine(
-	number: number,
-	parts: readonly Buffer[],
-	bytes: number,
-	maxBytes: number,
-	allowsNul: boolean,
-): ReadLine {
+function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {
 	const line = Buffer.concat(parts);
+	const start = () => line.toString('utf8', 0, startBytes);
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;
-	if (length > maxBytes) return {number, problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
-	if (!allowsNul && line.includes(0))
-		return {number, problem: 'contains a NUL byte, as UTF-16 and binary files do'};
+	if (length > maxBytes)
+		return {number, start: start(), problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
+	if (line.includes(0))
+		return {number, start: start(), problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};
 	} catch {
-		return {number, problem: 'is not UTF-8'};
+		return {number, start: start(), problem: 'is not UTF-8'};
 	}
 }
 
 /** Strips a byte order mark from each line, since concatenated files can contain several. */
 const utf8Decoder = new TextDecoder('utf-8', {fatal: true});
+
+/** Reads the input of --read-only to its end, so that its writer does not block, and no shell runs it. */
+export async function ignoreInput(stream: AsyncIterable<string | Uint8Array>): Promise<void> {
+	let hasWarned = false;
+	for await (const _ of stream) {
+		if (!hasWarned) log('input is ignored: --read-only sends nothing');
+		hasWarned = true;
+	}
+}

@@ -3,8 +3,8 @@ import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/s
 import {isPrivate, mainRoom} from '../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
+import type {ShownMessage} from '../../source/screen/line-mode/line-screen.ts';
 import {printLines} from '../output.ts';
-import type {ShownMessage} from './json-lines.ts';
 
 /** Prints each message as one line of text, such as `#1 ann: hello` or `#2 #ops ann: hello`. */
 export function printMessages(messages: readonly ShownMessage[], store: ClientStore): void {

@@ -25,7 +25,7 @@ export class StartupNotices {
 		this.onStatus(status);
 	};
 
-	/** Says how to leave if the chat is offline. No entered line runs before the first connection. */
+	/** Says how to leave if the chat is offline. */
 	onStatus({state, isDenied}: ConnectionStatus): void {
 		if (state === 'offline' && !isDenied) this.#logOnce('even /quit waits for the connection; Ctrl+C exits');
 	}

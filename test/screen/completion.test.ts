@@ -1,8 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
-import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {Renames} from '../../source/chat/client/names.ts';
 import {current, normalMode} from '../../source/screen/state.ts';
 import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, shownIn, uiStateOf} from './fixtures.ts';
+import {inLineMode} from './line-mode-answer.ts';
 
 const messages = ['Carol', 'dave', 'dana'].map((nick, index) => chatMessageOf(index + 1, {nick}));
 const people = [{nick: 'dave', rooms: ['#dev', '#devops', '#ops'], away: null}];
@@ -90,11 +90,10 @@ describe('a command prefix', () => {
 	});
 
 	test('in line mode matches only the commands that work there', () => {
-		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-		const run = (line: string) =>
-			runLine(line, 3, {state, client: input.client, statusText: '', isMember: false});
-		expect(run('/j dev').state).toMatchObject({room: '#dev'});
-		expect(run('/kil').lines).toEqual([expect.stringMatching(/^unknown command .*\/help lists/)]);
+		expect(inLineMode('/j dev', input).state.conversation).toBe('#dev');
+		expect(inLineMode('/kil', input).output).toEqual([
+			expect.stringMatching(/^unknown command .*\/help lists/),
+		]);
 	});
 });
 

@@ -1,14 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
-import {runLine} from '../../cli/line-mode/line-commands.ts';
+import {sharedCommandOf} from '../../source/screen/line-mode/commands.ts';
 import {enterLine, screenInputOf} from './fixtures.ts';
+import {inLineMode} from './line-mode-answer.ts';
 
 const input = screenInputOf({
 	client: {rooms: [{name: '#dev', topic: '', topicBy: '', topicAt: 0}]},
 	info: {ownsReplicas: true},
 });
-const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-const inLineMode = (line: string) =>
-	runLine(line, 3, {state, client: input.client, statusText: '', isMember: false});
 
 describe('a command that is typed as in other chats', () => {
 	test.each([
@@ -20,12 +18,12 @@ describe('a command that is typed as in other chats', () => {
 	])('such as %s sends nothing, and names %s', (line, advice) => {
 		const text = expect.stringContaining(advice);
 		expect(enterLine(line, input)).toMatchObject({state: {toast: {text, isError: true}}, effects: []});
-		expect(inLineMode(line)).toEqual({lines: [text]});
+		expect(inLineMode(line, input)).toMatchObject({output: [text], effects: []});
 	});
 
 	test.each(['#12 blocks us', '#developers wanted', 'see #dev'])('can still set the topic %s', text => {
 		expect(enterLine(`/topic ${text}`, input).effects).toMatchObject([{type: 'say', text}]);
-		expect(inLineMode(`/topic ${text}`)).toMatchObject({message: {text}});
+		expect(inLineMode(`/topic ${text}`, input).effects).toMatchObject([{type: 'say', text}]);
 	});
 
 	test('such as /exit asks the question of /quit', () => {
@@ -33,6 +31,6 @@ describe('a command that is typed as in other chats', () => {
 			...enterLine('/quit', input).state.mode,
 			type: 'dialog',
 		});
-		expect(inLineMode('/exit')).toEqual({quits: true});
+		expect(sharedCommandOf({text: '/exit', begunAtMs: 0})).toBe('quit');
 	});
 });

@@ -1,11 +1,11 @@
 import {describe, expect, test} from '@jest/globals';
-import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {current, initialUiState, type UiState, type UpdateResult} from '../../source/screen/state.ts';
 import {conversationsAfterLeaving} from '../../source/screen/update/conversations.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {applyEvents, chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {inLineMode} from './line-mode-answer.ts';
 
 const inputWith = (ownText: string) =>
 	screenInputOf({
@@ -159,11 +159,9 @@ describe('a slash that may not mean a command', () => {
 	});
 
 	test('is not sent in line mode after a blank', () => {
-		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-		expect(
-			runLine(' /msg bob the password', 3, {state, client: input.client, statusText: '', isMember: false}),
-		).toEqual({
-			lines: [expect.stringMatching(/^not sent/)],
+		expect(inLineMode(' /msg bob the password', input)).toMatchObject({
+			output: [expect.stringMatching(/^not sent/)],
+			effects: [],
 		});
 	});
 });

@@ -1,5 +1,4 @@
 import {describe, expect, test} from '@jest/globals';
-import {runLine} from '../../cli/line-mode/line-commands.ts';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import type {ScreenInput} from '../../source/screen/cluster-view.ts';
 import {entriesOf} from '../../source/screen/menu.ts';
@@ -22,6 +21,7 @@ import {
 	spansOf,
 	uiStateOf,
 } from './fixtures.ts';
+import {inLineMode} from './line-mode-answer.ts';
 
 const paxosWords =
 	/\b(?:r\d|(?:un)?decide\w*|replica\w*|slots?|lead\w*|views?|elect\w*|quorum|majority|holes?|no-ops?|logs?|clusters?|hash\w*|propos\w*)\b/gi;
@@ -154,10 +154,8 @@ describe('a command that is hidden from a member', () => {
 
 	test('is refused in line mode', () => {
 		const input = inputOf();
-		const state = {nick: 'alice', room: '#main', rooms: ['#main'], away: null};
-		const context = {state, client: input.client, statusText: '', isMember: true};
 		for (const line of hiddenIn(input).flatMap(name => [exampleOf(name), `/help ${name}`]))
-			expect(runLine(line, 3, context)).toEqual({lines: [refusal]});
+			expect(inLineMode(line, input).output).toEqual([refusal]);
 	});
 
 	test('works in paxos-chat monitor if it only shows the replicas', () => {

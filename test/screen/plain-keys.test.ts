@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import {runLine} from '../../cli/line-mode/line-commands.ts';
 import {current} from '../../source/screen/state.ts';
 import {chatMessageOf, paneText, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
+import {inLineMode} from './line-mode-answer.ts';
 
 const start = uiStateOf({view: 'chat'});
 const inputOf = (info = {}, text = 'lunch?') =>
@@ -56,10 +56,9 @@ describe('/select', () => {
 				isError: true,
 				text: expect.stringContaining('/select'),
 			});
-			const state = {nick: 'alice', room: '#main', rooms: [], away: null};
-			const {lines} = runLine(line, 3, {state, client: input.client, isMember: true, statusText: ''});
-			expect(lines).toEqual([expect.stringMatching(/(as in .* 12.*|whole number from 1)$/)]);
-			expect(lines![0]).not.toContain('/select');
+			const {output} = inLineMode(line, input);
+			expect(output).toEqual([expect.stringMatching(/(as in .* 12.*|whole number from 1)$/)]);
+			expect(output[0]).not.toContain('/select');
 		},
 	);
 

@@ -6,8 +6,12 @@ import {current, type UiState} from '../state.ts';
 const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
 
 /** Returns the name of a command for private messages that a text has outside code, also in full-width characters. */
-export const findPrivateCommand = (text: string): string | undefined =>
+const findPrivateCommand = (text: string): string | undefined =>
 	privateCommand.exec(text.normalize('NFKC').replace(/`[^`]*`/g, ''))?.[1];
+
+/** Whether a line starts with a command that writes privately or may do so, or with an abbreviation of one. */
+export const startsPrivately = (line: string): boolean =>
+	/^\s*[/、・\\](?:msg?|que(?:ry?)?|dm|rep(?:ly?)?)(?!\S)/i.test(line.normalize('NFKC'));
 
 /** Returns the label of the private conversation that the input line is for, if any. */
 export function privateDestinationOf(state: UiState): string | null {
@@ -21,7 +25,7 @@ export function doubtAboutSending(state: UiState, next: UiState, sentText: strin
 	const {text} = current(state).line;
 	if (next.leftByDigit !== null)
 		return `You left ${next.leftByDigit} by Alt and a digit, which a terminal can mistake for typing.`;
-	if (text.length >= maxDraftLength)
+	if (text.length === maxDraftLength)
 		return `The end may be missing, because a draft holds only ${maxDraftLength} characters.`;
 	// A doubled slash says that the command behind it is meant as text.
 	const name = findPrivateCommand(text.startsWith('//') ? sentText.slice(1) : sentText);

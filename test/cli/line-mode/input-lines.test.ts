@@ -27,12 +27,19 @@ test('does not buffer an endless line', async () => {
 	const chunks = Array.from({length: 256}, () => chunk);
 	const before = process.memoryUsage().arrayBuffers;
 	const [line] = await linesIn(chunks);
-	expect(line).toEqual({number: 1, problem: `is ${256 * 1_048_576} bytes long, but the limit is 10`});
+	expect(line).toEqual({
+		number: 1,
+		start: 'a'.repeat(11),
+		problem: `is ${256 * 1_048_576} bytes long, but the limit is 10`,
+	});
 	expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1_048_576);
 });
 
-const tooLong = (bytes: number) => ({problem: `is ${bytes} bytes long, but the limit is 10`});
-const zero = {problem: 'contains a NUL byte, as UTF-16 and binary files do'};
+const tooLong = (bytes: number, start: string) => ({
+	start,
+	problem: `is ${bytes} bytes long, but the limit is 10`,
+});
+const zero = {start: expect.any(String), problem: 'contains a NUL byte, as UTF-16 and binary files do'};
 
 test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],
@@ -43,13 +50,13 @@ test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 	[
 		'refuses a line that is one byte too long',
 		['1234567890\n12345', '678901\n', 'ok\n'],
-		['1234567890', tooLong(11), 'ok'],
+		['1234567890', tooLong(11, '12345678901'), 'ok'],
 	],
-	['counts bytes, not characters', ['öööööö'], [tooLong(12)]],
+	['counts bytes, not characters', ['öööööö'], [tooLong(12, 'ööööö\uFFFD')]],
 	[
 		'refuses a line that is not UTF-8',
 		[Uint8Array.of(0x61, 0xff, 0x0a), 'b\n'],
-		[{problem: 'is not UTF-8'}, 'b'],
+		[{start: 'a\uFFFD', problem: 'is not UTF-8'}, 'b'],
 	],
 	['removes byte order marks', ['\uFEFFone\n', '\uFEFFtwo'], ['one', 'two']],
 	['refuses UTF-16', [Buffer.from('a\nb', 'utf16le')], [zero, zero]],

@@ -6,51 +6,15 @@ import {join} from 'node:path';
 import {createServer} from 'node:tls';
 import {describe, expect, test} from '@jest/globals';
 import {createCertificate} from '../../../source/chat/directory/certificate.ts';
-import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {roomOf, targetOf} from '../../../source/chat/state/rooms.ts';
+import {newWord} from '../../../source/chat/protocol/identity.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
-import {startCluster, until} from '../../chat/server/test-cluster.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {binCommand, runCommand, TestDirectory} from '../test-process.ts';
-
-const [ctrlC, ctrlD, ctrlU, backspace] = ['\u0003', '\u0004', '\u0015', '\u007f'];
-
-/** A terminal in which line mode runs, followed by a shell that reads what is left. */
-class Person extends TestTerminal {
-	constructor(cwd: string, flags: string) {
-		const script = `trap : INT; ${binCommand} --plain ${flags}; echo "[exit $?]"; exec sh`;
-		super(['-c', script], {cwd, program: ['sh'], columns: 200, rows: 120});
-	}
-
-	/** The process id of line mode. */
-	get childPid(): number {
-		return Number(readFileSync(`/proc/${this.pid}/task/${this.pid}/children`, 'utf8'));
-	}
-
-	enter(...lines: readonly string[]): void {
-		this.write(lines.map(line => `${line}\r`).join(''));
-	}
-
-	/** Enters lines, and resolves with the output that follows, once it matches. */
-	async ask(line: string, answer: RegExp): Promise<string> {
-		const start = this.rawOutput.length;
-		const output = () => this.rawOutput.slice(start).replaceAll('\r', '');
-		this.enter(line);
-		await this.waitUntil(() => answer.test(output()));
-		return output();
-	}
-
-	/** Resolves with the exit code of line mode, once the shell has run everything that was left for it. */
-	async untilEnd(): Promise<number> {
-		const [, code] = /\[exit (\d+)\]/.exec(await this.waitUntil(/\[exit \d+\]/))!;
-		await this.ask('echo shell$((1 + 1))', /shell2/);
-		return Number(code);
-	}
-}
+import {backspace, ctrlC, ctrlD, ctrlU, inviteBob, Person, startChat} from './person.ts';
 
 /** Creates the folder of a joined chat whose only replica has this port, and returns its path. */
 function createJoinedFolder(port: number, settings: object = {}): string {
@@ -61,33 +25,6 @@ function createJoinedFolder(port: number, settings: object = {}): string {
 	return path;
 }
 
-/** Starts a chat with ann and eve, which bob can open. */
-async function startChat(f = 0) {
-	const cluster = await startCluster(f);
-	const directory = new TestDirectory();
-	writeFileSync(join(directory.path, 'cluster.json'), JSON.stringify({f, replicas: cluster.config.replicas}));
-	const [ann, eve] = [cluster.connect().session('ann'), cluster.connect().session('eve')];
-	await Promise.all([ann.open(), eve.open()]);
-	const open = async (flags = '') => {
-		const bob = new Person(directory.path, `--nick bob ${flags}`);
-		await bob.waitUntil(/you are bob/);
-		return bob;
-	};
-	/** Resolves with the room and text of each message in the log, once it has the text `last`. */
-	const logThrough = async (last: string) => {
-		await until(() => cluster.messages(0).some(({text}) => text === last), `"${last}" in the log`);
-		return cluster.messages(0).map(message => `${roomOf(message)} ${message.text}`);
-	};
-	/** Opens the chat, and writes message 1. */
-	const openAndWrite = async (flags = '') => {
-		const bob = await open(flags);
-		await bob.ask('hello', /#1 bob: hello/);
-		return bob;
-	};
-	const hasShellRun = () => existsSync(join(directory.path, 'ran'));
-	return {cluster, directory, ann, eve, open, openAndWrite, logThrough, hasShellRun};
-}
-
 describe('line mode that opens during an outage', () => {
 	const hint = 'even /quit waits for the connection; Ctrl+C exits';
 	const hintCount = ({text}: Person) => text.split(hint).length - 1;
@@ -96,12 +33,7 @@ describe('line mode that opens during an outage', () => {
 	/** Starts a chat that bob has joined, so that his line mode cannot start its replica. */
 	async function startJoinedChat() {
 		const chat = await startChat();
-		const credentials = await chat.cluster.operator();
-		const invitation = {cluster: clusterIdOf(credentials.secret!), word: newWord(), nick: 'bob'};
-		const invite = {invitation: invitationHashOf(invitation.word), validForMs: 600_000};
-		await chat.cluster.connect({credentials}).administer({type: 'invite', access: 'write', ...invite}, 'bob');
-		const config = {f: 0, replicas: chat.cluster.config.replicas, invitation};
-		writeFileSync(join(chat.directory.path, 'cluster.json'), JSON.stringify(config));
+		await inviteBob(chat.cluster, chat.directory.path);
 		const bob = new Person(chat.directory.path, '');
 		await bob.ask('hello', /#1 bob: hello/);
 		await bob.ask('/nick robert', /you are now robert/);
@@ -166,7 +98,8 @@ describe('an entered line', () => {
 		await cluster.stop(0);
 		await bob.waitUntil(/offline/);
 		bob.enter('one', '/status', '/msg ann', 'touch ran', '/quit', 'touch ran');
-		await bob.ask('\u001b[A', /not sent/);
+		// Commands that send nothing answer at once.
+		await bob.waitUntil(/^chat \S+ .*the next line goes to #main.*^writing to ann/ms);
 		pipe.process.stdin!.write('lost\n');
 		expect((await pipe.exited).code).toBe(4);
 		await cluster.start(0);
@@ -177,7 +110,6 @@ describe('an entered line', () => {
 			'#main one',
 			'@ann touch ran',
 		]);
-		expect(bob.text).toMatch(/^chat \S+ (?!offline|connecting|cannot reach)/m);
 		expect(bob.text).toContain('1 line was not sent');
 		expect(hasShellRun()).toBe(false);
 	});
@@ -195,21 +127,24 @@ describe('an entered line', () => {
 		expect(await logThrough('answer')).toEqual(['#main question', '#main answer']);
 	});
 
-	test.each(['one', '/reply 1 one', '/delete 1', '/history 5'])(
-		'is counted and kept from the shell if --timeout expires for "%s"',
-		async first => {
-			const {cluster, eve, open, hasShellRun} = await startChat();
-			await eve.submit('question');
-			const bob = await open('--timeout 5');
-			await cluster.stop(0);
-			await bob.waitUntil(/offline/);
-			bob.enter(first, '', '/join #dev', 'touch ran');
-			expect(await bob.untilEnd()).toBe(4);
-			expect(bob.text).toMatch(/nothing was acknowledged for 5 s.*\n3 lines were not sent\n/);
-			expect(bob.text).not.toMatch(/may or may not|writing in/);
-			expect(hasShellRun()).toBe(false);
-		},
-	);
+	test.each([
+		['one', '2 lines were', true],
+		['/reply 1 one', '3 lines were', false],
+		['/delete 1', '3 lines were', false],
+		['/history 5', '1 line was', true],
+	])('is counted and kept from the shell if --timeout expires for "%s"', async (first, count, hasJoined) => {
+		const {cluster, eve, open, hasShellRun} = await startChat();
+		await eve.submit('question');
+		const bob = await open('--timeout 5');
+		await cluster.stop(0);
+		await bob.waitUntil(/offline/);
+		bob.enter(first, '', '/join #dev', 'touch ran');
+		expect(await bob.untilEnd()).toBe(4);
+		expect(bob.text).toMatch(new RegExp(`nothing was acknowledged for 5 s.*\n${count} not sent\n`));
+		expect(bob.text).not.toContain('may or may not');
+		expect(bob.text.includes('writing in #dev')).toBe(hasJoined);
+		expect(hasShellRun()).toBe(false);
+	});
 
 	test('does not wait behind /nick for longer than --timeout', async () => {
 		const {cluster, openAndWrite} = await startChat();
@@ -232,14 +167,14 @@ describe('an entered line', () => {
 		]);
 	});
 
-	test('is dropped by Ctrl+C, and is kept from the shell even after Ctrl+D', async () => {
+	test('is counted after Ctrl+C, and is kept from the shell even after Ctrl+D', async () => {
 		const {cluster, openAndWrite, hasShellRun} = await startChat();
 		const bob = await openAndWrite();
 		await cluster.stop(0);
 		await bob.waitUntil(/offline/);
 		bob.enter('one', `${ctrlD}${ctrlD}touch ran`);
-		// The refusal of this line shows that the earlier ones were read.
-		await bob.ask('\u001b[A', /not sent/);
+		// Line mode echoes what it has read.
+		await bob.waitUntil(/touch ran/);
 		bob.write(ctrlC);
 		expect(await bob.untilEnd()).toBe(130);
 		expect(bob.text).toContain('2 lines were not sent');
@@ -279,8 +214,8 @@ test('--read-only leaves the terminal to the shell after Ctrl+D', async () => {
 	const bob = new Person(directory.path, '--read-only');
 	bob.write(`one\r${ctrlD}`);
 	await bob.waitUntil(/input is ignored/);
-	await eve.submit('hello');
-	await bob.waitUntil(/eve: hello/);
+	// That is printed before the connection exists, and earlier messages are not shown.
+	await pollUntil(() => eve.submit('hello').then(() => bob.text.includes('eve: hello')), 'a printed message');
 	await bob.ask('touch ran', /touch ran/);
 	process.kill(bob.childPid);
 	expect(await bob.untilEnd()).toBe(143);
@@ -337,6 +272,8 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 	test('all work from a room, where a private reply says that the next line is public', async () => {
 		const {bob, logThrough} = await openWithMessages();
 		bob.enter('/reply 2 one', '/reply 3 two', '/reply 4 three', '/edit 7 four', 'five');
+		await bob.waitUntil(/^held back as 1: five$/m);
+		bob.enter('/send 1');
 		expect((await logThrough('five')).slice(6)).toEqual([
 			'@ann one',
 			'@eve two',
@@ -347,6 +284,7 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 		expect((await bob.waitUntil(/bob: five/)).match(/.*next line.*/g)).toEqual([
 			'a reply to #2 is private, but the next line goes to #main',
 			'a reply to #3 is private, but the next line goes to #main',
+			'an edit of #7 is private, but the next line goes to #main',
 		]);
 	});
 
@@ -455,12 +393,12 @@ describe('the bell', () => {
 	});
 });
 
-test('a line with a control character is not sent, but one that the terminal has edited is', async () => {
+test('a line with a control character is not sent, but one that was edited at its end is', async () => {
 	const {open, logThrough} = await startChat();
 	const bob = await open();
-	for (const key of ['\u001b[D', '\u001b', '\u0000', '\u0001', '\b', '\u009b'])
+	for (const key of ['\u001b[D', '\u001b', '\u0000', '\u0001', '\u009b'])
 		await bob.ask(`${key}/msg ann secret`, /^not sent: .* Backspace or Ctrl\+U$/m);
-	bob.enter('a\ttab', '👨‍👩‍👧', `wrong${ctrlU}right`, `lasx${backspace}t`);
+	bob.enter('/join #main', 'a\ttab', '👨‍👩‍👧', `wrong${ctrlU}righx\bt`, `lasx${backspace}t`);
 	expect(await logThrough('last')).toEqual(['#main a\ttab', '#main 👨‍👩‍👧', '#main right', '#main last']);
 });
 

@@ -305,7 +305,7 @@ describe('TUI on a running cluster', () => {
 		expect(screen.text).toMatch(/up 3\/3/);
 	});
 
-	test('--plain prints no escape sequences and no load messages', async () => {
+	test('--plain prints no load messages, and no escape sequence but the one for pastes', async () => {
 		const screen = open(['--plain', '--nick', 'alice']);
 		// The terminal buffers input until the program reads it.
 		screen.write('hello from a screen reader\r');
@@ -348,8 +348,9 @@ describe('TUI on a running cluster', () => {
 
 		screen.write('/quit\r');
 		expect(await screen.waitForExit()).toBe(0);
-		expect(screen.rawOutput).not.toContain(escapeByte);
-		expect(screen.rawOutput).toMatch(withoutControls);
+		const output = screen.rawOutput.replace(`${escapeByte}[?2004h`, '').replace(`${escapeByte}[?2004l`, '');
+		expect(output).not.toContain(escapeByte);
+		expect(output).toMatch(withoutControls);
 		// A new session replays private messages, which may have arrived while the user was offline.
 		const next = open(['--plain', '--nick', 'alice']);
 		await next.waitUntil(/#\d+ @ann alice: also to myself\n[\s\S]*you are ann, in #main/);

@@ -127,7 +127,8 @@ test('prints hostile messages in line mode as one line each, without escape sequ
 	}
 
 	expect(screen.controlSequences).toEqual([]);
-	expect(screen.rawOutput).not.toMatch(
+	// Line mode itself asks the terminal to mark pastes.
+	expect(screen.rawOutput.replace('\u001b[?2004h', '')).not.toMatch(
 		/[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/,
 	);
 });

@@ -1,0 +1,101 @@
+import type {Key} from '../key-names.ts';
+import {backspaceTarget, sanitizeInput} from '../line-editor.ts';
+import type {KeyboardEvent} from '../state.ts';
+import {widthOf} from '../text-rows.ts';
+
+/** A line that a person has entered in line mode. */
+export type TypedLine = {
+	readonly text: string;
+	/** When its first character arrived, in milliseconds of the screen's clock. */
+	readonly begunAtMs: number;
+	/** Whether it starts with pasted text; see `Line.isPasted`. */
+	readonly isPasted?: boolean;
+	/** Whether a key such as an arrow was pressed in it, after which the person may believe it to be another line. */
+	readonly hasStrayKey?: boolean;
+	/** Whether the person has already said yes to the question that it raises. */
+	readonly isConfirmed?: boolean;
+};
+
+/** What a key or a paste leads to: the text to write to the terminal, and the line that it has completed, if any. */
+type Edit = {readonly echo: string; readonly line?: TypedLine};
+
+/** Stands in the draft for a key that has no function, so that the person can see and erase it. */
+const strayKey = '\u001b';
+
+const echoOf = (text: string): string =>
+	text.replaceAll('\n', '⏎').replaceAll('\t', ' ').replaceAll(strayKey, '^[');
+
+/**
+ * The line that is being typed. It replaces the editor of the terminal driver, which cuts long lines, may erase a part
+ * of a letter, and knows no pastes. Like that editor it only appends and erases at the end, so a screen reader says
+ * nothing twice.
+ */
+export class Draft {
+	#text = '';
+	#begunAtMs = 0;
+	#isPasted = false;
+
+	/** The line as it would be entered now, or undefined if nothing is typed. */
+	get line(): TypedLine | undefined {
+		if (this.#text === '') return undefined;
+		return {
+			text: this.#text.replaceAll(strayKey, ''),
+			begunAtMs: this.#begunAtMs,
+			isPasted: this.#isPasted,
+			hasStrayKey: this.#text.includes(strayKey),
+		};
+	}
+
+	/** The draft as it is shown. */
+	get echo(): string {
+		return echoOf(this.#text);
+	}
+
+	edit(event: KeyboardEvent, nowMs: number): Edit {
+		if (this.#text === '') this.#begunAtMs = nowMs;
+		if (this.#text.trim() === '') this.#isPasted = event.type === 'paste';
+		return event.type === 'paste' ? this.#append(sanitizeInput(event.text)) : this.#press(event.key, nowMs);
+	}
+
+	clear(): void {
+		this.#text = '';
+	}
+
+	#press(key: Key, nowMs: number): Edit {
+		if ('text' in key) return this.#append(key.text.replace(/\p{Cc}/gu, strayKey));
+		switch (key.name) {
+			case 'enter':
+			case 'ctrl+j': {
+				const {line} = this;
+				this.clear();
+				return {echo: '\n', ...(line && {line})};
+			}
+			case 'tab':
+				return this.#append('\t');
+			case 'backspace':
+				return this.#eraseFrom(backspaceTarget(this.#text));
+			case 'ctrl+w':
+				return this.#eraseFrom(this.#text.trimEnd().search(/(?<!\S)\S*$/));
+			case 'ctrl+u':
+				return this.#eraseFrom(0);
+			case 'ctrl+r':
+				return {echo: `^R\n${this.echo}`};
+			case 'ctrl+d':
+				return this.#text === '' ? {echo: '', line: {text: '/quit', begunAtMs: nowMs}} : {echo: ''};
+			default:
+				// Esc and a character that follows it quickly arrive as one key.
+				return this.#append(strayKey + (/^alt\+(.)$/u.exec(key.name)?.[1] ?? ''));
+		}
+	}
+
+	#append(text: string): Edit {
+		this.#text += text;
+		return {echo: echoOf(text)};
+	}
+
+	#eraseFrom(index: number): Edit {
+		const widthBefore = widthOf(this.echo);
+		this.#text = this.#text.slice(0, index);
+		return {echo: '\b \b'.repeat(Math.max(0, widthBefore - widthOf(this.echo)))};
+	}
+}

@@ -1,0 +1,72 @@
+import {refersToMessage, sharedCommandOf} from './commands.ts';
+import type {TypedLine} from './draft.ts';
+
+/** Lines that were not sent, in the form in which they outlast their window. */
+export type KeptLines = {
+	/** The conversation that they were typed in. */
+	readonly conversation: string;
+	/** The id of the cluster that their message numbers refer to, or null if none was reached. */
+	readonly cluster: string | null;
+	readonly texts: readonly string[];
+};
+
+type Group = {
+	readonly conversation: string;
+	readonly lines: TypedLine[];
+	/** Set if an earlier window has left the lines. */
+	readonly origin?: Pick<KeptLines, 'cluster'>;
+};
+
+/** A pasted slash is doubled, so that the message does not come back as a command. */
+export const keptTextOf = ({text, isPasted}: TypedLine): string =>
+	isPasted && text.startsWith('/') ? `/${text}` : text;
+
+/** The lines that wait for /send or /drop, in numbered groups. A number is never used twice. */
+export class HeldLines {
+	readonly #groups = new Map<number, Group>();
+	#lastNumber = 0;
+
+	constructor(kept: readonly KeptLines[]) {
+		for (const {conversation, cluster, texts} of kept) {
+			const lines = texts.map(text => ({text, begunAtMs: 0}));
+			this.#groups.set(++this.#lastNumber, {conversation, lines, origin: {cluster}});
+		}
+	}
+
+	get groups(): ReadonlyMap<number, Group> {
+		return this.#groups;
+	}
+
+	/** The number of lines that this window has held back. */
+	get newCount(): number {
+		return [...this.#groups.values()].reduce((sum, {lines, origin}) => sum + (origin ? 0 : lines.length), 0);
+	}
+
+	/** Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group. */
+	add(line: TypedLine, conversation: string, number = 0): number {
+		const group = this.#groups.get(number);
+		group?.lines.push(line);
+		if (group) return number;
+		this.#groups.set(++this.#lastNumber, {conversation, lines: [line]});
+		return this.#lastNumber;
+	}
+
+	delete(number: number): void {
+		this.#groups.delete(number);
+	}
+
+	/** Whether a group names a message by a number that may have changed in a restore. */
+	isOutdated(number: number, cluster: string | null): boolean {
+		const {lines, origin} = this.#groups.get(number)!;
+		const isElsewhere = origin !== undefined && (cluster === null || origin.cluster !== cluster);
+		return isElsewhere && lines.some(line => refersToMessage(sharedCommandOf(line)));
+	}
+
+	toKept(cluster: string | null): readonly KeptLines[] {
+		return Array.from(this.#groups.values(), ({conversation, lines, origin}) => ({
+			conversation,
+			cluster: origin ? origin.cluster : cluster,
+			texts: lines.map(keptTextOf),
+		}));
+	}
+}

@@ -1,0 +1,411 @@
+import {ClientError} from '../../chat/client/client-error.ts';
+import type {ClientStore, PendingMessage} from '../../chat/client/client-store.ts';
+import {findOriginal} from '../../chat/client/message-history.ts';
+import type {Session} from '../../chat/client/session.ts';
+import type {MonitorSnapshot} from '../../chat/monitor/monitor-store.ts';
+import {isLoad, mainRoom} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
+import {countOf} from '../../common/count-of.ts';
+import {safeLine} from '../../common/safe-text.ts';
+import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
+import {conversationOf} from '../conversations.ts';
+import type {Effect, UiEvent, UiState} from '../state.ts';
+import {performChatAction} from '../user-actions.ts';
+import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
+import {
+	describeDestination,
+	initialLineState,
+	isPrinted,
+	type LineResult,
+	onEvent,
+	onLine,
+} from './differences.ts';
+import type {TypedLine} from './draft.ts';
+import {HeldLines, type KeptLines, keptTextOf} from './held-lines.ts';
+
+/** A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`). */
+export type ShownMessage = ChatMessage & {readonly room: string};
+
+export type LineScreenOptions = {
+	readonly store: ClientStore;
+	readonly session: Session;
+	readonly monitor: MonitorSnapshot;
+	readonly info: Omit<SessionInfo, 'client'>;
+	/** The clock that `TypedLine.begunAtMs` is read from. */
+	readonly now: () => number;
+	/** Returns the id of the cluster, or null until one was reached. */
+	readonly cluster: () => string | null;
+	/** The lines that earlier windows have left, and where to store those that are in no outbox yet. */
+	readonly kept: {readonly lines: readonly KeptLines[]; readonly save: (lines: readonly KeptLines[]) => void};
+	readonly print: (line: string) => void;
+	readonly printMessages: (messages: readonly ShownMessage[]) => void;
+	/** Prints the user's last private messages. Rejects with a ClientError if they cannot be read. */
+	readonly printHistory: (count: number) => Promise<void>;
+	/** Is told of every effect before it is performed, and performs `bell`, `presence` and `quit` itself. */
+	readonly onEffect: (effect: Effect) => void;
+	/** Called whenever the screen starts to wait for something else, or stops waiting. */
+	readonly onWaiting: (isWaiting: boolean) => void;
+};
+
+/** Nobody reacts to an answer within this time, so a line that is begun sooner was meant without it. */
+const reactionMs = 250;
+const retryDelayMs = 1000;
+
+/**
+ * Line mode for a person, without a terminal: runs entered lines through the reducer in order, and only ever appends
+ * output. Every line that is not blank is in exactly one place: it waits for its turn, is held back, or has run, which
+ * puts a message into the outbox. The first two are stored through `kept`.
+ */
+export class LineScreen {
+	readonly #options: LineScreenOptions;
+	readonly #held: HeldLines;
+	readonly #waiting: TypedLine[] = [];
+	readonly #unsubscribe: () => void;
+	/** The renames and reads that /quit waits for. */
+	readonly #tasks = new Set<{readonly type: 'rename' | 'original' | 'history'}>();
+	/** The reason that was last printed for each failed message, by its key. */
+	readonly #failures = new Map<number, string | undefined>();
+	/** Messages that are printed with the next snapshot, so that the bell and the next line know of them. */
+	#arrivals: ChatMessage[] = [];
+	#state: UiState;
+	#phase: 'starting' | 'open' | 'closed' = 'starting';
+	/** Set after a `doubtful` answer: lines that are begun before `untilMs` are held back, in the group `number`. */
+	#doubt: {readonly untilMs: number; readonly number?: number} | null = null;
+	/** The groups of held lines that have grown, and still need their advice. */
+	readonly #unexplained = new Set<number>();
+	#hasShownKept = false;
+	#isRunQueued = false;
+	#awaited: object | undefined;
+	#saved: string;
+
+	constructor(options: LineScreenOptions) {
+		this.#options = options;
+		this.#state = initialLineState(options.session.nick);
+		this.#held = new HeldLines(options.kept.lines);
+		this.#saved = JSON.stringify(this.#held.toKept(null));
+		this.#unsubscribe = options.store.subscribe(() => this.#onStoreUpdate());
+	}
+
+	get state(): UiState {
+		return this.#state;
+	}
+
+	/** The number of lines that were entered here, and are neither in the chat nor in the outbox. */
+	get unsentCount(): number {
+		return this.#held.newCount + this.#waitingTexts.length;
+	}
+
+	/** Lets all lines run. Call it once the user's names and latest private messages have been read. */
+	open(): void {
+		if (this.#phase !== 'starting') return;
+		this.#phase = 'open';
+		this.#onStoreUpdate();
+	}
+
+	/** Takes a line. After `close`, it is only kept. */
+	enter(line: TypedLine): void {
+		this.#waiting.push(line);
+		this.#runSoon();
+	}
+
+	dispatch(event: UiEvent): void {
+		if (this.#phase === 'closed') return;
+		const result = onEvent(this.#state, event, this.#input);
+		// The nick that the user already had when they connected is no news.
+		const isNews = this.#phase === 'open' || event.type !== 'renamed' || event.takenNick !== null;
+		this.#apply(isNews ? result : {...result, output: []});
+	}
+
+	/** Takes new messages, which the store must already have. */
+	onMessages(messages: readonly ChatMessage[]): void {
+		this.#arrivals = this.#arrivals.concat(messages);
+	}
+
+	/** Prints those of the messages that the user follows. */
+	show(messages: readonly ChatMessage[]): void {
+		const input = this.#input;
+		// The state may lag behind the store, and a printed name cannot be corrected.
+		const names = {ownNicks: this.#state.ownNicks, renames: this.#options.store.renames};
+		const shown = messages.flatMap(message => {
+			const room = conversationOf(message, names);
+			return room !== null && isPrinted(message, this.#state, input) ? [{...message, room}] : [];
+		});
+		if (shown.length > 0) this.#options.printMessages(shown);
+	}
+
+	/** Stops running lines, and stores those that are left. It may be called again after more were entered. */
+	close(): void {
+		if (this.#phase !== 'closed') {
+			this.#unsubscribe();
+			this.show(this.#arrivals.splice(0));
+			if (this.#isBusyWith('rename')) this.#options.print('exited before your new nick was confirmed');
+		}
+
+		this.#phase = 'closed';
+		this.#save();
+	}
+
+	get #input(): ScreenInput {
+		const {store, session, monitor, info, now} = this.#options;
+		const client = store.getSnapshot();
+		// No size of window changes what a line does.
+		return {
+			client,
+			monitor,
+			info: {...info, client: session.id},
+			columns: 80,
+			rows: 24,
+			now: now(),
+			setBackMs: 0,
+		};
+	}
+
+	#onStoreUpdate(): void {
+		const result = onEvent(this.#state, {type: 'storeUpdate'}, this.#input);
+		this.#state = result.state;
+		this.show(this.#arrivals.splice(0));
+		this.#apply(result);
+		if (this.#phase === 'open' || this.#isOffline) {
+			this.#showKept();
+			this.#showFailures();
+		}
+
+		if (this.#waiting.length > 0) this.#runSoon();
+	}
+
+	get #isOffline(): boolean {
+		return this.#input.client.connection.state === 'offline';
+	}
+
+	#apply({state, effects, output}: LineResult): void {
+		const {store, session, print, onEffect} = this.#options;
+		const dispatch = (event: UiEvent) => this.dispatch(event);
+		this.#state = state;
+		for (const line of output) print(line);
+		for (const effect of effects) {
+			onEffect(effect);
+			if (effect.type === 'forget') store.forget(effect.key);
+			else if (effect.type === 'rename')
+				this.#track('rename', performChatAction(effect, store, session, dispatch));
+			else if (effect.type === 'say' || effect.type === 'withdraw')
+				void performChatAction(effect, store, session, dispatch);
+		}
+	}
+
+	/** Runs the lines of one read together, so that they are stored once, and get one piece of advice. */
+	#runSoon(): void {
+		if (this.#isRunQueued) return;
+		this.#isRunQueued = true;
+		queueMicrotask(() => {
+			this.#isRunQueued = false;
+			this.#runWaiting();
+		});
+	}
+
+	#runWaiting(): void {
+		while (this.#phase !== 'closed' && this.#waiting.length > 0) {
+			const line = this.#waiting[0]!;
+			const parsed = parseTypedLine(line, this.#input);
+			if (!this.#prepare(parsed)) break;
+			this.#waiting.shift();
+			this.#run(line, parsed);
+		}
+
+		this.#save();
+		for (const number of this.#unexplained) this.#explain(number);
+		this.#unexplained.clear();
+		const awaited = this.#phase === 'closed' ? undefined : (this.#waiting[0] ?? [...this.#tasks][0]);
+		if (awaited !== this.#awaited) this.#options.onWaiting(awaited !== undefined);
+		this.#awaited = awaited;
+	}
+
+	/** Returns whether a line can run now, and starts to load what it lacks. An outage alone delays no message. */
+	#prepare(parsed: ParsedLine): boolean {
+		const name = parsed.type === 'command' ? parsed.name : undefined;
+		// Only a line that depends on nobody's name can do without the start.
+		if (this.#phase === 'starting') return this.#isOffline && (parsed.type === 'text' || name === 'join');
+		if (name === 'quit') return this.#hasAllOwnMessages && this.#tasks.size === 0;
+		if (name === 'me') return !this.#isBusyWith('rename');
+		if (parsed.type !== 'command' || !refersToMessage(name)) return true;
+		const {client} = this.#input;
+		const position = parsed.values.numbers.number;
+		// The line may mean a message that is still on its way.
+		if (position === undefined || position > client.lastPosition) return this.#hasAllOwnMessages;
+		// Whether /edit asks depends on which message is the user's last one.
+		if (findOriginal(client, position) !== undefined) return name !== 'edit' || this.#hasAllOwnMessages;
+		// Only the original tells whether this line and the following ones are private.
+		if (!this.#isBusyWith('original'))
+			this.#read('original', () => this.#options.store.loadOriginal(position));
+		return false;
+	}
+
+	/** Whether each of the user's messages has been printed or has failed. */
+	get #hasAllOwnMessages(): boolean {
+		const {client} = this.#input;
+		const isOnItsWay = (message: PendingMessage) =>
+			!isLoad(message) && (message.position ?? 0) > this.#state.lastPosition;
+		return undecidedMessages(client).length === 0 && !client.pending.some(isOnItsWay);
+	}
+
+	#run(line: TypedLine, parsed: ParsedLine): void {
+		const {now, onEffect} = this.#options;
+		const doubt = this.#doubt;
+		if (doubt && line.begunAtMs < doubt.untilMs && writesHere(parsed)) {
+			if (doubt.number === undefined) this.#options.print('not sent, as it was typed before that answer:');
+			this.#doubt = {untilMs: now() + reactionMs, number: this.#hold(line, doubt.number)};
+			this.#unexplained.add(this.#doubt.number!);
+			return;
+		}
+
+		if (parsed.type === 'own') this.#runOwn(parsed);
+		else if (parsed.type === 'command' && parsed.name === 'quit') {
+			this.close();
+			onEffect({type: 'quit'});
+		} else {
+			const result = onLine(this.#state, line, parsed, this.#input);
+			this.#apply(result);
+			if (result.held) this.#explain(this.#hold(result.held.line), result.held.action);
+			if (result.destination)
+				this.#doubt = result.destination === 'chosen' ? null : {untilMs: now() + reactionMs};
+		}
+	}
+
+	#runOwn({name, number, isForced}: ParsedLine & {type: 'own'}): void {
+		const {print, printHistory} = this.#options;
+		const group = this.#held.groups.get(number);
+		if (name === 'history') this.#read('history', () => printHistory(number));
+		else if (group === undefined) print(`no lines are held back as ${number}`);
+		else if (name === 'drop') {
+			this.#held.delete(number);
+			print(`dropped ${countOf(group.lines.length, 'line')}`);
+		} else {
+			const typedIn = this.#state.renames.conversationOf(group.conversation);
+			const refusal = this.#refusalToSend(number, typedIn, isForced);
+			if (refusal === null) this.#enterAgain(number, group.lines, typedIn);
+			else print(`not sent: ${refusal}`);
+		}
+	}
+
+	#refusalToSend(number: number, typedIn: string, isForced: boolean): string | null {
+		if (this.#held.isOutdated(number, this.#options.cluster()))
+			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
+		const {conversation} = this.#state;
+		if (!typedIn.startsWith('@') || typedIn === conversation || isForced) return null;
+		const [there, here] = [typedIn, conversation].map(each => describeDestination(each, this.#input));
+		return `it was typed for ${there}; /msg ${typedIn.slice(1)} goes back there, and /send ${number}! (with the exclamation mark) sends it to ${here}`;
+	}
+
+	#enterAgain(number: number, lines: readonly TypedLine[], typedIn: string): void {
+		this.#held.delete(number);
+		this.#doubt = null;
+		// A yes counts only for the conversation that the question was about.
+		const again = lines.map(line => ({
+			...line,
+			begunAtMs: this.#options.now(),
+			isConfirmed: line.isConfirmed === true && typedIn === this.#state.conversation,
+		}));
+		this.#waiting.unshift(...again);
+	}
+
+	#hold(line: TypedLine, earlierNumber?: number): number {
+		const number = this.#held.add(line, this.#state.conversation, earlierNumber);
+		this.#options.print(`held back as ${number}: ${safeLine(line.text)}`);
+		return number;
+	}
+
+	/** Says how to go on with held lines. `action` is the yes to their question, if there was one. */
+	#explain(number: number, action?: string): void {
+		const count = this.#held.groups.get(number)?.lines.length;
+		if (count === undefined) return;
+		const it = count === 1 ? 'it' : 'them';
+		const place = describeDestination(this.#state.conversation, this.#input);
+		const send =
+			action === undefined
+				? `/send ${number} sends ${it} to ${place}, unless you first choose another place with /msg NICK or /join #ROOM`
+				: `/send ${number} answers "${action}"`;
+		this.#options.print(`${send}; /drop ${number} discards ${it}`);
+	}
+
+	#showKept(): void {
+		if (this.#hasShownKept) return;
+		this.#hasShownKept = true;
+		const {print} = this.#options;
+		for (const [number, {conversation, lines, origin}] of this.#held.groups) {
+			if (!origin) continue;
+			print(
+				`not sent before the window closed, while you wrote to ${describeDestination(conversation, this.#input)}:`,
+			);
+			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text)}`);
+			const opener = conversation.startsWith('@') ? `/msg ${conversation.slice(1)}` : `/join ${conversation}`;
+			print(`to go on there, enter ${opener} and then /send ${number}; /drop ${number} discards the text`);
+		}
+	}
+
+	#showFailures(): void {
+		const input = this.#input;
+		for (const {key, state, reason, target, text} of input.client.pending) {
+			if (state !== 'failed' || this.#failures.get(key) === reason) continue;
+			this.#failures.set(key, reason);
+			const place = describeDestination(target?.room ?? mainRoom, input);
+			const {reference} = target ?? {};
+			const content = reference ? `/${reference.kind} ${reference.position} ${text}`.trimEnd() : text;
+			this.#options.print(`your message: ${reason}`);
+			this.#options.print(
+				`/resend ${key} sends it to ${place}, and /cancel ${key} drops it: ${safeLine(content)}`,
+			);
+		}
+	}
+
+	get #waitingTexts(): readonly string[] {
+		return this.#waiting
+			.filter(line => line.text.trim() !== '' && sharedCommandOf(line) !== 'quit')
+			.map(keptTextOf);
+	}
+
+	#save(): void {
+		const cluster = this.#options.cluster();
+		const texts = this.#waitingTexts;
+		const waiting = texts.length === 0 ? [] : [{conversation: this.#state.conversation, cluster, texts}];
+		const lines = [...this.#held.toKept(cluster), ...waiting];
+		const content = JSON.stringify(lines);
+		if (content !== this.#saved) this.#options.kept.save(lines);
+		this.#saved = content;
+	}
+
+	#isBusyWith(type: 'rename' | 'original'): boolean {
+		return [...this.#tasks].some(task => task.type === type);
+	}
+
+	#track(type: 'rename' | 'original' | 'history', work: Promise<void>): void {
+		const task = {type};
+		this.#tasks.add(task);
+		void work.then(() => {
+			this.#tasks.delete(task);
+			this.#runSoon();
+		});
+	}
+
+	/** Repeats a read until it succeeds or the screen is closed. */
+	#read(type: 'original' | 'history', read: () => Promise<void>): void {
+		const repeat = async () => {
+			for (let attempt = 1; this.#phase !== 'closed'; attempt++) {
+				try {
+					return await read();
+				} catch (error) {
+					if (!(error instanceof ClientError)) throw error;
+					if (attempt === 1 && error.code === 'unanswered')
+						this.#options.print('cannot read the chat log yet; your lines are waiting');
+					await new Promise(resolve => setTimeout(resolve, retryDelayMs));
+				}
+			}
+		};
+		this.#track(type, repeat());
+	}
+}
+
+/** Whether a line has a text for the current conversation, rather than naming a place for it. */
+function writesHere(parsed: ParsedLine): boolean {
+	if (parsed.type !== 'command') return parsed.type === 'text' && parsed.text.trim() !== '';
+	const {name, values} = parsed;
+	return name !== 'msg' && values.texts.text !== undefined && values.numbers.number === undefined;
+}
