@@ -1,0 +1,162 @@
+/** In line mode, a text goes where it was meant, whole, or it is shown and kept. */
+import {existsSync, readFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {startCluster} from '../../chat/server/test-cluster.ts';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
+import {TestTerminal} from '../../support/terminal.ts';
+import {pollUntil} from '../../support/wait.ts';
+import {binCommand, runCommand} from '../test-process.ts';
+import {backspace, ctrlC, ctrlD, inviteBob, Person, startChat} from './person.ts';
+
+const pasted = (text: string) => `\u001b[200~${text}\u001b[201~`;
+
+test.each([
+	['/quit', '/quit\r'],
+	['Ctrl+D', ctrlD],
+	['Ctrl+C', ctrlC],
+])('a member who is revoked in the middle of a line stays until %s', async (_, keys) => {
+	const cluster = await startCluster(0, {open: false});
+	const cwd = temporaryDirectory();
+	await inviteBob(cluster, cwd);
+	const bob = new Person(cwd, '');
+	await bob.ask('hello', /#1 bob: hello/);
+	bob.write('the plan is; ');
+	await cluster.connect({credentials: await cluster.operator()}).administer({type: 'revoke'}, 'bob');
+	await bob.waitUntil(/nothing more is sent: .*\/quit exits/);
+	await bob.ask('touch ran', /^not sent; \/quit exits$/m);
+	bob.write(keys);
+	expect(await bob.untilEnd()).not.toBe(0);
+	expect(bob.text).toContain('1 line was not sent');
+	expect(existsSync(join(cwd, 'ran'))).toBe(false);
+});
+
+describe('lines that are begun before an answer', () => {
+	test.each(['/mgs ann head', '/msg ann: head', '/reply 2 head'])('to "%s" are held back', async first => {
+		const {ann, openAndWrite, logThrough} = await startChat();
+		const bob = await openAndWrite();
+		await ann.submit('question', targetOf('@bob'));
+		await bob.waitUntil(/question/);
+		bob.write(`${first}\rone\rtw`);
+		await bob.waitUntil(/^held back as 1: one$/m);
+		await bob.ask('o', /^held back as 1: two$/m);
+		bob.enter('/msg ann', '/send 1');
+		expect((await logThrough('two')).slice(2).filter(row => row !== '@ann head')).toEqual([
+			'@ann one',
+			'@ann two',
+		]);
+	});
+
+	test('are held back in an outage too', async () => {
+		const {cluster, openAndWrite, logThrough} = await startChat();
+		const bob = await openAndWrite();
+		await cluster.stop(0);
+		bob.enter('waits', '/mgs ann', 'secret');
+		await bob.waitUntil(/^held back as 1: secret$/m);
+		await cluster.start(0);
+		await bob.ask('/drop 1', /^dropped 1 line$/m);
+		bob.enter('/join #main', 'last');
+		expect(await logThrough('last')).toEqual(['#main hello', '#main waits', '#main last']);
+	});
+
+	test('are one message if the terminal marks them as a paste', async () => {
+		const {open, logThrough} = await startChat();
+		const bob = await open();
+		await bob.ask(`/mgs ann ${pasted('head\nsecret')}`, /unknown command/);
+		bob.enter(`/msg ann ${pasted('one\ntwo')}`);
+		expect(await logThrough('one\ntwo')).toEqual(['@ann one\ntwo']);
+	});
+});
+
+describe('a question', () => {
+	test('about /msg inside a line holds the line back until /send', async () => {
+		const {open, logThrough} = await startChat();
+		const bob = await open();
+		await bob.ask('try /msg ann hi', /^not sent: Send to #main\? .*^held back as 1: try \/msg ann hi$/ms);
+		bob.enter('/join #main', 'first', '/send 1');
+		expect(await logThrough('try /msg ann hi')).toEqual(['#main first', '#main try /msg ann hi']);
+	});
+
+	test('about /edit with a number quotes the message', async () => {
+		const {openAndWrite, logThrough} = await startChat();
+		const bob = await openAndWrite();
+		await bob.ask('second', /#2 bob: second/);
+		await bob.ask(
+			'/edit 1 more is coming',
+			/^not sent: Replace #1\? bob: hello.*^\/send 1 answers "replace"/ms,
+		);
+		bob.enter('/edit #1 hi', '/send 1');
+		expect((await logThrough('more is coming')).slice(2)).toEqual(['#main hi', '#main more is coming']);
+	});
+});
+
+describe('a pipe', () => {
+	test.each(['/msg ann code', '/msg ann', ' /query ann code', '/reply 1 code', '／msg ann code'])(
+		'stops at "%s"',
+		async line => {
+			const {directory, eve, logThrough} = await startChat();
+			const {code, stderr} = await runCommand([], {
+				cwd: directory.path,
+				input: `/usr/bin is full\n${line}\ncode\n`,
+			});
+			expect([code, stderr]).toEqual([2, expect.stringContaining('line 2: looks private')]);
+			await eve.submit('last');
+			expect(await logThrough('last')).toEqual(['#main /usr/bin is full', '#main last']);
+		},
+	);
+});
+
+test('a line is stored as it was shown, even if it is long or the terminal knows no UTF-8', async () => {
+	const {directory, logThrough} = await startChat();
+	const script = `stty -iutf8; ${binCommand} --plain --nick bob`;
+	const bob = new TestTerminal(['-c', script], {cwd: directory.path, program: ['sh']});
+	await bob.waitUntil(/you are bob/);
+	const long = `START ${'word '.repeat(900)}END`;
+	bob.write(`answer да${backspace}${backspace}no\r${long}\rlast\r`);
+	const [first, ...rest] = (await logThrough('last')).map(row => row.replace('#main ', ''));
+	expect(first).toBe('answer no');
+	expect(rest.join(' ').split(/\s+/)).toEqual([...long.split(' '), 'last']);
+});
+
+describe('text that is not sent when the window closes', () => {
+	test('is offered by the next window: messages, held lines and the draft', async () => {
+		const {cluster, open, openAndWrite, logThrough} = await startChat();
+		const first = await openAndWrite();
+		await cluster.stop(0);
+		await first.waitUntil(/offline/);
+		first.write('/msg ann\rqueued\r/mgs\rheld\rdraft');
+		await first.waitUntil(/held back as 1: held/);
+		process.kill(first.childPid, 'SIGHUP');
+		await first.waitUntil(/3 lines were not sent/);
+		await cluster.start(0);
+		const bob = await open();
+		await bob.waitUntil(
+			/held back as 1: held.*held back as 2: draft.*\/resend 1 sends it to ann, privately/s,
+		);
+		await bob.ask('/send 1', /^not sent: it was typed for ann, privately/m);
+		bob.enter('/resend 1', '/msg ann', '/send 1', '/send 2');
+		expect(await logThrough('draft')).toEqual(['#main hello', '@ann queued', '@ann held', '@ann draft']);
+	});
+
+	test('is not posted later by a process that has outlived its terminal', async () => {
+		const {cluster, directory, eve, open, logThrough} = await startChat();
+		const script = `trap '' HUP; exec ${binCommand} --plain --nick bob > output 2>&1`;
+		const window = new TestTerminal(['-c', script], {cwd: directory.path, program: ['sh']});
+		window.write('hello\r');
+		await logThrough('hello');
+		await cluster.stop(0);
+		await pollUntil(
+			() => readFileSync(join(directory.path, 'output'), 'utf8').includes('offline'),
+			'the outage',
+		);
+		window.write('late\r');
+		await window.waitUntil(/late/);
+		window.hangUp();
+		await window.exited;
+		await cluster.start(0);
+		await (await open()).waitUntil(/\/resend 1 sends it to #main, and \/cancel 1 drops it: late/);
+		await eve.submit('last');
+		expect(await logThrough('last')).toEqual(['#main hello', '#main last']);
+	});
+});
