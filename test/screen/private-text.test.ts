@@ -1,21 +1,22 @@
 /**
- * Follows text from the keyboard to the readers that the log records. Each piece of text has a marker: one
+ * Follows text from the keyboard of either screen to the readers that the log records. Each piece of text has a marker: one
  * character that occurs nowhere else, so that no edit or split can disguise where it was typed.
  */
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
+import type {PendingMessage} from '../../source/chat/client/client-store.ts';
 import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {roomOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
-import type {OuterEffect} from '../../source/screen/screen-controller.ts';
-import {current, type KeyboardEvent, type UiEvent} from '../../source/screen/state.ts';
+import {current, type Effect, type KeyboardEvent, type UiEvent} from '../../source/screen/state.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
 import {pollUntil} from '../support/wait.ts';
 import {noon, paneText, parseKeyScript} from './fixtures.ts';
+import {LineModeInChat} from './line-mode-in-chat.ts';
 import {ScreenInChat} from './screen-in-chat.ts';
 
 const friends = ['bob', 'carol'] as const;
@@ -23,7 +24,7 @@ type Friend = (typeof friends)[number];
 
 /** An event that the user has not caused. */
 type Incoming =
-	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood'}
+	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood' | 'outage'}
 	| {readonly type: 'rename' | 'replace'; readonly friend: Friend}
 	| {readonly type: 'post'; readonly friend: Friend; readonly room: string}
 	| {readonly type: 'readElsewhere'; readonly room: string; readonly changes: number};
@@ -32,6 +33,12 @@ type Incoming =
 type Step =
 	| string
 	| Incoming
+	/** The window is closed, and another is opened. */
+	| {readonly type: 'exit' | 'restore'}
+	/** Esc and a digit arrive as Alt and that digit, in front of a line. */
+	| {readonly type: 'misread'; readonly key: string}
+	/** A line for bob follows a command without a pause, although the command does not lead to him. */
+	| {readonly type: 'slip'; readonly command: string}
 	| {readonly type: 'type' | 'paste'; readonly bytes: number}
 	| {readonly type: 'editor'; readonly bytes: number; readonly meanwhile: readonly Step[]}
 	| {readonly type: 'hold'; readonly answer: string; readonly meanwhile: readonly Incoming[]};
@@ -39,20 +46,26 @@ type Step =
 const markersIn = (text: string) => new Set(text.match(/\p{Script=Han}/gu));
 /** Returns a conversation's first name. A rename appends a number to the nick. */
 const firstNameOf = (conversation: string) => conversation.replace(/\d+$/, '');
+/** The conversations of the first eight messages. */
+const firstConversations = ['#main', '@bob', '@carol', '@bob', '#main', '@bob', '@carol', '@bob'];
 const successorOf = (friend: Friend) => `successor of ${friend}`;
 
 /** Plays steps, and remembers whom each text is meant for. */
 class Run {
-	readonly #chat = new ScreenInChat(effect => this.#onEffect(effect));
+	readonly #chat: ScreenInChat | LineModeInChat;
 	/** For each marker: how it was entered, and in which conversation, followed by any that /msg has named. */
 	readonly #origins = new Map<string, {readonly via: string; readonly meantFor: string[]}>();
 	readonly #replaced = new Set<Friend>();
 	readonly #cover: (situation: string) => void;
-	/** Whether the event in progress has found /msg in the input line. */
+	/** Markers whose writer is mistaken about their conversation, until the screen holds them back. */
+	readonly #mistaken = new Set<string>();
+	/** Whether the event in progress has found /msg in the TUI's input line. */
 	#namesRecipient = false;
 	#renames = 0;
+	#forgotten: PendingMessage | undefined;
 
-	constructor(cover: (situation: string) => void) {
+	constructor(Screen: typeof ScreenInChat | typeof LineModeInChat, cover: (situation: string) => void) {
+		this.#chat = new Screen((effect: Effect) => this.#onEffect(effect));
 		this.#cover = cover;
 	}
 
@@ -70,7 +83,7 @@ class Run {
 			await this.#play([{type: 'tick'}, "'/msg carol' enter '/msg bob' enter"]);
 			await this.#play([...steps, {type: 'answerReads'}, {type: 'apply'}]);
 		} finally {
-			chat.screen.close();
+			chat.close();
 		}
 
 		expect(chat.log.flatMap(message => this.#leaksIn(message))).toEqual([]);
@@ -107,30 +120,64 @@ class Run {
 		return '@alice';
 	}
 
-	#onEffect(effect: OuterEffect): void {
+	#onEffect(effect: Effect): void {
 		if (effect.type === 'loadOriginal' && effect.command) this.#cover('waited for an original');
+		// /resend forgets the failed message first.
+		if (effect.type === 'forget')
+			this.#forgotten = this.#chat.store.getSnapshot().pending.find(({key}) => key === effect.key);
 		if (effect.type !== 'say') return;
-		const {pending} = this.#chat.store.getSnapshot();
-		if (pending.some(({state, text}) => state === 'failed' && text === effect.text)) this.#cover('resent');
+		const failed = this.#forgotten?.text === effect.text ? this.#forgotten : undefined;
+		if (failed) this.#cover('resent');
+		if (failed?.reason?.includes('window closed')) this.#cover('resent after an exit');
+		if (failed?.reason?.includes('restore')) this.#cover('resent after a restore');
+		if (this.#chat.store.connection.state === 'offline') this.#cover('sent in an outage');
 		if (!this.#namesRecipient) return;
 		for (const marker of markersIn(effect.text)) this.#origins.get(marker)!.meantFor.push(this.#conversation);
 	}
 
 	get #conversation(): string {
-		return firstNameOf(this.#chat.screen.state.conversation);
+		return firstNameOf(this.#chat.conversation);
+	}
+
+	/** The conversation that a command in line mode's draft names for the text behind it. */
+	get #namedConversation(): string | undefined {
+		if (!(this.#chat instanceof LineModeInChat)) return undefined;
+		// A key without a function does not count, since /send runs the line without it.
+		const draft = this.#chat.draft.replaceAll('^[', '');
+		const [, nick, position] = /^\s*\/(?:msg (\w+)|(?:reply|edit) (\d)) /.exec(draft) ?? [];
+		if (nick) return `@${nick}`;
+		return this.#conversation.startsWith('#') ? firstConversations[Number(position) - 1] : undefined;
+	}
+
+	#mistakenText(via: string, meantFor: string): string {
+		const marker = this.#newText(via);
+		this.#origins.set(marker, {via, meantFor: [meantFor]});
+		this.#mistaken.add(marker);
+		return marker;
+	}
+
+	/** Whoever sends a text after seeing it held back has chosen its conversation anew. */
+	#noteHeldBack(): void {
+		for (const marker of this.#mistaken) {
+			if (!this.#chat.hasHeldBack(marker)) continue;
+			this.#cover(`held back after a ${this.#origins.get(marker)!.via}`);
+			this.#origins.set(marker, {via: 'choice', meantFor: ['#anywhere']});
+			this.#mistaken.delete(marker);
+		}
 	}
 
 	#newText(via: string, bytes = 0): string {
 		const marker = String.fromCodePoint(0x4e00 + this.#origins.size);
-		this.#origins.set(marker, {via, meantFor: [this.#conversation]});
+		this.#origins.set(marker, {via, meantFor: [this.#namedConversation ?? this.#conversation]});
 		// A word has 500 bytes. Letters of four bytes make long texts cheap to edit.
 		return marker + ` ${'𐐨'.repeat(124)}${marker}`.repeat(bytes / 500);
 	}
 
 	#dispatch(event: UiEvent): void {
-		const {screen} = this.#chat;
-		this.#namesRecipient = /^\s*\/msg /.test(current(screen.state).line.text);
-		screen.dispatch(event);
+		const chat = this.#chat;
+		this.#namesRecipient =
+			chat instanceof ScreenInChat && /^\s*\/msg /.test(current(chat.screen.state).line.text);
+		chat.dispatch(event);
 		this.#namesRecipient = false;
 	}
 
@@ -138,6 +185,7 @@ class Run {
 		for (const step of steps) {
 			await this.#perform(step);
 			await setImmediate();
+			this.#noteHeldBack();
 		}
 	}
 
@@ -162,17 +210,34 @@ class Run {
 				await this.#play(step.meanwhile);
 				return opened && this.#dispatch({...opened, type: 'edited', text: opened.text + added});
 			}
-			case 'hold': {
-				const keys = parseKeyScript(`'${this.#newText(step.type)}' enter '...'`);
-				this.#dispatch({type: 'hold', events: keys.map((key): KeyboardEvent => ({type: 'key', key}))});
+			case 'hold':
+				this.#readAtOnce(`'${this.#newText(step.type)}' enter '...'`);
 				return this.#play([...step.meanwhile, step.answer]);
-			}
+			case 'misread':
+				if (this.#chat.draft !== '') return;
+				return this.#perform(`${step.key} '${this.#mistakenText('misread key', this.#conversation)}' enter`);
+			case 'slip':
+				if (this.#chat.draft !== '') return;
+				this.#readAtOnce(`'${step.command} hello' enter '${this.#mistakenText(step.type, '@bob')}'`);
+				// The TUI asks whether the lines were pasted.
+				return this.#perform(this.#chat instanceof ScreenInChat ? 'right right enter enter' : 'enter');
+			case 'exit':
+			case 'restore':
+				this.#chat.reopen(step.type === 'restore');
+				this.#chat.publishMessages(4);
+				return this.#play([{type: 'tick'}]);
 			default:
 				return this.#receive(step);
 		}
 	}
 
+	#readAtOnce(script: string): void {
+		const events = parseKeyScript(script).map((key): KeyboardEvent => ({type: 'key', key}));
+		this.#dispatch({type: 'hold', events});
+	}
+
 	async #openEditor(): Promise<ScreenInChat['editor']> {
+		if (!(this.#chat instanceof ScreenInChat)) return undefined;
 		this.#chat.editor = undefined;
 		await this.#perform('ctrl+x');
 		return this.#chat.editor;
@@ -182,7 +247,10 @@ class Run {
 		const chat = this.#chat;
 		const ownerOf = (friend: Friend) => (this.#replaced.has(friend) ? successorOf(friend) : friend);
 		switch (event.type) {
+			case 'outage':
+				return chat.setOnline(false);
 			case 'apply':
+				chat.setOnline(true);
 				chat.applyRequests('alice');
 				chat.publishMessages();
 				await setImmediate();
@@ -228,6 +296,7 @@ const friend = oneOf(...friends);
 const changeOfName = fc.record({type: oneOf('rename', 'rename', 'replace'), friend});
 const incoming = weighted<Incoming>(
 	[60, fc.record({type: oneOf('apply', 'refuse', 'answerReads', 'tick')})],
+	[5, fc.record({type: oneOf('outage')})],
 	[20, changeOfName],
 	[10, fc.record({type: oneOf('post'), friend, room: oneOf('@alice', '#main', '#ops')})],
 	[10, fc.record({type: oneOf('readElsewhere'), room: oneOf('@bob', '#ops'), changes: fc.nat(4)})],
@@ -258,12 +327,20 @@ const end = weighted<string>(
 	[4, oneOf('enter')],
 	[1, oneOf('', 'enter right enter', 'escape', 'ctrl+c', 'ctrl+u')],
 );
+const again = fc.tuple(oneOf('resend', 'send'), oneOf(1, 2, 3)).map(([name, id]) => `'/${name} ${id}' enter`);
+const mistake = fc.oneof(
+	fc.record({type: oneOf('misread'), key: oneOf('alt+1', 'alt+2', 'alt+3')}),
+	fc.record({type: oneOf('slip'), command: oneOf('/mgs bob', '/msg bob:', '/reply 2', '/reply 6')}),
+);
 const recall = oneOf('', 'up', 'up up', 'down', 'ctrl+r enter', 'ctrl+y', 'ctrl+_', "'/resend'");
 /** Uniformly random keys would hardly ever send anything, so most steps come in the order of a real task. */
 const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 	[6, fc.tuple(start, text, interruptions, end, interruptions)],
 	[3, fc.tuple(move, recall, oneOf('enter'))],
 	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter", "'/resend ' tab enter"))],
+	[2, fc.tuple(move, mistake, meanwhile)],
+	[1, fc.tuple(fc.record({type: oneOf('exit', 'restore')}), move, again)],
+	[1, fc.tuple(move, again)],
 	[1, fc.array(anyKey, {maxLength: 6})],
 	[1, fc.array(incoming, {maxLength: 4})],
 	[2, fc.tuple(fc.oneof(changeOfName, incoming), oneOf({type: 'tick'}))],
@@ -286,30 +363,38 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	[{type: 'rename', friend: 'bob'}, {type: 'tick'}, {type: 'replace', friend: 'bob'}, "'%' enter"],
 	[{type: 'replace', friend: 'bob'}, "'%' enter", {type: 'apply'}, "'/resend' enter '%' enter"],
 	[{type: 'replace', friend: 'bob'}, "'%' enter", {type: 'apply'}, "'!new' enter '/resend' enter"],
+	["'/join #main' enter '/reply 2 %' enter", {type: 'answerReads'}, {type: 'restore'}, "'/resend 1' enter"],
+	["'/reply 2 %' enter", {type: 'answerReads'}, {type: 'restore'}, "'/resend 1' enter"],
+	[
+		"'/reply 2 %' enter '%' enter '%'",
+		{type: 'exit'},
+		"'/send 1' enter '/send 2' enter",
+		{type: 'answerReads'},
+	],
+	["'%' enter", {type: 'exit'}, "'/resend 1' enter"],
 ];
 
-test('text typed in a private conversation reaches nobody else', async () => {
+/** What the random scripts must have led to. */
+const onBothScreens = [
+	...['type', 'paste', 'hold'].map(via => `entered by ${via}`),
+	...['message', 'long message', 'reply', 'long reply', 'edit'],
+	...['resent', 'resent after an exit', 'resent after a restore', 'sent in an outage'],
+	...['sent to a new nick', 'declined for a new owner', 'sent to a chosen new owner'],
+	...['held back after a misread key', 'held back after a slip'],
+];
+const onlyInTui = ['entered by editor', 'waited for an original', 'reached the conversation limit'];
+
+test.each([
+	['the TUI', ScreenInChat, [...onBothScreens, ...onlyInTui]],
+	['line mode', LineModeInChat, onBothScreens],
+])('text typed in a private conversation of %s reaches nobody else', async (_, Screen, situations) => {
 	jest.useFakeTimers({now: noon, doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate']});
 	onCleanup(() => void jest.useRealTimers());
 	const covered = new Set<string>();
 	await fc.assert(
-		fc.asyncProperty(scripts, steps => new Run(situation => covered.add(situation)).check(steps)),
+		fc.asyncProperty(scripts, steps => new Run(Screen, situation => covered.add(situation)).check(steps)),
 		{numRuns: 250, examples: counterexamples.map(steps => [steps])},
 	);
-	const situations = [
-		...['type', 'paste', 'editor', 'hold'].map(via => `entered by ${via}`),
-		'message',
-		'long message',
-		'reply',
-		'long reply',
-		'edit',
-		'resent',
-		'sent to a new nick',
-		'declined for a new owner',
-		'sent to a chosen new owner',
-		'waited for an original',
-		'reached the conversation limit',
-	];
 	expect(situations.filter(each => !covered.has(each))).toEqual([]);
 });
 

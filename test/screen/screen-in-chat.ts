@@ -1,15 +1,13 @@
-import {setImmediate} from 'node:timers/promises';
 import {searchHistory} from '../../cli/tui/history-search.ts';
-import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {type OuterEffect, ScreenController} from '../../source/screen/screen-controller.ts';
+import {current, type UiEvent} from '../../source/screen/state.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
 import {placesOf} from '../chat/client/fixtures.ts';
-import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';
-import {readFrom} from '../support/message-reader.ts';
 import {noon, screenInputOf, uiStateOf} from './fixtures.ts';
+import {WindowInChat} from './window-in-chat.ts';
 
 const frame = drawScreen(uiStateOf(), screenInputOf());
 
@@ -17,23 +15,45 @@ function unavailable(): never {
 	throw new Error('a member cannot do this');
 }
 
-/** The screen of the member alice, with the real actions. The test also decides when its reads are answered. */
-export class ScreenInChat extends ManualChat {
-	readonly screen: ScreenController;
+/** The screen of the member alice, with the real actions. */
+export class ScreenInChat extends WindowInChat {
+	screen!: ScreenController;
 	/** The effect that opened the external editor, for as long as that is open. */
 	editor: Extract<OuterEffect, {type: 'edit'}> | undefined;
-	readonly #reads: Array<() => void> = [];
-	readonly #actions: UserActions;
+	readonly #onEffect: (effect: OuterEffect) => void;
+	#actions!: UserActions;
 
 	constructor(onEffect: (effect: OuterEffect) => void) {
-		super(noon);
-		const store = new ClientStore(async request => {
-			await new Promise<void>(resolve => this.#reads.push(resolve));
-			return visiblePart(readFrom(this.log, request));
-		});
-		const session = this.startClient(store, {
-			onRenamed: (nick, takenNick) => this.screen.dispatch({type: 'renamed', nick, takenNick}),
-		});
+		super();
+		this.#onEffect = onEffect;
+		this.openWindow();
+	}
+
+	get conversation(): string {
+		return this.screen.state.conversation;
+	}
+
+	get draft(): string | undefined {
+		const {state} = this.screen;
+		const {text, reference} = current(state).line;
+		return state.mode.type === 'normal' && state.view === 'chat' && reference === null ? text : undefined;
+	}
+
+	hasHeldBack(text: string): boolean {
+		return current(this.screen.state).line.text.includes(text);
+	}
+
+	dispatch(event: UiEvent): void {
+		this.screen.dispatch(event);
+	}
+
+	close(): void {
+		this.screen.close();
+	}
+
+	protected openWindow(): void {
+		const session = this.connect();
+		const {store} = this;
 		const monitor = new MonitorStore(placesOf('a'), noon);
 		this.#actions = new UserActions({
 			client: {store, moveTo: unavailable, session: unavailable},
@@ -42,8 +62,7 @@ export class ScreenInChat extends ManualChat {
 			faults: {monitor, restartAll: unavailable, send: unavailable},
 			startLoad: unavailable,
 		});
-		const {client, info} = screenInputOf({info: {client: session.id, isMember: true}});
-		store.setConnection(client.connection);
+		const {info} = screenInputOf({info: {client: session.id, isMember: true}});
 		this.screen = new ScreenController({
 			client: store,
 			monitor,
@@ -53,20 +72,12 @@ export class ScreenInChat extends ManualChat {
 			// Drawing would take most of the time, and has no effect on the state.
 			draw: () => frame,
 			runEffect: effect => {
-				onEffect(effect);
+				this.#onEffect(effect);
 				void this.#perform(effect);
 			},
 		});
 		void session.open();
 		this.applyRequests('alice');
-	}
-
-	/** Answers the waiting reads, and those that follow from them. */
-	async answerReads(): Promise<void> {
-		while (this.#reads.length > 0) {
-			this.#reads.pop()!();
-			await setImmediate();
-		}
 	}
 
 	/** Performs the effects that can send a text or change the conversation, as `Application` does. */

@@ -1,4 +1,5 @@
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import type {Outbox} from '../../../source/chat/client/outbox.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../../source/chat/client/session.ts';
 import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import type {MessageRange} from '../../../source/chat/protocol/events.ts';
@@ -29,8 +30,8 @@ export class ManualChat {
 	}
 
 	/** Starts alice's client with this store, and returns its session. */
-	startClient(store: ClientStore, options?: SessionOptions): Session {
-		const session = new Session(sessionClientOf('alice', store), 'alice', options);
+	startClient(store: ClientStore, options?: SessionOptions, outbox?: Outbox): Session {
+		const session = new Session({...sessionClientOf('alice', store), outbox}, 'alice', options);
 		this.store = store;
 		this.#sessions.set('alice', session);
 		return session;

@@ -1,0 +1,80 @@
+import {setImmediate} from 'node:timers/promises';
+import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {defaultClientLimits} from '../../source/chat/client/limits.ts';
+import {Outbox, type OutboxEntry} from '../../source/chat/client/outbox.ts';
+import type {Session} from '../../source/chat/client/session.ts';
+import {newNonce} from '../../source/chat/protocol/nonce.ts';
+import type {UiEvent} from '../../source/screen/state.ts';
+import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';
+import {readFrom} from '../support/message-reader.ts';
+import {noon, screenInputOf} from './fixtures.ts';
+
+/** A window of the member alice, with an outbox that outlasts it. The test also decides when its reads are answered. */
+export abstract class WindowInChat extends ManualChat {
+	/** The id of the cluster, which changes in a restore. */
+	protected cluster = newNonce();
+	#reads: Array<() => void> = [];
+	#outbox: Outbox | undefined;
+	#unsent: readonly OutboxEntry[] = [];
+
+	constructor() {
+		super(noon);
+	}
+
+	/** The conversation that alice believes she is writing in. */
+	abstract get conversation(): string;
+	/** The text that she has not entered yet, or undefined if keys would not go to an ordinary message. */
+	abstract get draft(): string | undefined;
+	/** Whether the screen has shown her that a text was not sent. */
+	abstract hasHeldBack(text: string): boolean;
+	abstract dispatch(event: UiEvent): void;
+	abstract close(): void;
+	protected abstract openWindow(): void;
+
+	/** Closes the window and opens another, optionally after the chat was restored from a complete backup. */
+	reopen(isRestored: boolean): void {
+		this.close();
+		this.#outbox?.close();
+		if (isRestored) this.cluster = newNonce();
+		this.openWindow();
+		this.publishRoster();
+	}
+
+	setOnline(isOnline: boolean): void {
+		this.store.setConnection(
+			screenInputOf(isOnline ? {} : {connection: {state: 'offline'}}).client.connection,
+		);
+	}
+
+	/** Answers the waiting reads, and those that follow from them. */
+	async answerReads(): Promise<void> {
+		while (this.#reads.length > 0) {
+			this.#reads.pop()!();
+			await setImmediate();
+		}
+	}
+
+	/** Starts the client of a new window. */
+	protected connect(): Session {
+		this.#reads = [];
+		const read: ClientStore['read'] = async request => {
+			await new Promise<void>(resolve => this.#reads.push(resolve));
+			return visiblePart(readFrom(this.log, request));
+		};
+		const store = new ClientStore(read, undefined, {remove: key => outbox.remove(key)});
+		const write = (entries: readonly OutboxEntry[]) => {
+			this.#unsent = entries;
+		};
+		const outbox: Outbox = new Outbox(
+			{entries: this.#unsent, write},
+			{store, limits: defaultClientLimits, newNonce, time: Date.now, reopen: async () => undefined},
+		);
+		this.#outbox = outbox;
+		outbox.onConnected(this.cluster);
+		const onRenamed = (nick: string, takenNick: string | null) =>
+			this.dispatch({type: 'renamed', nick, takenNick});
+		const session = this.startClient(store, {onRenamed}, outbox);
+		this.setOnline(true);
+		return session;
+	}
+}
