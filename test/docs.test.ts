@@ -149,8 +149,8 @@ test('documents name existing commands, flags and slash commands', () => {
 	expect(namedFlags.filter(flag => !flags.has(flag))).toEqual([]);
 	const namedSlashCommands = documents.flatMap(path => matchesOf(/`\/(\w+)(?![\w/])[^`]*`/g, proseOf(path)));
 	expect(namedSlashCommands).toContain('help');
-	// Only line mode has /history, so it is not in the table.
-	const inTable = namedSlashCommands.filter(name => name !== 'history');
+	// The table lacks the commands that only line mode has, and /dm, which only a pipe's guard knows.
+	const inTable = namedSlashCommands.filter(name => !['history', 'send', 'drop', 'dm'].includes(name));
 	expect(inTable.filter(name => commandsMatching(name, slashNames).length !== 1)).toEqual([]);
 });
 
