@@ -17,7 +17,7 @@ export type SafeTextOptions = {
 	readonly keepsJoiners?: boolean;
 };
 
-/** Sanitizes multi-line text, and truncates it to 4,096 code points. */
+/** Sanitizes multi-line text, and truncates it to a length that no message reaches. */
 export function safeText(text: string, options: SafeTextOptions = {}): SafeText {
 	if (printableAscii.test(text)) return text as SafeText;
 	return truncate(sanitize(text, options)) as SafeText;
@@ -61,7 +61,8 @@ const escapeUnless = (pattern: RegExp, text: string): string =>
 
 const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
-const maxCharacters = 4096;
+/** In code points. It leaves room for a message of 4,096 tabs, expanded, with its labels and reactions. */
+const maxCharacters = 65_536;
 const printableAscii = /^[ -~]{0,4096}$/;
 
 /**

@@ -125,12 +125,19 @@ describe('limits of safeText', () => {
 			expect(safeText(text)).toBe(text);
 	});
 
+	test('shows it in full with expanded tabs, and with a label', () => {
+		for (const sanitize of [safeText, safeLine])
+			expect(sanitize(`(reply) ${'\t'.repeat(4095)}x (edited)`)).toBe(
+				`(reply) ${'    '.repeat(4095)}x (edited)`,
+			);
+	});
+
 	test('ends a text that is too long with an ellipsis, and never inside an emoji', () => {
-		expect(safeText('x'.repeat(5000))).toBe(`${'x'.repeat(4095)}…`);
+		expect(safeText('x'.repeat(70_000))).toBe(`${'x'.repeat(65_535)}…`);
 		const family = '👨\u200d👩\u200d👧';
-		expect(safeText(`${'x'.repeat(4093)}${family}`)).toBe(`${'x'.repeat(4093)}👨…`);
+		expect(safeText(`${'x'.repeat(65_533)}${family}`)).toBe(`${'x'.repeat(65_533)}👨…`);
 		const long = safeText('\t'.repeat(100_000));
-		expect(Array.from(long)).toHaveLength(4096);
+		expect(Array.from(long)).toHaveLength(65_536);
 		expect(safeText(long)).toBe(long);
 	});
 
@@ -142,7 +149,7 @@ describe('limits of safeText', () => {
 
 	test('handles a megabyte of control sequences', () => {
 		for (const sequence of ['\x1b[', '\x1b]', '\x1b[1', '\u0301', '👩\u200d', '\x9d\x1b', '[', ';\x1b[?'])
-			expect(Array.from(safeText(sequence.repeat(300_000))).length).toBeLessThanOrEqual(4096);
+			expect(Array.from(safeText(sequence.repeat(300_000))).length).toBeLessThanOrEqual(65_536);
 	});
 });
 

@@ -45,3 +45,12 @@ describe('paxos-chat export via an isolated, lagging replica', () => {
 		});
 	});
 });
+
+test('paxos-chat export prints all of a message that its tabs make long', async () => {
+	const directory = await TestDirectory.create(0);
+	await directory.start(['cluster']).waitForLog(/leads from slot/);
+	const text = `${'row\ta\tb\tc\td\te\n'.repeat(280)}total`;
+	expect(await directory.run(['--json'], JSON.stringify({text}))).toMatchObject({code: 0});
+	const {stdout} = await directory.run(['export']);
+	expect(stdout).toContain(text.replaceAll('\t', '    ').replaceAll('\n', '⏎'));
+});
