@@ -25,6 +25,7 @@ import {
 import {
 	keyDirectory,
 	rememberReplicas,
+	resolveChat,
 	shortHash,
 	stagingFolder,
 } from '../../source/chat/directory/chat-folder.ts';
@@ -43,7 +44,7 @@ import {pinOf} from '../../source/common/sockets/key-pin.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
-import {failLookup, replaceResolver} from '../support/resolver.ts';
+import {failLookup, newHostName, replaceResolver} from '../support/resolver.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 let nickCount = 0;
@@ -572,4 +573,29 @@ test('in a joined chat, --nick waits for a replica to say who that is, unless it
 	});
 	expect(await keyOf(own)).toBe(ownKey);
 	await expect(keyOf('clock')).rejects.toMatchObject({exitCode: 3});
+});
+
+test('in an open chat on another machine, --nick waits too, unless the key is new', async () => {
+	const chat = chats[1]!;
+	const directory = temporaryDirectory();
+	process.env.HOME = directory;
+	replaceResolver(() => ['127.0.0.1']);
+	const remote = newHostName();
+	const own = newNick();
+	const select = async (host: string) => {
+		const flags = flagsOf({directory, flags: {nick: [own], timeout: ['1']}});
+		const replicas = [{...chat.cluster.replicas[0]!, host, port: chat.relayPort}];
+		const context = resolveChat({...chat.cluster, open: true, replicas});
+		return (await selectPerson({...context, flags, isDataForeign: true})).identity.word;
+	};
+	chat.relay.remaining = 0;
+	onCleanup(() => {
+		chat.relay.remaining = Number.POSITIVE_INFINITY;
+	});
+	const key = await select(remote);
+	await expect(select(remote)).rejects.toMatchObject({exitCode: 3});
+	// The replicas of a new local chat start only afterwards.
+	expect(await select('127.0.0.1')).toBe(key);
+	chat.relay.remaining = Number.POSITIVE_INFINITY;
+	expect(await select(remote)).toBe(key);
 });
