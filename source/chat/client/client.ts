@@ -6,6 +6,7 @@ import {createIdentity, newWord} from '../protocol/identity.ts';
 import {maxSessionsPerConnection} from '../protocol/limits.ts';
 import {applyRedactions, isAmendment} from '../state/amendments.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
+import {hasInvitation} from '../text/invitations.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
@@ -100,6 +101,7 @@ export class Client {
 		});
 		this.#sessionClient = {
 			store: this.store,
+			word: credentials.identity.word,
 			newNonce: () => randomId(environment),
 			outbox: this.outbox,
 			sendRequest: session => this.#requests.send(session),
@@ -218,10 +220,10 @@ export class Client {
 
 	/**
 	 * Announces who is online through this client, replacing the previous list. The store lists all online
-	 * users.
+	 * users. An away message or a real name is left out if it contains an invitation.
 	 */
 	setPresence(people: readonly Presence[]): void {
-		this.#presence.set(people);
+		this.#presence.set(people.map(withoutInvitations));
 		this.#ticker.wake();
 	}
 
@@ -399,3 +401,9 @@ export class Client {
 		});
 	}
 }
+
+const withoutInvitations = ({realName, ...person}: Presence): Presence => ({
+	...person,
+	away: person.away && hasInvitation(person.away) ? '' : person.away,
+	...(realName !== undefined && !hasInvitation(realName) && {realName}),
+});
