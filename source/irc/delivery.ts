@@ -50,6 +50,8 @@ export type DeliveryHost = {
 	isLate(message: ChatMessage): boolean;
 	/** Returns the current nick of a private message's recipient, as they spell it. */
 	recipientOf(message: ChatMessage): string;
+	/** Returns a client's nick, and the other nicks of its person. */
+	nicksOf(connection: IrcConnection): readonly string[];
 	/** Persists the changed state of these devices. */
 	save(devices: Iterable<Device>): void;
 };

@@ -31,6 +31,10 @@ export const maxLineBytes = 512;
 export const formatLine = (line: string): string =>
 	`${splitText(line.replace(/\p{Cc}/gu, '?'), maxLineBytes - 2)[0]}\r\n`;
 
+/** Cuts a text to `maxBytes` of UTF-8, and marks the cut with an ellipsis. */
+export const excerptOf = (text: string, maxBytes: number): string =>
+	Buffer.byteLength(text) <= maxBytes ? text : `${splitText(text, maxBytes - Buffer.byteLength('…'))[0]}…`;
+
 /** Splits text losslessly into parts of at most `maxBytes` of UTF-8, at word boundaries where possible. */
 export function splitText(text: string, maxBytes: number): readonly string[] {
 	const parts: string[] = [];

@@ -1,5 +1,4 @@
 import {maxMentions} from '../chat/client/mentions.ts';
-import type {Renames} from '../chat/client/names.ts';
 import {roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {isMentionOf} from '../chat/text/addressing.ts';
@@ -7,12 +6,16 @@ import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
-import {ircText, splitText} from './line.ts';
+import {excerptOf, ircText} from './line.ts';
 
 /** How much of a message is quoted in the notice about a mention. */
 const maxExcerptBytes = 300;
 
-type MentionsHost = {readonly history: History; readonly renames: Renames};
+type MentionsHost = {
+	readonly history: History;
+	/** Returns a client's nick, and the other nicks of its person. */
+	nicksOf(connection: IrcConnection): readonly string[];
+};
 
 /** Tells one IRC client about the messages that address its user in rooms that it is not in. */
 export class MentionNotices {
@@ -57,14 +60,13 @@ export class MentionNotices {
 		this.#waiting = [...this.#waiting, message].slice(-maxMentions);
 	}
 
-	/** The client's nick, and the nicks that its person had before. */
 	get #nicks(): readonly string[] {
-		return this.#host.renames.nicksOf(this.#connection.nick!);
+		return this.#host.nicksOf(this.#connection);
 	}
 
 	#send(messages: readonly ChatMessage[]): void {
 		for (const message of messages) {
-			const [excerpt] = splitText(ircText(message.text), maxExcerptBytes);
+			const excerpt = excerptOf(ircText(message.text), maxExcerptBytes);
 			const room = ircText(roomOf(message));
 			this.#connection.deliverNotice(`${safeNick(message.nick)} mentioned you in ${room}: ${excerpt}`);
 		}

@@ -3,7 +3,7 @@ import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amend
 import {isPrivate, roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeNick} from '../common/safe-text.ts';
-import {ircText, maxLineBytes, splitText} from './line.ts';
+import {excerptOf, ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 
 /** The IRCv3 capabilities that clients may request. */
@@ -46,7 +46,7 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 		// A second line would replace the topic, so one that does not fit is cut.
 		const command = `TOPIC ${nameOf(message)} :`;
 		const maxBytes = maxLineBytes - Buffer.byteLength(`:${mask} ${command}\r\n`);
-		return format([command + splitText(ircText(text.trim()), maxBytes)[0]]);
+		return format([command + excerptOf(ircText(text.trim()), maxBytes)]);
 	}
 
 	// IRC cannot edit a line once it is shown, so describe the change in a notice, which bots do not answer.
