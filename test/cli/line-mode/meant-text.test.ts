@@ -91,6 +91,14 @@ describe('a question', () => {
 	});
 });
 
+test('an invitation is refused in a room', async () => {
+	const {open, logThrough} = await startChat();
+	const bob = await open();
+	await bob.ask(`invitation-${'a2'.repeat(16)}`, /the text contains an invitation/);
+	await bob.ask('last', /bob: last/);
+	expect(await logThrough('last')).toEqual(['#main last']);
+});
+
 describe('a pipe', () => {
 	test.each(['/msg ann code', '/msg ann', ' /query ann code', '/reply 1 code', '／msg ann code'])(
 		'stops at "%s"',
