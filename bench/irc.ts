@@ -8,6 +8,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {parseArgs} from 'node:util';
 import {Client} from '../source/chat/client/client.ts';
+import {newWord} from '../source/chat/protocol/identity.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**
@@ -53,7 +54,7 @@ class BenchClient {
 
 			for (const [, token] of text.matchAll(/^PING :(\S+)/gm)) this.send(`PONG :${token}`);
 		});
-		this.send(`NICK ${nick}`, 'USER bench 0 * :bench', 'JOIN #main');
+		this.send(`PASS ${newWord()}`, `NICK ${nick}`, 'USER bench 0 * :bench', 'JOIN #main');
 	}
 
 	send(...lines: readonly string[]): void {

@@ -1,5 +1,5 @@
 import type {Socket} from 'node:net';
-import {tcpTables} from '../common/platform.ts';
+import {readTcpTable} from '../common/sockets/tcp-table.ts';
 
 type Connection = {
 	readonly socket: Socket;
@@ -45,14 +45,13 @@ const keyOf = (localPort = 0, remotePort = 0): string => `${localPort} ${remoteP
 
 /**
  * Returns the unacknowledged bytes of each TCP connection, keyed by port pair. If several connections have
- * the same ports, the largest value wins. See proc(5).
+ * the same ports, the largest value wins.
  */
 function readSendQueues(): ReadonlyMap<string, number> {
 	const queues = new Map<string, number>();
-	const line = /^ *\d+: \w+:(\w{4}) \w+:(\w{4}) \w\w (\w{8}):/gm;
-	for (const [, local, remote, queue] of tcpTables().matchAll(line)) {
-		const key = keyOf(Number.parseInt(local!, 16), Number.parseInt(remote!, 16));
-		queues.set(key, Math.max(queues.get(key) ?? 0, Number.parseInt(queue!, 16)));
+	for (const {localPort, remotePort, unacknowledgedBytes} of readTcpTable()) {
+		const key = keyOf(localPort, remotePort);
+		queues.set(key, Math.max(queues.get(key) ?? 0, unacknowledgedBytes));
 	}
 
 	return queues;

@@ -1,6 +1,7 @@
 import {appendFileSync, existsSync, readFileSync} from 'node:fs';
 import {delimiter, join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
+import {identityPath} from '../../chat/directory/identity-file.ts';
 import {loadRoom} from '../../chat/state/rooms.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {ClusterFiles} from './cluster-files.ts';
@@ -44,7 +45,11 @@ export class IrcWitness implements Witness {
 				const port = /port (\d+)/.exec(line)?.[1];
 				if (port === undefined || isStarted) return;
 				isStarted = true;
-				programs.start('ii', ['ii', '-i', directory, '-s', host, '-p', port, '-n', 'ii']);
+				// Only on Linux does the gateway recognize its own account without a password.
+				const password = readFileSync(identityPath(join(directory, 'paxos-chat')), 'utf8').trim();
+				programs.start('ii', ['ii', '-i', directory, '-s', host, '-p', port, '-n', 'ii', '-k', 'IIPASS'], {
+					environment: {IIPASS: password},
+				});
 			},
 		});
 	}
