@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {TestDirectory} from '../test-process.ts';
 
-test("--json reads one private conversation without the caller's others", async () => {
+test('--json reads private messages only from the conversation that it names', async () => {
 	const directory = await TestDirectory.create(0);
 	await directory.start(['cluster']).waitForLog(/r0 running/);
 	/** Sends the requests as `nick`, and resolves with the texts that each read has returned. */
@@ -24,4 +24,6 @@ test("--json reads one private conversation without the caller's others", async 
 
 	const reads = ['@bob', '@carol', '@dave'].map(room => ({read: {room}}));
 	expect(await run('robot', ...reads)).toEqual([['from bob', 'to bob'], ['from carol', 'to carol'], []]);
+	const withoutRoom = [{}, {limit: 1}, {text: 'bob'}, {from: 'bob'}].map(read => ({read}));
+	expect(await run('robot', ...withoutRoom)).toEqual([['hello all'], ['hello all'], [], []]);
 });
