@@ -29,6 +29,7 @@ export class LineClient {
 			...options,
 			subscribeFrom: 'now',
 			withAmendments: true,
+			readsCorrespondents: true,
 			timeoutMs: timeoutMsOf(flags),
 			waitsForSkips: flags.timeout === undefined,
 			onConnectionStatus: status => this.#onStatus(status, options.onConnectionStatus),

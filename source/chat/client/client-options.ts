@@ -25,6 +25,11 @@ export type ClientOptions = LogReadsOptions & {
 	readonly onProfile?: (profile: Profile) => void;
 	/** Keeps the store's pending messages across restarts; see `Outbox`. Default: they are not kept. */
 	readonly outbox?: OutboxFile | undefined;
+	/**
+	 * Reads the user's earlier private messages before the first one is sent to a name, so that the log declines it if
+	 * the name has changed hands since. Default: false.
+	 */
+	readonly readsCorrespondents?: boolean;
 	/** The replica to try first. Default: 0, the initial leader. */
 	readonly via?: ReplicaId;
 	/**

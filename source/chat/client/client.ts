@@ -5,6 +5,7 @@ import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protoc
 import {createIdentity, newWord} from '../protocol/identity.ts';
 import {maxSessionsPerConnection} from '../protocol/limits.ts';
 import {applyRedactions, isAmendment} from '../state/amendments.ts';
+import {privately} from '../state/rooms.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
 import {hasInvitation} from '../text/invitations.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
@@ -57,6 +58,7 @@ export class Client {
 	/** The highest position of this client's own messages. */
 	#acknowledgedPosition = 0;
 	#closeError: ClientError | null = null;
+	#correspondentsRead: Promise<unknown> | undefined;
 
 	constructor(options: ClientOptions) {
 		const {environment = systemClientEnvironment, requestTimeoutMs = 1500} = options;
@@ -107,6 +109,7 @@ export class Client {
 			sendRequest: session => this.#requests.send(session),
 			onSessionIdChanged: (session, oldId) => this.#requests.onSessionIdChanged(session, oldId),
 			personOf: session => this.personOf(session),
+			readCorrespondents: options.readsCorrespondents ? () => this.#readCorrespondents() : undefined,
 		};
 		this.#failover = new Failover({
 			...options,
@@ -274,6 +277,16 @@ export class Client {
 		const hasSameKey = (other: Session) =>
 			other.credentials?.identity.publicKey === credentials?.identity.publicKey;
 		if (credentials && !this.#requests.sessions.some(hasSameKey)) this.#profiles.forget(credentials);
+	}
+
+	/** Reads all private messages once, without keeping them. A read that has failed is repeated by the next call. */
+	#readCorrespondents(): Promise<unknown> {
+		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;
+		this.#correspondentsRead ??= this.readMatching(all, () => false).catch((error: unknown) => {
+			this.#correspondentsRead = undefined;
+			throw error;
+		});
+		return this.#correspondentsRead;
 	}
 
 	async #reopen(nick: string, secret: string): Promise<Session['progress'] | undefined> {
