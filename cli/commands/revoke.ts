@@ -8,7 +8,7 @@ import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
-import {describeOwner, findHolders, type NameHolders, refuseOthers} from './helpers/name-holders.ts';
+import {describeOwner, findHolders, type NameHolders, ownerIn, refuseOthers} from './helpers/name-holders.ts';
 
 /** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
@@ -23,7 +23,7 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 	// The log cancels the open invitations for one name only, so each of the person's other names takes a step.
 	const steps = [
 		{name, needsForce: flags.force, outcome: `${removal}, and any invitation for ${name} is void`},
-		...(holders?.owner?.alsoInvited ?? []).map(spellings => ({
+		...(ownerIn(holders)?.alsoInvited ?? []).map(spellings => ({
 			name: spellings[0]!,
 			needsForce: spellings.length > 1,
 			outcome: `also cancelled the invitations for ${joinWithAnd(spellings)}`,
@@ -44,6 +44,7 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 }
 
 function describeRemoval(name: string, {owner}: NameHolders): string {
-	if (!owner) return `no member was named ${name}; any guest with that name has lost it`;
+	if (owner === 'nobody') return `nobody is named ${name}`;
+	if (owner === 'unknown') return `no member was named ${name}; any guest with that name has lost it`;
 	return `${describeOwner(owner)} ${owner.isMember ? 'is no longer a member' : 'was not a member, but has lost their names'}`;
 }

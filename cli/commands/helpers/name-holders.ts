@@ -2,9 +2,10 @@
  * The log finds a name by its key, which look-alikes share, and former nicks count too. That keeps a thief from
  * escaping by a new spelling, but lets a command hit somebody whom the operator did not mean. So commands look first.
  */
-import {includesName, nicksOf, type Renames} from '../../../source/chat/client/names.ts';
-import type {MemberList, OpenInvitation, Profile} from '../../../source/chat/protocol/events.ts';
+import {includesName, nicksOf} from '../../../source/chat/client/names.ts';
+import type {MemberList, OpenInvitation} from '../../../source/chat/protocol/events.ts';
 import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import type {PersonNames} from '../../../source/chat/state/members.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../../source/common/join-with-and.ts';
@@ -23,9 +24,10 @@ export type NameOwner = {
 	readonly alsoInvited: ReadonlyArray<readonly string[]>;
 };
 
-/** The holders of a name's key. Replicas list only members; of the others, only this user and the renamed are known. */
+/** The holders of a name's key. */
 export type NameHolders = {
-	readonly owner: NameOwner | undefined;
+	/** A member, an operator or a guest. It is `unknown` if a replica of protocol 20 has found no member. */
+	readonly owner: NameOwner | 'nobody' | 'unknown';
 	/** The open invitations, other than links. */
 	readonly invitations: readonly OpenInvitation[];
 };
@@ -34,18 +36,17 @@ export type NameHolders = {
 export async function findHolders(context: Context, name: string): Promise<NameHolders | undefined> {
 	const {flags} = context;
 	return withClient(context, await credentialsOf(context), async (client, withTimeout) => {
-		const own = await withTimeout(client.untilProfile(), 'nothing was changed: no answer arrived');
-		let list: MemberList | undefined;
+		await withTimeout(client.untilProfile(), 'nothing was changed: no answer arrived');
+		let holders: NameHolders | undefined;
 		const obstacle = await pollUntilClear(flags, async () => {
 			const {replica} = client.store.getSnapshot().connection;
 			if (replica === null) return 'no replica answers';
 			const admin = await openAdminClient({...context, cluster: client.cluster}, 'members');
-			const answer = await admin.execute(replica, {kind: 'listMembers'});
-			if (answer.ok) list = answer.list;
+			const answer = await admin.execute(replica, {kind: 'listMembers', name});
+			if (answer.ok && answer.list) holders = holdersIn(answer.list, answer.owner, name);
 			return answer.ok || flags.force ? undefined : answer.reason;
 		});
-		if (list) return holdersIn(list, own, client.store.renames, name);
-		if (flags.force) return undefined;
+		if (holders || flags.force) return holders;
 		throw new UserError(
 			`cannot tell whom ${name} stands for (${obstacle ?? 'the replica sent no list'}); nothing was changed: try again, or repeat the command with --force`,
 			exitCodes.unavailable,
@@ -55,47 +56,66 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 
 function holdersIn(
 	{members, invitations}: MemberList,
-	own: Profile,
-	renames: Renames,
+	reported: PersonNames | null | undefined,
 	name: string,
 ): NameHolders {
 	const key = nameKeyOf(name);
-	const hasKey = (other: string | null) => other !== null && nameKeyOf(other) === key;
+	const hasKey = (other: string) => nameKeyOf(other) === key;
 	const named = invitations.filter(({kind}) => kind !== 'link' && kind !== 'recovery');
+	const matching = named.filter(each => hasKey(each.name!));
+	const member = members.find(each => nicksOf(each).some(hasKey));
+	const person = reported ?? member;
+	if (!person?.nick) {
+		// An invitation to write reserves its name, which therefore has no owner.
+		const isFree = reported === null || matching.some(({kind}) => kind !== 'read');
+		return {owner: isFree ? 'nobody' : 'unknown', invitations: matching};
+	}
+
 	const spellings = Map.groupBy(new Set(named.map(each => each.name!)), nameKeyOf);
-	const invitedAmong = (names: readonly string[]) =>
-		names
-			.filter(each => !hasKey(each))
-			.map(each => spellings.get(nameKeyOf(each)))
-			.filter(each => each !== undefined);
-	const ownerAmong = (nick: string, names: readonly string[], isMember: boolean) =>
-		names.filter(hasKey).map(owned => ({nick, owned, isMember, alsoInvited: invitedAmong(names)}));
-	const [owner] = [
-		...members.flatMap(({nick, formerNicks}) =>
-			nick === null ? [] : ownerAmong(nick, [nick, ...formerNicks], true),
-		),
-		...(own.nick === null ? [] : ownerAmong(own.nick, nicksOf(own), false)),
-		...(renames.isKnown(name) ? ownerAmong(renames.nickOf(name), renames.nicksOf(name), false) : []),
-	];
-	return {owner, invitations: named.filter(each => hasKey(each.name))};
+	const alsoInvited = nicksOf(person)
+		.filter(each => !hasKey(each))
+		.map(each => spellings.get(nameKeyOf(each)))
+		.filter(each => each !== undefined);
+	const owned = nicksOf(person).find(hasKey) ?? person.nick;
+	return {
+		owner: {nick: person.nick, owned, isMember: member !== undefined, alsoInvited},
+		invitations: matching,
+	};
 }
+
+/** Returns the person who is known to own the name, if any. */
+export const ownerIn = (holders: Partial<NameHolders> | undefined): NameOwner | undefined =>
+	typeof holders?.owner === 'object' ? holders.owner : undefined;
 
 export const describeOwner = ({nick, owned}: NameOwner): string =>
 	owned === nick ? nick : `${nick} (formerly ${owned})`;
 
-/** Throws a UserError that names those of `affected` who are not called `name`. With --force, it only warns. */
-export function refuseOthers({flags}: Context, name: string, affected: Partial<NameHolders>): void {
-	const {owner, invitations = []} = affected;
+/** Applies `requireForce` if any of `affected` is not called `name`, or is unknown. */
+export function refuseOthers(context: Context, name: string, affected: Partial<NameHolders>): void {
+	const {invitations = []} = affected;
+	const owner = ownerIn(affected);
 	const isOther = (other: string) => !includesName([other], name);
 	const others = new Set([
 		...(owner && isOther(owner.nick) ? [describeOwner(owner)] : []),
 		...invitations.filter(each => isOther(each.name!)).map(each => `the invitation for ${each.name}`),
 	]);
-	if (others.size === 0) return;
-	const problem = `this affects ${joinWithAnd([...others])}, because look-alikes and former nicks count as the same name`;
-	if (!flags.force)
-		throw new UserError(
-			`${problem}; nothing was changed: correct the name, or repeat the command with --force`,
+	if (others.size > 0)
+		requireForce(
+			context,
+			`this affects ${joinWithAnd([...others])}, because look-alikes and former nicks count as the same name`,
+			'correct the name',
 		);
+	else if (affected.owner === 'unknown')
+		requireForce(
+			context,
+			`no member is named ${name}, and the replica is too old to tell whether this affects an operator or a guest`,
+			'ask an upgraded replica with --via ID',
+		);
+}
+
+/** Throws a UserError that states the problem, and offers `remedy` or --force. With --force, it only warns. */
+export function requireForce({flags}: Context, problem: string, remedy: string): void {
+	if (!flags.force)
+		throw new UserError(`${problem}; nothing was changed: ${remedy}, or repeat the command with --force`);
 	log(`warning: ${problem}`);
 }

@@ -3,6 +3,7 @@ import type {Clock, RunningReplica} from '../../replication/index.ts';
 import type {ChatMachine} from '../log/chat-machine.ts';
 import type {CommandResult, OperatorCommand} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
+import {nameKeyOf} from '../protocol/names.ts';
 import {createVersionRequest} from '../state/log-version.ts';
 import type {Request} from '../state/types.ts';
 import {listMembers} from './list-members.ts';
@@ -42,8 +43,11 @@ export class OperatorCommands {
 		}
 	}
 
-	/** Lists the members once a majority has confirmed that this replica is up to date. Never rejects. */
-	async listMembers(): Promise<CommandResult> {
+	/**
+	 * Lists the members, and finds the owner of `name`, once a majority has confirmed that this replica is up to date.
+	 * Never rejects.
+	 */
+	async listMembers(name?: string): Promise<CommandResult> {
 		const replica = this.#replica;
 		const {promise, resolve} = Promise.withResolvers<boolean>();
 		const cancelRead = replica.read(() => resolve(true));
@@ -52,7 +56,11 @@ export class OperatorCommands {
 		cancelRead();
 		cancelTimer();
 		if (!isConfirmed) return {ok: false, reason: 'no majority confirms that the list is up to date'};
-		return {ok: true, list: listMembers(replica.machine.state.members, replica.clusterClock.now())};
+		const {members} = replica.machine.state;
+		const list = listMembers(members, replica.clusterClock.now());
+		if (name === undefined) return {ok: true, list};
+		const owner = members.ownerOf(nameKeyOf(name));
+		return {ok: true, list, owner: owner === undefined ? null : members.namesOf(owner)};
 	}
 
 	/**

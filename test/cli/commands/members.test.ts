@@ -44,7 +44,9 @@ describe('paxos-chat members', () => {
 	});
 
 	test('shows a revocation and a recovery at once, with --json', async () => {
-		expect(await directory.run(['revoke', 'Emil'])).toEqual(success(/^no member was named Emil; /));
+		expect(await directory.run(['revoke', 'Emil'])).toEqual(
+			success(/^nobody is named Emil, and any invitation/),
+		);
 		await invite('bob', '--recover');
 		const {members, invitations} = await list();
 		expect(members).toContainEqual({
@@ -93,6 +95,17 @@ describe('paxos-chat members', () => {
 		expect(await run('invite', 'oil', '--recover')).toEqual(failure(1, /this affects oli, /));
 	});
 
+	test('`revoke` and `invite` know an operator who only has the secret', async () => {
+		await directory.run(['--nick', 'Alex'], 'hello\n');
+		for (const args of [
+			['revoke', 'A1ex'],
+			['invite', 'A1ex', '--recover'],
+		])
+			expect(await directory.run(args)).toEqual(failure(1, /this affects Alex, .* with --force\n$/));
+		expect(await directory.run(['invite', 'A1ex'])).toEqual(failure(1, /belongs to Alex: choose another\n$/));
+		expect(await directory.run(['revoke', 'Alex'])).toEqual(success(/^Alex was not a member, but has lost/));
+	});
+
 	test('`revoke` cancels a read-only invitation by its name, in any case', async () => {
 		expect(await directory.run(['revoke', 'Guests'])).toEqual(success(/any invitation for Guests is void/));
 	});
@@ -120,4 +133,15 @@ describe('paxos-chat members', () => {
 			failure(4, /cannot tell whom bob stands for .*; nothing was changed: .* with --force\n$/),
 		);
 	});
+});
+
+test('`revoke` and `invite --recover` know the guests of an open chat', async () => {
+	const directory = await TestDirectory.create(0);
+	await directory.start(['cluster']).waitForLog(/leads from slot/);
+	await directory.run(['--nick', 'Ian'], 'hello\n');
+	for (const args of [
+		['revoke', 'lan'],
+		['invite', 'lan', '--recover'],
+	])
+		expect(await directory.run(args)).toEqual(failure(1, /this affects Ian, .* with --force\n$/));
 });
