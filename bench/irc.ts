@@ -68,7 +68,7 @@ class BenchClient {
 }
 
 // The clients are not invited, and would share one write budget.
-const bench = await BenchCluster.launch({writeBytesPerSecond: 0});
+const bench = await BenchCluster.launch({open: true, writeBytesPerSecond: 0});
 const gateway = spawn(
 	process.execPath,
 	[
