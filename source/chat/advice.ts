@@ -57,3 +57,6 @@ export function explainPeerProblem({kind, text, replica}: HandshakeError): strin
 			return text;
 	}
 }
+
+/** The ways on after a stored chat has refused a cluster.json. */
+export const wrongConfigAdvice = `restore the chat's own cluster.json, or select it with --config; to resize the chat, run \`${programName} add\` or \`remove\` with that file; a new chat needs another --data`;

@@ -75,7 +75,7 @@ export const listenAddress: ArgumentType<{readonly host: string; readonly port: 
 	parse(text) {
 		const [, host = '127.0.0.1', portText = ''] = /^(?:\[?([^\]]+?)\]?:)?(\d+)$/.exec(text) ?? [];
 		const port = integer(0, 65_535).parse(portText);
-		return port === undefined ? undefined : {host, port};
+		return port === undefined ? undefined : {host: host.toLowerCase(), port};
 	},
 };
 
@@ -85,7 +85,7 @@ export const hostAndPort: ArgumentType<{readonly host: string; readonly port: nu
 	parse(text) {
 		const [, host = '', portText = ''] = /^\[?([\w.:-]{1,253}?)\]?:(\d+)$/.exec(text) ?? [];
 		const port = integer(1, 65_535).parse(portText);
-		return port === undefined ? undefined : {host, port};
+		return port === undefined ? undefined : {host: host.toLowerCase(), port};
 	},
 };
 

@@ -21,8 +21,9 @@ export function replicaSetOf(configured: ClusterConfig, replicas: ReplicaListSta
 		peers: cluster.replicas,
 		nextId: replicas.nextId,
 		wantedVoters,
-		// A new cluster grows from one voter straight to more than f. A voter is removed only once all the
-		// remaining replicas can vote.
-		allowsVoters: (count, isRemoving) => count > cluster.f && (!isRemoving || count === wantedVoters.length),
+		// A new cluster grows from one voter straight to more than f. Only the log's list removes a voter, and
+		// only once all the remaining replicas can vote.
+		allowsVoters: (count, isRemoving) =>
+			count > cluster.f && (!isRemoving || (replicas.slot > 0 && count === wantedVoters.length)),
 	};
 }

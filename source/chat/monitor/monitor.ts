@@ -195,7 +195,11 @@ export class Monitor {
 		if (withQuorum.length === 0 && this.#replicas.some(({state}) => state === 'unknown')) return;
 		const clusters = this.#clusters();
 		const own = clusters.find(ids => withQuorum.some(({id}) => ids.includes(id))) ?? clusters[0] ?? [];
-		const lists = own.flatMap(id => this.#replicaMonitors.get(id)?.list ?? []);
+		const voters = own.flatMap(id => this.store.replica(id)?.status?.voters ?? []);
+		// A list that is not in the log comes from a replica's cluster.json, which may be the wrong one.
+		const isCredible = ({slot, places}: KnownReplicas) =>
+			slot > 0 || voters.every(voter => places.some(({id}) => id === voter));
+		const lists = own.flatMap(id => this.#replicaMonitors.get(id)?.list ?? []).filter(isCredible);
 		const [newest] = lists.toSorted((one, other) => other.slot - one.slot);
 		if (!newest) return;
 		// Slots can be compared only within one cluster, and the initial configuration may predate a restore.

@@ -44,7 +44,7 @@ export type ChatReplicaOptions = Pick<
  * simulator and the playground all use this function, each with its own environment.
  *
  * Takes ownership of the directory, and unlocks it on failure. Rejects with a UserError if the storage is
- * damaged.
+ * damaged, or its log contradicts cluster.json.
  */
 export async function startChatReplica(
 	environment: Environment,
@@ -107,7 +107,11 @@ export async function startChatReplica(
 		if (options.listener) machine.listeners.push(options.listener);
 		return machine;
 	});
-	return new ChatReplica({environment, directory, cluster, replica, initialFreeBytes, log});
+	const chat = new ChatReplica({environment, directory, cluster, replica, initialFreeBytes, log});
+	const {configError} = chat.voters;
+	if (!configError) return chat;
+	await replica.stop();
+	throw configError;
 }
 
 const measure = (disk: Disk, what: 'freeBytes' | 'freeInodes', {path}: ReplicaDirectory): Promise<number> =>
@@ -175,7 +179,12 @@ export class ChatReplica {
 			onPeerReport: (peer, {freeReserves}) => diskSpace.updatePeer(peer, freeReserves),
 			onClockDifference: differenceMs =>
 				this.onEvents([{type: 'clockDiffers', differenceMs, view: core.view}]),
-			onReport: () => this.voters.check(),
+			onReport: () => {
+				this.voters.check();
+				// New storage learns the voters from its peers, and passes through earlier ones while it catches up.
+				const error = replica.voters.hasQuorum && !replica.voters.isBehind && this.voters.configError;
+				if (error) replica.fail(error);
+			},
 			onSlowSync: sync =>
 				this.onEvents([
 					sync ? {type: 'diskSlow', view: core.view, ...sync} : {type: 'diskFast', view: core.view},

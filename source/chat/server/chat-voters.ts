@@ -1,6 +1,8 @@
+import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
+import {wrongConfigAdvice} from '../advice.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {addressOf} from '../cluster.ts';
 import type {ChatMachine} from '../log/chat-machine.ts';
@@ -10,7 +12,7 @@ import type {Request} from '../state/types.ts';
 
 /** The parts of a replica that `ChatVoters` uses. */
 type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'voters'> & {
-	readonly machine: Pick<ChatMachine, 'replicaSet'>;
+	readonly machine: Pick<ChatMachine, 'replicaSet' | 'state'>;
 };
 
 /** How long a replica hears no peer before it suggests that the cluster may have moved. */
@@ -28,22 +30,31 @@ export class ChatVoters {
 	/** When `check` first found all peers silent; undefined while one is heard. */
 	#aloneSinceMs: number | undefined;
 
-	/** Warns if cluster.json omits a voter. `now` returns monotonic time in milliseconds. */
+	/** `now` returns monotonic time in milliseconds. */
 	constructor(replica: VotingReplica, log: Logger, now: () => number) {
 		this.#replica = replica;
 		this.#log = log;
 		this.#now = now;
-		const {f, listed} = this.#cluster;
-		const {ids} = replica.core.voters;
-		const previousF = Math.floor(ids.length / 2);
-		const omitted = ids.filter(id => !addressOf(this.#cluster, id));
-		const lowering = f < previousF ? `lowers f from ${previousF} to ${f} and ` : '';
+	}
+
+	/**
+	 * The error for a cluster.json whose replicas contradict the voters in the log. The file only tells a new cluster
+	 * how far to grow, and a cluster that has accepted a message has all its voters, or all but one.
+	 */
+	get configError(): UsageError | undefined {
+		const {f, replicas, listed} = this.#cluster;
+		const {core, machine} = this.#replica;
+		const {ids} = core.voters;
 		// `listed` is set once another list supersedes that of cluster.json.
-		if (!listed && omitted.length > 0)
-			log(
-				`has a cluster.json that ${lowering}omits ${namesOf(omitted)}, which will no longer vote; if that is a mistake, restore the file and restart`,
-				'warn',
-			);
+		if (listed || ids.length === 0) return undefined;
+		const {restoredAt = 0} = machine.replicaSet.replicas;
+		const isOtherSize =
+			Math.floor(ids.length / 2) !== f && machine.state.state().sessions.some(({slot}) => slot > restoredAt);
+		if (!isOtherSize && ids.every(id => addressOf(this.#cluster, id))) return undefined;
+		const voters = namesOf(ids.toSorted((one, other) => one - other));
+		return new UsageError(
+			`cluster.json lists ${namesOf(replicas.map(({id}) => id))}, but the chat's voters are ${voters}: ${wrongConfigAdvice}`,
+		);
 	}
 
 	get hasQuorum(): boolean {

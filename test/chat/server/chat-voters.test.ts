@@ -115,6 +115,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 	let now: number;
 	let proposed: Configuration[];
 	let logged: string[];
+	let sessions: object[];
 	let create: (f: number) => ChatVoters;
 	let policy: VoterPolicy<Request>;
 	let changes: ChatVoters;
@@ -124,6 +125,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		now = 0;
 		proposed = [];
 		logged = [];
+		sessions = [];
 		// A proxy, so that tests can replace `core` after the policy has been created.
 		const current = new Proxy({}, {get: (_, key) => core[key as keyof Core]}) as Replica<Request>;
 		create = f => {
@@ -141,7 +143,7 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 				changeVoters: next => proposed.push(next),
 			});
 			return new ChatVoters(
-				{core: current, voters: policy, machine: {replicaSet}},
+				{core: current, voters: policy, machine: {replicaSet, state: {state: () => ({sessions})}}},
 				line => logged.push(line),
 				() => now,
 			);
@@ -232,21 +234,30 @@ describe("ChatVoters with the library's VoterPolicy", () => {
 		expect(policy.replace([1, 2])).toEqual({ok: false, reason: 'r2 does not answer', absent: [2]});
 	});
 
-	test('warns at startup if cluster.json lowers f', () => {
-		core = coreOf('');
-		create(1);
-		core = coreOf('0a 1a 2a 3a 4a');
-		create(2);
-		create(3);
-		expect(logged).toEqual([]);
-		create(1);
-		expect(logged).toEqual([expect.stringContaining('lowers f from 2 to 1 and omits r3 r4,')]);
-	});
+	test.each([
+		[1, '', false, false],
+		[2, '0a', false, false],
+		[2, '0a 1a 2a', false, false],
+		[2, '0a 1a 2a 3a', true, false],
+		[2, '0a 1a 2a 3a 4a', true, false],
+		[1, '0a', true, true],
+		[2, '0a 1a', true, true],
+		[2, '0a 1a 2a', true, true],
+		[1, '0a 1a 2a 3a 4a', false, true],
+		[1, '0a 1a 4a', false, true],
+	])(
+		'with f = %d, the voters "%s" and messages: %s, refuses cluster.json: %s',
+		(f, voters, hasMessages, isRefused) => {
+			core = coreOf(voters);
+			sessions = hasMessages ? [{slot: 7}] : [{slot: 0}];
+			expect(create(f).configError?.exitCode).toBe(isRefused ? 2 : undefined);
+		},
+	);
 
-	test('warns at startup if cluster.json has as many replicas, but omits a voter', () => {
-		core = coreOf('0a 1a 4a');
-		create(1);
-		expect(logged).toEqual([expect.stringContaining('has a cluster.json that omits r4,')]);
+	test('removes no voter that only cluster.json omits', () => {
+		core = coreOf('0a 1a 2a 3a 4a');
+		for (const id of [1, 2]) policy.onHeartbeat(id, 1000);
+		expect(proposed).toEqual([]);
 	});
 
 	test('says how to recognize a missed move after hearing no peer for a while', () => {
