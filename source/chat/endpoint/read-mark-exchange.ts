@@ -26,7 +26,8 @@ type ReadMarkExchangeOptions = {
 /**
  * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so
  * merging is commutative and idempotent and does not need the replicated log. They are kept by device and
- * merged when they are sent to a client, so the marks that a stolen device has set end with its removal.
+ * merged when they are sent to a client, so the marks that a stolen device has set end with its removal. Their
+ * key is `Members.ownPersonOf`, so a revocation also takes a device's own marks from it.
  */
 export class ReadMarkExchange {
 	readonly #options: ReadMarkExchangeOptions;
@@ -57,7 +58,7 @@ export class ReadMarkExchange {
 			const count = changes <= limit ? changes : limit - ((changes - limit) % 2);
 			return [room, Math.min(position, lastPosition), count] as const;
 		});
-		this.add([[reader.device, limited]]);
+		this.add([[this.#options.chat().members.ownPersonOf(reader.device), limited]]);
 	}
 
 	/**
@@ -99,11 +100,9 @@ export class ReadMarkExchange {
 
 	/** Returns the marks of each current device of a reader's person. */
 	#marksOf({device, person}: Reader): readonly ReadMarks[] {
-		const linked = this.#options
-			.chat()
-			.members.devicesOf(person)
-			.map(({id}) => id);
-		return Array.from(new Set([device, ...linked]), id => this.#marks.get(id)).filter(
+		const {members} = this.#options.chat();
+		const linked = members.devicesOf(person).map(({id}) => id);
+		return Array.from(new Set([device, ...linked]), id => this.#marks.get(members.ownPersonOf(id))).filter(
 			marks => marks !== undefined,
 		);
 	}

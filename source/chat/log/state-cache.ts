@@ -7,7 +7,7 @@ import {decodeState, encodeState} from '../state/state-codec.ts';
 /** The state after a slot, with the chat log's index marks up to that slot (see `ChatLog`). */
 export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
 
-const format = 6;
+const format = 7;
 
 /**
  * Caches a state, so that the next start does not have to replay the whole chat log. The file is optional:

@@ -1,3 +1,4 @@
+import {nextHash} from '../../replication/index.ts';
 import type {Denial} from './types.ts';
 
 /** How many devices one person can have. */
@@ -28,14 +29,16 @@ export type DeviceTableState = {
 	readonly retired: readonly string[];
 	/** The other devices that were removed most recently. */
 	readonly unlinked: readonly string[];
+	/** The devices of revoked people, each with the id that it now has as a person of its own. Kept forever. */
+	readonly detached: ReadonlyArray<readonly [device: string, person: string]>;
 };
 
-export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: []};
+export const noDevices: DeviceTableState = {people: [], retired: [], unlinked: [], detached: []};
 
 /**
  * The part of the replicated state that maps devices to people. A person's id is the id of their first
- * device, so a device that is not in the table is a person of its own. See "People and their devices" in
- * docs/chat-protocol.md.
+ * device, unless that device was detached, and a device that is not linked is a person of its own. See "People
+ * and their devices" in docs/chat-protocol.md.
  */
 export class DeviceTable {
 	readonly #entries = new Map<string, Entry>();
@@ -43,15 +46,25 @@ export class DeviceTable {
 	readonly #owners = new Map<string, string>();
 	readonly #retired: Set<string>;
 	readonly #unlinked: Set<string>;
+	/** The own person of each detached device, and the reverse. */
+	readonly #ownPeople: Map<string, string>;
+	readonly #firstDevices: Map<string, string>;
 
-	constructor({people, retired, unlinked} = noDevices) {
+	constructor({people, retired, unlinked, detached} = noDevices) {
+		this.#ownPeople = new Map(detached);
+		this.#firstDevices = new Map(detached.map(([device, person]) => [person, device]));
 		this.#retired = new Set(retired);
 		this.#unlinked = new Set(unlinked);
 		for (const entry of people) this.#set(entry);
 	}
 
 	state(): DeviceTableState {
-		return {people: [...this.#entries.values()], retired: [...this.#retired], unlinked: [...this.#unlinked]};
+		return {
+			people: [...this.#entries.values()],
+			retired: [...this.#retired],
+			unlinked: [...this.#unlinked],
+			detached: [...this.#ownPeople],
+		};
 	}
 
 	/** The number of first devices that were removed. */
@@ -62,13 +75,19 @@ export class DeviceTable {
 	/** Returns the id of the person that a device acts as, or '' if the device was removed. */
 	personOf(device: string): string {
 		if (this.#retired.has(device) || this.#unlinked.has(device)) return '';
-		return this.#owners.get(device) ?? device;
+		return this.#owners.get(device) ?? this.ownPersonOf(device);
+	}
+
+	/** Returns the id that a device has as a person of its own, whether or not it acts as that person. */
+	ownPersonOf(device: string): string {
+		return this.#ownPeople.get(device) ?? device;
 	}
 
 	/** Returns a person's devices, oldest first. */
 	devicesOf(person: string): readonly LinkedDevice[] {
-		const isOwnDevice = person !== '' && this.personOf(person) === person;
-		return this.#entries.get(person)?.devices ?? (isOwnDevice ? [{id: person, name: '', addedAt: 0}] : []);
+		const first = this.#firstDeviceOf(person);
+		const isOwnDevice = person !== '' && this.personOf(first) === person;
+		return this.#entries.get(person)?.devices ?? (isOwnDevice ? [{id: first, name: '', addedAt: 0}] : []);
 	}
 
 	add(person: string, device: LinkedDevice): Denial | undefined {
@@ -99,8 +118,28 @@ export class DeviceTable {
 		this.#entries.delete(person);
 	}
 
+	/** Gives each device of a person a new id as a person of its own, so that none becomes that person again. */
+	detach(person: string): void {
+		for (const device of new Set([
+			this.#firstDeviceOf(person),
+			...this.devicesOf(person).map(({id}) => id),
+		])) {
+			const former = this.ownPersonOf(device);
+			const next = nextHash(former, 'the next person of a detached device').slice(0, 32);
+			this.#firstDevices.delete(former);
+			this.#firstDevices.set(next, device);
+			this.#ownPeople.set(device, next);
+		}
+
+		this.forget(person);
+	}
+
+	#firstDeviceOf(person: string): string {
+		return this.#firstDevices.get(person) ?? person;
+	}
+
 	#markRemoved(person: string, device: string): void {
-		(device === person ? this.#retired : this.#unlinked).add(device);
+		(device === this.#firstDeviceOf(person) ? this.#retired : this.#unlinked).add(device);
 		if (this.#unlinked.size > maxUnlinked) this.#unlinked.delete(this.#unlinked.values().next().value!);
 	}
 

@@ -13,6 +13,9 @@ export const latestLogVersion = 21;
 /** From this version on, claims of a name carry its `Name.spelling`, and renames are remembered. */
 export const spellingLogVersion = 20;
 
+/** From this version on, no change is executed twice, and a revocation detaches every key of the person. */
+export const lastingChangesLogVersion = 21;
+
 /** The oldest released version. It is never raised, because every log from this version on stays readable. */
 export const oldestLogVersion = 19;
 

@@ -24,7 +24,7 @@ const maxNewcomers = 1000;
 const regularMessages = 8;
 /** How many denials are remembered for deduplication. Retries arrive within seconds, so few are needed. */
 const maxDenials = 100;
-/** How many renames are remembered, so that a late copy of one cannot undo the next. */
+/** How many renames a log of version 20 remembers. Later versions rely on `ChangeOutcomes`. */
 const maxRecentRenames = 100;
 /** Once this many first devices are removed, which are never forgotten, only members can make links. */
 const maxRetiredDevices = 10_000;
@@ -91,7 +91,7 @@ export const noMembers: MembersState = {
  * The part of the replicated state that tracks people. It applies their requests to the tables of names,
  * invitations and devices.
  *
- * A person's id is that of their first device. Between calls:
+ * `DeviceTable` assigns the ids of people. Between calls:
  *
  * - A person owns a name exactly if they are in `#members` or in `#strangers`, and nobody is in both. `#find`
  *   therefore also tells whether somebody has a nick. All `#gateways` are members.
@@ -99,7 +99,7 @@ export const noMembers: MembersState = {
  *   messages to them reach the same person.
  * - A device acts as at most one person. One that `DeviceTable` does not know is a person of its own, and a
  *   removed one is nobody for as long as the table remembers it, which for a first device is forever.
- *   `revoke` does not mark devices as removed: each remaining one becomes a person of its own, without a
+ *   `revoke` does not mark devices as removed: each remaining one becomes a new person, without a
  *   name. Rights belong to people, so a device must go through `personOf` before any check.
  * - There are at most `maxStrangers` strangers. Only strangers are evicted, which frees their names. A member
  *   leaves only by `revoke`, which retires the names instead. The order of `#strangers` decides who is exempt
@@ -151,6 +151,11 @@ export class Members {
 	/** Returns the id of the person that a device acts as, or '' if the device was removed. */
 	personOf(device: string): string {
 		return this.#devices.personOf(device);
+	}
+
+	/** See `DeviceTable.ownPersonOf`. */
+	ownPersonOf(device: string): string {
+		return this.#devices.ownPersonOf(device);
 	}
 
 	/** Returns a person's devices, oldest first. */
@@ -220,7 +225,8 @@ export class Members {
 
 	/** Whether a later slot may link a device that presents this invitation to an existing person. */
 	mayBeLinked(device: string, invitation: string | null): boolean {
-		if (invitation === null || this.personOf(device) !== device || this.#find(device)) return false;
+		const own = this.ownPersonOf(device);
+		if (invitation === null || this.personOf(device) !== own || this.#find(own)) return false;
 		const found = this.#invitations.get(invitation);
 		return found === undefined || (found.access === 'link' && found.usedBy === null);
 	}
@@ -470,8 +476,11 @@ export class Members {
 		this.#strangers.delete(person);
 	}
 
-	/** Cancels the invitations for a name, removes its owner with all their devices, and retires their names. */
-	revoke(nameKey: string): Denial | undefined {
+	/**
+	 * Cancels the invitations for a name, removes its owner, and retires their names. Without `detaches`, as in
+	 * logs before `lastingChangesLogVersion`, their first device keeps their id.
+	 */
+	revoke(nameKey: string, detaches = true): Denial | undefined {
 		const owner = this.ownerOf(nameKey);
 		const invitations = this.#invitations.issuedFor(nameKey);
 		if (owner === undefined && invitations.length === 0) return 'nameUnknown';
@@ -480,11 +489,23 @@ export class Members {
 			for (const {key} of this.#names.namesOf(owner))
 				this.#invitations.remove(this.#invitations.issuedFor(key).filter(({usedBy}) => usedBy === owner));
 			this.#names.retire(owner);
+			if (detaches) this.#devices.detach(owner);
 			this.#forget(owner);
 		}
 
 		this.#onRemoval();
 		return undefined;
+	}
+
+	/**
+	 * Detaches the devices of a person who was revoked without that, and frees any name that they have taken
+	 * since. It spares a person who has become a member again.
+	 */
+	detachRevoked(person: string): void {
+		if (this.#members.has(person)) return;
+		this.#devices.detach(person);
+		this.#forget(person);
+		this.#onRemoval();
 	}
 
 	#find(person: string): Person | undefined {

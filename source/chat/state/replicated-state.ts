@@ -3,8 +3,9 @@ import type {Slot} from '../../consensus/index.ts';
 import {assert, noVoters} from '../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../replication/index.ts';
 import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
+import {ChangeOutcomes} from './change-outcomes.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
-import {firstLogVersion, spellingLogVersion} from './log-version.ts';
+import {firstLogVersion, lastingChangesLogVersion, spellingLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
 import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
@@ -36,6 +37,8 @@ const emptyState: StateContent = {
 	logVersion: firstLogVersion,
 	redacted: [],
 	references: noReferences,
+	changes: [],
+	revoked: [],
 };
 
 /** The outcome of applying one slot. */
@@ -53,9 +56,8 @@ const retainedHashes = 10_000;
 
 /**
  * The chat's state machine. It applies decided values in slot order, and each message exactly once and in
- * session order (rule R11). It also numbers the messages and maintains the log's hash chain. Of the other
- * requests, it remembers only each client's latest, and the recent denials and renames: a late copy of any
- * other is executed again.
+ * session order (rule R11). It executes each change once (see `ChangeOutcomes`), numbers the messages, and
+ * maintains the log's hash chain.
  *
  * `apply` turns a value into chat log lines, and every state change follows from those lines alone, so
  * `replay` reaches the same state from the log. All replicas must reach the same state: nothing here may
@@ -64,6 +66,9 @@ const retainedHashes = 10_000;
 export class ReplicatedState {
 	readonly #maxSessions: number;
 	#sessions!: SessionTable;
+	#changes!: ChangeOutcomes;
+	/** See `StateContent.revoked`. */
+	readonly #revoked = new Set<string>();
 	/** Members, invitations and name ownership. */
 	members!: Members;
 	rooms = new Rooms();
@@ -249,7 +254,13 @@ export class ReplicatedState {
 			logVersion: this.logVersion,
 			redacted: [...this.redacted],
 			references: this.references.state(),
+			changes: this.#changes.state(),
+			revoked: [...this.#revoked],
 		};
+	}
+
+	get #hasLastingChanges(): boolean {
+		return this.logVersion.version >= lastingChangesLogVersion;
 	}
 
 	/**
@@ -311,7 +322,7 @@ export class ReplicatedState {
 			const {epoch, voters, slot} = line;
 			this.replicas.onVoters(this.configuration, {epoch, voters}, slot);
 			this.configuration = {epoch, voters};
-		} else if ('logVersion' in line) this.logVersion = {version: line.logVersion, slot: line.slot};
+		} else if ('logVersion' in line) this.#setLogVersion({version: line.logVersion, slot: line.slot});
 		else if ('state' in line) {
 			this.#position = line.position;
 			// Keep the rooms derived from earlier messages, because a topic copied into this line could not be
@@ -325,6 +336,13 @@ export class ReplicatedState {
 			const session = this.#sessions.get(client);
 			if (session) this.#sessions.use(client, Object.assign(session, {sequence, slot: line.slot, denial}));
 		} else if ('evicted' in line) for (const client of line.evicted) this.#sessions.forget(client);
+	}
+
+	#setLogVersion(logVersion: LogVersion): void {
+		this.logVersion = logVersion;
+		if (!this.#hasLastingChanges) return;
+		for (const person of this.#revoked) this.members.detachRevoked(person);
+		this.#revoked.clear();
 	}
 
 	#addMessage(message: ChatMessage): void {
@@ -347,6 +365,7 @@ export class ReplicatedState {
 	/** Executes a request and stores its outcome, which is used to answer retries. */
 	#applySessionless(request: SessionlessRequest, slot: Slot, at: number): void {
 		const denial = this.#execute(request, slot, at);
+		this.#changes.add(request, denial ?? slot);
 		if (denial) this.members.rememberDenial(requestFunctions.keyOf(request), denial);
 		else {
 			const session = newSession(slot, request, this.#sessions.get(request.client), this.members);
@@ -363,7 +382,7 @@ export class ReplicatedState {
 			case 'invite':
 				return this.members.invite(request, at);
 			case 'revoke':
-				return this.members.revoke(request.nameKey);
+				return this.#revoke(request.nameKey);
 			case 'link':
 				return this.members.link(request, at);
 			case 'addDevice':
@@ -375,6 +394,12 @@ export class ReplicatedState {
 			case 'changeReplicas':
 				return this.replicas.change(request, slot, this.configuration.voters);
 		}
+	}
+
+	#revoke(nameKey: string): Denial | undefined {
+		const owner = this.members.ownerOf(nameKey);
+		if (owner !== undefined && !this.#hasLastingChanges) this.#revoked.add(owner);
+		return this.members.revoke(nameKey, this.#hasLastingChanges);
 	}
 
 	/** Redacts a message and all its edits. `named` is the position of the message or of any edit. */
@@ -395,6 +420,10 @@ export class ReplicatedState {
 		this.configuration = configuration;
 		this.members = new Members(members);
 		this.replicas = new ReplicaList(replicas);
+		this.#changes = new ChangeOutcomes(content.changes);
+		// The state lines of older releases list nobody as revoked, so keep those whom earlier lines have revoked.
+		if (content.logVersion.version >= lastingChangesLogVersion) this.#revoked.clear();
+		for (const person of content.revoked) this.#revoked.add(person);
 		this.logVersion = content.logVersion;
 		this.redacted = new Map(content.redacted);
 		this.references = new References(content.references);
@@ -412,6 +441,8 @@ export class ReplicatedState {
 		const {client, nonce} = request;
 		const known = this.#sessions.get(client);
 		if (known?.nonce === nonce) return openedResult(client, known);
+		const result = this.#hasLastingChanges ? this.#changes.resultOf(request) : undefined;
+		if (result) return result;
 		const denial = this.members.denialOf(requestFunctions.keyOf(request));
 		return denial && {status: 'denied', client, nonce, session: 0, sequence: 0, denial};
 	}

@@ -3,6 +3,7 @@ import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
 import type {LogVersion} from '../../replication/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
+import type {ChangeOutcomesState} from './change-outcomes.ts';
 import type {MembersState} from './members.ts';
 import {reactionSchema} from './message-codec.ts';
 import type {ReferencesState} from './references.ts';
@@ -26,6 +27,9 @@ export type StateContent = {
 	/** The position of each redacted message, with the nick that redacted it. */
 	readonly redacted: ReadonlyArray<readonly [position: number, by: string]>;
 	readonly references: ReferencesState;
+	readonly changes: ChangeOutcomesState;
+	/** The people who were revoked before `lastingChangesLogVersion`. Empty from that version on. */
+	readonly revoked: readonly string[];
 };
 
 /** Converts a state to compact JSON-compatible data, with sessions as rows. */
@@ -80,6 +84,7 @@ const devicesSchema = v.object({
 	),
 	retired: v.array(text),
 	unlinked: v.array(text),
+	detached: v.optional(v.array(v.tuple([text, text])), []),
 });
 
 const sessionSchema = v.pipe(
@@ -138,4 +143,6 @@ const stateSchema = v.object({
 	logVersion: v.object({version: v.custom<number>(isLogVersion), slot: count}),
 	redacted: v.array(v.tuple([count, text])),
 	references: referencesSchema,
+	changes: v.optional(v.array(v.tuple([text, v.union([count, v.picklist(denials)])])), []),
+	revoked: v.optional(v.array(text), []),
 });

@@ -1,6 +1,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
+import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
 import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
 import type {DeviceReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
@@ -51,6 +52,26 @@ test('read marks only increase, and changes are sent to the peers', async () => 
 	exchange.publish([], 10_001);
 	exchange.publish([], 13_001);
 	expect(sent.slice(1)).toEqual([[['bob', marksOf('#main 1')]]]);
+});
+
+test('a key loses the read marks of its person with a revocation', () => {
+	const chat = new ReplicatedState({sessions: 1});
+	const {exchange} = createExchange(chat);
+	const reader = () => ({device: 'laptop', person: chat.members.personOf('laptop')});
+	const emit = jest.fn();
+	const opener = {
+		device: 'laptop',
+		standing: 'open',
+		claimsName: true,
+		nameKey: 'bob',
+		invitation: null,
+	} as const;
+	chat.members.open(opener, 'bob', 0);
+	exchange.addFromClient(reader(), marksOf('@ann 8'));
+	chat.members.revoke('bob');
+	exchange.addFromClient(reader(), marksOf('#main 5'));
+	exchange.send({visitor: reader(), socket: {emit}} as unknown as ClientConnection);
+	expect(emit.mock.calls).toEqual([['readMarks', marksOf('#main 5')]]);
 });
 
 test('does not save again until the previous save has finished', async () => {

@@ -33,8 +33,8 @@ class Chat {
 		this.apply(createVersionRequest(version));
 	}
 
-	apply(request: Request) {
-		const applied = this.state.apply(this.state.appliedSlot + 1, {at: this.time, requests: [request]});
+	apply(...requests: Request[]) {
+		const applied = this.state.apply(this.state.appliedSlot + 1, {at: this.time, requests});
 		this.#replayed.replay(decodeLogLines(applied.logText)!, this.state.end);
 		const {end, ...content} = this.state.state();
 		expect(this.#replayed.state()).toEqual({end, ...content});
@@ -67,6 +67,7 @@ class Chat {
 
 	link = (device: string, word: string, rights?: Rights) =>
 		this.change(device, {type: 'link', invitation: idOf(word)}, rights);
+	revoke = (nick: string) => this.change('operator', {type: 'revoke'}, {hasSecret: true}, nick);
 	add = (device: string, word: string) => this.change(device, {type: 'addDevice', name: device}, {word});
 	remove = (device: string, removed: string) =>
 		this.change(device, {type: 'removeDevice', removed: idOf(removed)});
@@ -210,12 +211,55 @@ function testDevices(kind: 'open' | 'closed'): void {
 		const session = chat.open('phone', 'bob');
 		chat.remove('phone', 'laptop');
 		chat.link('phone', 'second');
-		chat.change('operator', {type: 'revoke'}, {hasSecret: true}, 'bob');
+		chat.revoke('bob');
 		expect(session.say()).toBeUndefined();
 		expect(chat.add('tablet', 'second')).toBe('invitationUnknown');
 		chat.invite('bob', 'again', 'write', {reissues: true});
 		expect(chat.open('laptop', 'bob', {word: 'again'}).denial).toBe('deviceRemoved');
-		expect(chat.open('phone', 'bob', {word: 'again'}).say()?.author).toBe(idOf('phone'));
+		expect(chat.open('phone', 'bob', {word: 'again'}).say()!.author).not.toBe(bob);
+	});
+
+	test('become new people with each revocation, which can be invited again', () => {
+		const chat = createChat(kind);
+		const authors = [1, 2].map(round => {
+			chat.revoke('bob');
+			chat.invite('bob', `round ${round}`, 'write', {reissues: true});
+			return chat.open('laptop', 'bob', {word: `round ${round}`}).say()!.author;
+		});
+		expect(new Set([bob, ...authors]).size).toBe(3);
+
+		chat.link('laptop', 'second');
+		chat.add('phone', 'second');
+		expect(chat.remove('phone', 'laptop')).toBeUndefined();
+		expect(chat.state.members.state().devices.retired).toEqual([idOf('laptop')]);
+	});
+
+	test('of a person revoked under log version 20 are detached when the version is raised', () => {
+		const chat = createChat(kind, 20);
+		const personOf = (device: string) => chat.state.members.personOf(idOf(device));
+		chat.revoke('bob');
+		chat.revoke('ann');
+		chat.open('laptop', 'rob', {hasSecret: true});
+		chat.invite('ann', 'again', 'write', {reissues: true});
+		chat.open('desk', 'ann', {word: 'again'});
+		// A restore by the old release writes a state that lists nobody as revoked.
+		const {end, ...content} = chat.state.state();
+		const restored = new ReplicatedState({sessions: 100}, {end, ...content});
+		const head = {position: end.position, slot: end.slot + 1};
+		restored.replay(
+			[
+				{...head, state: {...content, revoked: []}},
+				{...head, logVersion: 21},
+			],
+			end,
+		);
+		expect(restored.members.personOf(bob)).not.toBe(bob);
+
+		expect(personOf('laptop')).toBe(bob);
+		chat.apply(createVersionRequest());
+		expect(personOf('laptop')).not.toBe(bob);
+		expect(chat.open('laptop', 'rob', {hasSecret: true}).say()?.author).toBe(personOf('laptop'));
+		expect(personOf('desk')).toBe(ann);
 	});
 
 	test('are all removed when an operator lets their person back in', () => {
@@ -606,5 +650,41 @@ describe('a private message', () => {
 			target: {room: '@Ian', reference: {kind, position: 1}},
 		};
 		expect(chat.complete('desk', request as ClientRequest)).toEqual(expected);
+	});
+});
+
+describe.each([20, latestLogVersion])('a late copy of a change from log version %i', version => {
+	const invite = {type: 'invite', access: 'write', invitation: idOf('word'), validForMs: 1000} as const;
+	const changes: ReadonlyArray<readonly [nick: string, change: object, status: string]> = [
+		['rob', {type: 'openSession', claimsName: true, intent: 'rename'}, 'opened'],
+		['eve', invite, 'opened'],
+		['ann', {...invite, access: 'recovery'}, 'opened'],
+		['ann', {type: 'revoke'}, 'opened'],
+		['bob', {type: 'link', invitation: idOf('word')}, 'opened'],
+		['bob', {type: 'addDevice', name: 'laptop'}, 'opened'],
+		['bob', {type: 'removeDevice', removed: idOf('phone')}, 'opened'],
+		['bob', {type: 'redact', position: 1}, 'opened'],
+		['bob', {type: 'changeReplicas', after: 0, places: [{id: 0, host: 'ant', port: 1}]}, 'opened'],
+		['eve', {type: 'revoke'}, 'denied'],
+		['bob', {type: 'redact', position: 2}, 'denied'],
+	];
+
+	test.each(changes)('only gets the first result: %s %j', (nick, change, status) => {
+		const chat = createChat('open', version);
+		chat.open('desk', 'ann').say();
+		const request = {...change, client: 'late', nonce: 'n', nick} as ClientRequest;
+		const copy = chat.complete('laptop', request, {hasSecret: true, word: 'first'});
+		const {results} = chat.apply(copy);
+		expect(results).toMatchObject([{status}]);
+		chat.apply(createVersionRequest());
+		const others = Array.from({length: 110}, (_, index) =>
+			['bob', 'system'].map(nick => {
+				const rename = {type: 'openSession', claimsName: true, intent: 'rename', nonce: 'n', nick} as const;
+				return chat.complete('laptop', {...rename, client: `${nick} ${index}`});
+			}),
+		);
+		chat.apply(...others.flat());
+		expect(chat.state.isObsolete(copy)).toBe(true);
+		expect(chat.apply(copy)).toMatchObject({results, logText: expect.stringContaining('noOp')});
 	});
 });

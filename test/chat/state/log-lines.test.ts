@@ -39,7 +39,7 @@ const state: StateContent = {
 		names: {owned: [['b0b', [{key: 'bob', nick: 'Bob'}]]], retired: [{key: 'dan', nick: 'Dan'}]},
 		gateways: ['b0b'],
 		renamed: ['b0b'],
-		devices: {people: [], retired: ['01d'], unlinked: []},
+		devices: {people: [], retired: ['01d'], unlinked: [], detached: [['e5e', 'e6e']]},
 		denials: [['c1/n1', 'nameTaken']],
 		recentRenames: ['c1/n0'],
 		invitations: [
@@ -57,6 +57,11 @@ const state: StateContent = {
 	logVersion: {version: 17, slot: 3},
 	rooms: [{name: '#ops', topic: 'release', topicBy: 'ann', topicAt: 900, position: 2}],
 	redacted: [[3, 'ann']],
+	changes: [
+		['c1/n0', 2],
+		['c1/n1', 'nameTaken'],
+	],
+	revoked: ['e4e'],
 	references: {
 		edits: [[1, [2]]],
 		reactions: [[1, [{position: 4, nick: 'bob', emoji: 'tada', person: 'b0b'}]]],

@@ -170,9 +170,14 @@ async function rename(
 	{device, session, terminal}: Seat,
 	random: Random,
 ): Promise<void> {
-	const {nicks} = device.person;
+	const {person} = device;
+	const {nicks} = person;
+	// See `Community.revoke`.
+	if (person.isRevoked && simulation.cluster.open) return;
 	const nick = random.chance(0.3) ? random.pick(nicks) : `${nicks[0]}-${simulation.eventCount}`;
+	person.pendingRenames++;
 	if (await terminal.call(`rename to ${nick}`, session.rename(nick))) return;
+	person.pendingRenames--;
 	demand(nicks.includes(nick), 'delivery', () => `${terminal.name} was told of a rename that did not happen`);
 	simulation.cover('a person was renamed');
 }

@@ -161,14 +161,15 @@ export class PeopleSimulation extends Simulation {
 		if (slot <= this.#appliedSlot) return;
 		this.#appliedSlot = slot;
 		const {transcript} = this.community;
-		const nonces = results.flatMap(each =>
-			each.status === 'opened' && each.session === slot ? each.nonce : [],
+		const nonces = new Set(
+			results.flatMap(each => (each.status === 'opened' && each.session === slot ? each.nonce : [])),
 		);
 		try {
 			for (const request of requests) {
 				if (!('nonce' in request)) continue;
-				transcript.onStored(request);
-				if (!nonces.includes(request.nonce)) continue;
+				transcript.onStored(request, slot);
+				// A slot may hold several copies of a request.
+				if (!nonces.delete(request.nonce)) continue;
 				transcript.onGranted(request, slot);
 				if (request.type === 'redact') this.checker.onErased(request.position);
 			}
@@ -187,7 +188,7 @@ export class PeopleSimulation extends Simulation {
 			Array.from({length: weight * random.pick([0, 1, 1, 1, 2])}, () => activity),
 		);
 		const pauseUnits = random.pick([15, 30]);
-		// After an eviction, a request may take effect twice or have no known outcome, which would spoil the count.
+		// After an eviction, a message may have no known outcome, which would spoil the count.
 		if (!evictsSessions(this))
 			community.start(
 				random.pick(excesses)(community, community.seats.find(({device}) => device.credentials.secret)!),

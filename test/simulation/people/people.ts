@@ -11,6 +11,10 @@ export class Person {
 	readonly devices: Device[] = [];
 	/** Set as soon as the operator asks for the revocation. */
 	isRevoked = false;
+	/** The number of the person's renames that may yet reach the log. */
+	pendingRenames = 0;
+	/** The slot of the revocation. */
+	revokedAt: Slot | undefined;
 	/** Whether the person may write only because the chat is open. */
 	isGuest = false;
 
@@ -48,3 +52,7 @@ export type Device = {
 };
 
 export const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;
+
+/** Whether a device still gets its person's private messages. In an open chat, a revoked one keeps its access. */
+export const isAttachedAt = (device: Device, slot: Slot): boolean =>
+	hasAccessAt(device, slot) && slot <= (device.person.revokedAt ?? slot);

@@ -3,7 +3,7 @@ import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
 import {loadRoom} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
-import {type Device, hasAccessAt} from './people.ts';
+import {type Device, isAttachedAt} from './people.ts';
 import {
 	demand,
 	type Entry,
@@ -171,7 +171,7 @@ export class ReaderChecker {
 	#mayRead(entry: Entry, slot: Slot): boolean {
 		if (this.#isOpen && typeof entry.audience === 'string') return true;
 		return [...this.devices].some(
-			device => isFor(entry, device.person) && hasAccessAt(device, Math.max(slot, entry.slot)),
+			device => isFor(entry, device.person) && isAttachedAt(device, Math.max(slot, entry.slot)),
 		);
 	}
 
@@ -179,7 +179,10 @@ export class ReaderChecker {
 		// Subscriptions and searches leave out load tests unless they ask for them.
 		if (typeof entry.audience === 'string') return entry.audience !== loadRoom;
 		return [...this.owedAfter].some(
-			([{lostAt, person}, after]) => lostAt === undefined && entry.position > after && isFor(entry, person),
+			([device, after]) =>
+				isAttachedAt(device, Number.POSITIVE_INFINITY) &&
+				entry.position > after &&
+				isFor(entry, device.person),
 		);
 	}
 

@@ -1,9 +1,9 @@
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
 import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import type {ChatMessage, EmojiName, Request, SessionlessRequest} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, EmojiName, SessionlessRequest} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
-import {type Device, hasAccessAt, type Person} from './people.ts';
+import {type Device, isAttachedAt, type Person} from './people.ts';
 
 /** What a user wants to say, and to whom. */
 export type Intent =
@@ -37,7 +37,7 @@ export type Entry = Pick<Submission, 'intent' | 'text'> & {
 	isRedacted: boolean;
 };
 
-type Rule = 'privacy' | 'rights' | 'delivery' | 'liveness';
+type Rule = 'privacy' | 'rights' | 'changes' | 'delivery' | 'liveness';
 
 /** Throws a violation of `rule` unless the condition holds. */
 export function demand(condition: unknown, rule: Rule, problem: () => string): asserts condition {
@@ -90,8 +90,8 @@ export class Transcript {
 	readonly sentNonces: string[] = [];
 	/** For each session, the highest index in `sentNonces` of an opening that has succeeded. */
 	readonly #openings = new Map<string, number>();
-	/** The nonces of the renames that have succeeded. A late copy of one must not change the nick again. */
-	readonly #renames = new Set<string>();
+	/** The slot that first held each change, by nonce, whether it was granted or denied. */
+	readonly #changes = new Map<string, Slot>();
 	readonly #submissions: Submission[] = [];
 	/** The devices that every replica knows may not write, each with the length of `sentNonces` at that time. */
 	readonly #forbidden = new Map<string, number>();
@@ -131,7 +131,9 @@ export class Transcript {
 	}
 
 	/** Checks a request other than a message. The log stores it even if it is denied. */
-	onStored(request: SessionlessRequest): void {
+	onStored(request: SessionlessRequest, slot: Slot): void {
+		const isChange = request.type !== 'openSession' || request.opener?.intent === 'rename';
+		if (isChange && !this.#changes.has(request.nonce)) this.#changes.set(request.nonce, slot);
 		const since = this.#forbidden.get(
 			request.type === 'openSession' ? request.opener!.device : request.device,
 		);
@@ -150,7 +152,7 @@ export class Transcript {
 		const {person} = device;
 		demand(!submission.entry, 'delivery', () => `<${number}> is in the chat twice`);
 		demand(result?.status !== 'failed', 'delivery', () => `<${number}> has failed, but is in the chat`);
-		demand(hasAccessAt(device, slot), 'privacy', () => `<${number}> is from a device without access`);
+		demand(isAttachedAt(device, slot), 'privacy', () => `<${number}> is from a device without access`);
 		demand(!submission.isForbidden, 'rights', () => `<${number}> was sent without the right to write`);
 		const entry = {
 			intent,
@@ -177,7 +179,13 @@ export class Transcript {
 	}
 
 	/** Records the meaning of a request other than a message, which has succeeded in `slot`. */
-	onGranted(request: Request, slot: Slot): void {
+	onGranted(request: SessionlessRequest, slot: Slot): void {
+		const first = this.#changes.get(request.nonce) ?? slot;
+		demand(
+			first === slot,
+			'changes',
+			() => `a late copy of the ${request.type} of ${request.nick} from slot ${first} has taken effect`,
+		);
 		if (request.type === 'openSession') {
 			const index = this.sentNonces.indexOf(request.nonce);
 			if (index > (this.#openings.get(request.client) ?? -1)) this.#openings.set(request.client, index);
@@ -190,17 +198,19 @@ export class Transcript {
 		};
 		if (request.type === 'removeDevice') lockOut(devices.filter(({id}) => id === request.removed));
 		else if (request.type === 'redact') this.entries[request.position - 1]!.isRedacted = true;
-		// In an open chat, a revoked person loses their names, and reads on as a guest.
-		else if (request.type === 'revoke' && !this.#isOpen) lockOut(this.ownerOf(request.nick)!.devices);
-		else if (request.type === 'invite' && request.access === 'recovery') {
+		else if (request.type === 'revoke') {
+			const person = this.ownerOf(request.nick)!;
+			person.revokedAt = slot;
+			// In an open chat, the devices read on as guests.
+			if (!this.#isOpen) lockOut(person.devices);
+		} else if (request.type === 'invite' && request.access === 'recovery') {
 			const person = this.ownerOf(request.nick)!;
 			lockOut(person.devices);
 			person.isGuest = false;
 			person.nicks.push(request.nick);
 		} else if (request.type === 'openSession' && request.opener?.intent === 'rename') {
 			const {person} = devices.find(({id}) => id === request.opener?.device)!;
-			if (!this.#renames.has(request.nonce)) person.nicks.push(request.nick);
-			this.#renames.add(request.nonce);
+			person.nicks.push(request.nick);
 		}
 	}
 
