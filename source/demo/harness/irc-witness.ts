@@ -1,7 +1,6 @@
 import {appendFileSync, existsSync, readFileSync} from 'node:fs';
 import {delimiter, join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {identityPath} from '../../chat/directory/identity-file.ts';
 import {loadRoom} from '../../chat/state/rooms.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {ClusterFiles} from './cluster-files.ts';
@@ -46,7 +45,7 @@ export class IrcWitness implements Witness {
 				if (port === undefined || isStarted) return;
 				isStarted = true;
 				// Only on Linux does the gateway recognize its own account without a password.
-				const password = readFileSync(identityPath(join(directory, 'paxos-chat')), 'utf8').trim();
+				const password = readFileSync(join(directory, 'paxos-chat', 'identity'), 'utf8').trim();
 				programs.start('ii', ['ii', '-i', directory, '-s', host, '-p', port, '-n', 'ii', '-k', 'IIPASS'], {
 					environment: {IIPASS: password},
 				});
