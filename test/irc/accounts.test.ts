@@ -74,6 +74,9 @@ describe('a gateway on loopback', () => {
 			const address = `tcp:127.0.0.1:${port}${options.replace('PORT', `${socket.localPort}`)}`;
 			// The gateway shares this process, so it accepts the connection only after socat has exited.
 			expect(spawnSync('socat', ['-u', '-', address], {...neighbour, input: login}).status).toBe(0);
+			// Once its end is acknowledged (state 05, FIN-WAIT-2), the kernel lists a closed socket as root's.
+			const lingering = `:${port.toString(16).toUpperCase().padStart(4, '0')} 05 `;
+			spawnSync('sh', ['-c', `until grep -q '${lingering}' /proc/net/tcp; do :; done`], {timeout: 10_000});
 			await waitUntil(() => logged.some(line => line.endsWith('a password is required')), 'the refusal');
 		});
 });
