@@ -168,3 +168,25 @@ describe('text that is not sent when the window closes', () => {
 		expect(await logThrough('last')).toEqual(['#main hello', '#main last']);
 	});
 });
+
+test('Ctrl+Z keeps the draft for fg, and lets the shell end line mode with kill', async () => {
+	const {directory, open, logThrough} = await startChat();
+	const shell = new TestTerminal(['--norc', '-b'], {cwd: directory.path, program: ['bash'], columns: 200});
+	const suspend = async (count: number) => {
+		shell.write('\u001a');
+		await shell.waitUntil(() => shell.text.split('Stopped').length > count);
+	};
+	shell.write(`${binCommand} --plain --nick bob\r`);
+	await shell.waitUntil(/you are bob/);
+	shell.write('one ');
+	await suspend(1);
+	shell.write('fg\r');
+	await shell.waitUntil(/fg\n.*one/s);
+	shell.write('two\r');
+	expect(await logThrough('one two')).toEqual(['#main one two']);
+	shell.write('three');
+	await suspend(2);
+	shell.write('kill %1\r');
+	await shell.waitUntil(/Terminated/);
+	await (await open()).waitUntil(/held back as 1: three/);
+});
