@@ -4,7 +4,6 @@ import {ClientError} from '../../source/chat/client/client-error.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
 import {mainRoom, privately, roomOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
-import {conversationOf} from '../../source/screen/conversations.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {log} from '../output.ts';
 
@@ -48,5 +47,5 @@ const logOmission = (count: number): void =>
 const readPrivate = (client: Client, screen: LineScreen, limit: number): Promise<readonly ChatMessage[]> =>
 	client.readMatching(
 		{room: privately, after: 0, by: -1, limit},
-		message => conversationOf(message, screen.state) !== null,
+		message => screen.conversationOf(message) !== null,
 	);

@@ -121,13 +121,16 @@ export class LineScreen {
 		this.#arrivals = this.#arrivals.concat(messages);
 	}
 
+	/** See the function `conversationOf`. The state may lag behind the store, and what is printed cannot be corrected. */
+	conversationOf(message: ChatMessage): string | null {
+		return conversationOf(message, {ownNicks: this.#state.ownNicks, renames: this.#options.store.renames});
+	}
+
 	/** Prints those of the messages that the user follows. */
 	show(messages: readonly ChatMessage[]): void {
 		const input = this.#input;
-		// The state may lag behind the store, and a printed name cannot be corrected.
-		const names = {ownNicks: this.#state.ownNicks, renames: this.#options.store.renames};
 		const shown = messages.flatMap(message => {
-			const room = conversationOf(message, names);
+			const room = this.conversationOf(message);
 			return room !== null && isPrinted(message, this.#state, input) ? [{...message, room}] : [];
 		});
 		if (shown.length > 0) this.#options.printMessages(shown);

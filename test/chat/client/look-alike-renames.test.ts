@@ -2,6 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {nicksOf} from '../../../source/chat/client/names.ts';
 import {conversationOf} from '../../../source/screen/conversations.ts';
+import {LineModeInChat} from '../../screen/line-mode-in-chat.ts';
 import {personOf} from '../../support/person-of.ts';
 import {ManualChat} from './manual-chat.ts';
 
@@ -28,6 +29,18 @@ describe('a rename to a look-alike', () => {
 		chat.store = new ClientStore();
 		chat.publishRoster();
 		expect(conversations()).toEqual(['@bob', '@bob']);
+	});
+
+	test('keeps them in line mode, which may read them before the store has announced the roster', () => {
+		const chat = new LineModeInChat(() => {});
+		chat.invite('other', 'bob');
+		chat.post('other', '@alice', 'question');
+		chat.rename('alice', 'aIice');
+		const names = chat.members.namesOf(personOf('alice'));
+		chat.screen.dispatch({type: 'renamed', nick: names.nick!, takenNick: 'alice'});
+		expect(conversationOf(chat.log[0]!, chat.screen.state)).toBeNull();
+		expect(chat.screen.conversationOf(chat.log[0]!)).toBe('@bob');
+		chat.close();
 	});
 
 	test('keeps them while the roster is held back', () => {
