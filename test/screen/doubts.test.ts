@@ -5,7 +5,7 @@ import {applyEvents, chatMessageOf, pictureOf, press, screenInputOf, uiStateOf} 
 
 const own = ['see you at noon', 'two people are comming'];
 const input = screenInputOf({
-	client: {messages: own.map((text, index) => chatMessageOf(index + 1, {nick: 'alice', text}))},
+	client: {people: [], messages: own.map((text, index) => chatMessageOf(index + 1, {nick: 'alice', text}))},
 });
 const start = uiStateOf({view: 'chat'});
 const sent = ({effects}: UpdateResult) =>
@@ -61,12 +61,17 @@ describe('a message with a private command in it', () => {
 		'／ｍｓｇ　ａｎｎ',
 		'、query ann 1234',
 		'\\msg ann 1234',
+		'see https://example.org/a/msg Alice 1234',
+		'cat src/msg | wc/msg ann 1234',
 	])('asks first: %s', text => expectQuestion(`'${text}' enter`, 'The text contains /', `#main ${text}`));
 
 	test.each([
 		['type `/msg ann hi`', '#main type `/msg ann hi`'],
 		['//msg ann hi', '#main /msg ann hi'],
 		['try /msg', '#main try /msg'],
+		['https://example.org/api/query is down', '#main https://example.org/api/query is down'],
+		['src/chat/msg has it', '#main src/chat/msg has it'],
+		['cat src/msg | wc', '#main cat src/msg | wc'],
 		['/msg ann hi', '@ann hi'],
 	])('does not ask if its meaning is clear: %s', (text, message) => {
 		expect(sent(typed(`'${text}' enter`))).toEqual([message]);

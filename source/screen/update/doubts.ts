@@ -1,6 +1,9 @@
 /** Signs that a text is not what its writer means to send, or not meant for the conversation that it is in. */
+import {foldCase} from '../../common/searchable.ts';
+import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
 import {current, type UiState} from '../state.ts';
+import {knownNicks} from './people.ts';
 
 /** Input methods for Chinese and Japanese type `、` or `・` with the slash key. */
 const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
@@ -8,6 +11,24 @@ const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
 /** Returns the name of a command for private messages that a text has outside code, also in full-width characters. */
 const findPrivateCommand = (text: string): string | undefined =>
 	privateCommand.exec(text.normalize('NFKC').replace(/`[^`]*`/g, ''))?.[1];
+
+/** A word that ends like a private command, and the word after it. */
+const commandAtWordEnd = /(?<!\S)(\S+)\/(?:msg|query|dm)(?=\s+(\S+))/gi;
+
+/**
+ * Removes the URLs and paths that merely end like a private command, as in `/api/query is down` or `src/msg | wc`. If a
+ * known name follows, the command may have been typed behind a forgotten draft.
+ */
+function withoutPaths(text: string, state: UiState, input: ScreenInput): string {
+	return text.replace(commandAtWordEnd, (match, start: string, next: string) => {
+		const name = /[\p{L}\p{N}_][\p{L}\p{M}\p{N}_-]*/u.exec(next)?.[0];
+		if (name === undefined) return start;
+		// Without the list of people, any word may be a name.
+		const {people, renames} = input.client;
+		if (people === null || !start.includes('/') || renames.isKnown(name)) return match;
+		return [...knownNicks(state, input)].map(foldCase).includes(foldCase(name)) ? match : start;
+	});
+}
 
 /** Whether a line starts with a command that writes privately or may do so, or with an abbreviation of one. */
 export const startsPrivately = (line: string): boolean =>
@@ -21,14 +42,20 @@ export function privateDestinationOf(state: UiState): string | null {
 }
 
 /** Returns why the user must confirm that the input line is to be sent, or null. `next` is the state after sending. */
-export function doubtAboutSending(state: UiState, next: UiState, sentText: string): string | null {
+export function doubtAboutSending(
+	state: UiState,
+	next: UiState,
+	sentText: string,
+	input: ScreenInput,
+): string | null {
 	const {text} = current(state).line;
 	if (next.leftByDigit !== null)
 		return `You left ${next.leftByDigit} by Alt and a digit, which a terminal can mistake for typing.`;
 	if (text.length === maxDraftLength)
 		return `The end may be missing, because a draft holds only ${maxDraftLength} characters.`;
 	// A doubled slash says that the command behind it is meant as text.
-	const name = findPrivateCommand(text.startsWith('//') ? sentText.slice(1) : sentText);
+	const unescaped = text.startsWith('//') ? sentText.slice(1) : sentText;
+	const name = findPrivateCommand(withoutPaths(unescaped, state, input));
 	return name === undefined
 		? null
 		: `The text contains /${name.toLowerCase()}, which is a command only at the start, with a plain slash.`;

@@ -45,6 +45,12 @@ export function withPeople(state: UiState, {client, now}: ScreenInput): UiState 
 	return withNotice({...next, notices}, text, {now}, {people: {before, sinceMs}});
 }
 
+/** Returns the nicks of the user, the members, those who are online and the authors of loaded messages. */
+export function knownNicks({ownNicks}: UiState, {client}: ScreenInput): ReadonlySet<string> {
+	const {members, messages, people} = client;
+	return new Set([...ownNicks, ...members, ...[...(people ?? []), ...messages].map(({nick}) => nick)]);
+}
+
 /** How many unknown names of one message are reported. */
 const maxUnknownNames = 3;
 
@@ -56,11 +62,11 @@ export function withUnknownNames(
 	{target, text}: Effect & {type: 'say'},
 	input: ScreenInput,
 ): UiState {
-	const {members, messages, people, renames} = input.client;
+	const {people, renames} = input.client;
 	const mentioned = nicksAfterAt(text);
 	if (mentioned.length === 0 || people === null || target?.isTopic || target?.room?.startsWith('@'))
 		return state;
-	const nicks = new Set([...state.ownNicks, ...members, ...[...people, ...messages].map(({nick}) => nick)]);
+	const nicks = knownNicks(state, input);
 	const known = new Set(Array.from(nicks, foldCase));
 	const unknown = mentioned.filter(names => !names.some(name => known.has(name) || renames.isKnown(name)));
 	return [...new Set(unknown.map(names => names[0]!))]
