@@ -37,7 +37,8 @@ describe('parseConfig with a valid file', () => {
 		const cluster = parseConfig(JSON.stringify(validFile), 'cluster.json');
 		expect(cluster).toEqual({
 			...defaults,
-			open: true,
+			open: false,
+			isPersonal: true,
 			f: 1,
 			replicas: validFile.replicas.map(replica => ({...replica, bind: '127.0.0.1'})),
 		});

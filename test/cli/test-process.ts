@@ -124,7 +124,7 @@ export class TestDirectory {
 	/** Writes a cluster.json that points to externally managed replicas, such as fakes. */
 	useReplicas({f, replicas}: ClusterConfig): void {
 		const addresses = replicas.map(({id, host, port}) => ({id, host, port}));
-		writeFileSync(join(this.path, 'cluster.json'), JSON.stringify({f, replicas: addresses}));
+		writeFileSync(join(this.path, 'cluster.json'), JSON.stringify({f, replicas: addresses, open: true}));
 	}
 
 	run(args: readonly string[], input: string | Uint8Array = ''): Promise<ExitResult> {

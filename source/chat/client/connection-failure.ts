@@ -10,6 +10,7 @@ export type ConnectionFailure = {
 		| 'otherCertificate'
 		| 'notEncrypted'
 		| 'otherSecret'
+		| 'otherAccount'
 		| 'otherVersion'
 		| 'denied'
 		| 'other';
@@ -20,7 +21,8 @@ export type ConnectionFailure = {
 };
 
 /** Whether the replica is running, but will refuse every attempt of this user or this program. */
-export const isRefusal = ({kind}: ConnectionFailure): boolean => kind === 'denied' || kind === 'otherVersion';
+export const isRefusal = ({kind}: ConnectionFailure): boolean =>
+	kind === 'denied' || kind === 'otherAccount' || kind === 'otherVersion';
 
 /** The failure of a connection to a port on which nothing listens. */
 export const notRunning: ConnectionFailure = {kind: 'notRunning', reason: 'is not running'};

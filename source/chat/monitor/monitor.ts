@@ -5,6 +5,7 @@ import {ClientError} from '../client/client-error.ts';
 import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../client/connection.ts';
 import {type ConnectionFailure, isRefusal} from '../client/connection-failure.ts';
 import {type Credentials, helloOf, newCredentials} from '../client/credentials.ts';
+import {needsOwnAccount} from '../client/own-account.ts';
 import {addressOf, type ClusterConfig, type ReplicaAddress, withReplicas} from '../cluster.ts';
 import type {Challenge, ConfirmResponse, HashResponse, KnownReplicas, Status} from '../protocol/events.ts';
 import {isCutOff} from '../protocol/events.ts';
@@ -150,6 +151,7 @@ export class Monitor {
 
 	#watch(address: ReplicaAddress): ReplicaMonitor {
 		return new ReplicaMonitor(address, this.#credentials, this.store, {
+			needsOwnAccount: () => needsOwnAccount(this.#cluster, this.#credentials),
 			onStatus: () => {
 				this.#followNewestList();
 				if (steadyTime() - this.#scannedAt >= scanMs) this.#scan();
@@ -319,6 +321,7 @@ export class Monitor {
 }
 
 type ReplicaMonitorCallbacks = {
+	readonly needsOwnAccount: () => boolean;
 	readonly onStatus: () => void;
 	/** Returns a reason to reject the replica, or undefined. */
 	readonly onChallenge: (challenge: Challenge) => string | undefined;
@@ -422,6 +425,7 @@ class ReplicaMonitor {
 			address,
 			connectTimeoutMs: connectTimeoutAfter(this.#failures),
 			secret: this.#credentials.secret,
+			needsOwnAccount: this.#callbacks.needsOwnAccount(),
 			hello: challenge => helloOf('monitor', this.#credentials, challenge, address.certificate),
 			validateReplica: (challenge, welcome) => (welcome ? undefined : this.#callbacks.onChallenge(challenge)),
 			onWelcome: () => {

@@ -5,9 +5,12 @@ import type {Challenge} from './events.ts';
 
 /**
  * Returns the fields covered by the proof in a challenge. The client's nonce prevents replay, and the replica
- * id prevents relaying another replica's proof.
+ * id prevents relaying another replica's proof. A person's proof of the account has their public key as the nonce.
  */
-export const challengeHandshake = (challenge: Challenge, dialerNonce: string): Handshake => ({
+export const challengeHandshake = (
+	challenge: Pick<Challenge, 'cluster' | 'rules' | 'version' | 'id' | 'nonce'>,
+	dialerNonce: string,
+): Handshake => ({
 	cluster: challenge.cluster,
 	rules: challenge.rules,
 	version: challenge.version,

@@ -50,7 +50,7 @@ export class InProcessCluster {
 		const ports = await freePorts(2 * f + 1);
 		const replicas = ports.map((port, id) => ({id, host: '127.0.0.1', port}));
 		const cluster = new InProcessCluster(
-			parseConfig(JSON.stringify({f, replicas, ...tunables}), 'cluster.json'),
+			parseConfig(JSON.stringify({f, replicas, open: true, ...tunables}), 'cluster.json'),
 		);
 		writeFileSync(cluster.configPath, JSON.stringify(cluster.config));
 		await ensureDataDirectory(cluster.dataDirectory(0));

@@ -1,0 +1,40 @@
+import {execFileSync} from 'node:child_process';
+import {chmodSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
+import {describe, expect, test} from '@jest/globals';
+import {ensureAccountKey, readAccountKey} from '../../source/common/account-key.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
+
+describe('account key', () => {
+	test('is created once, in a private file', () => {
+		const path = join(temporaryDirectory(), 'account-key');
+		expect(() => readAccountKey(path)).toThrow('ENOENT');
+		const key = ensureAccountKey(path);
+		expect([ensureAccountKey(path), readAccountKey(path)]).toEqual([key, key]);
+		expect(statSync(path).mode & 0o777).toBe(0o600);
+	});
+
+	test.each([
+		['others can read', (path: string) => chmodSync(path, 0o640), 'is not a private file'],
+		['has other content', (path: string) => writeFileSync(path, `${'0'.repeat(64)}\n`), 'is damaged'],
+	])('is refused, and then replaced, in a file that %s', (_, spoil, problem) => {
+		const path = join(temporaryDirectory(), 'account-key');
+		const key = ensureAccountKey(path);
+		spoil(path);
+		expect(() => readAccountKey(path)).toThrow(problem);
+		expect(ensureAccountKey(path)).not.toEqual(key);
+	});
+
+	test('is never read or written through a link, or read from a pipe', () => {
+		const directory = temporaryDirectory();
+		const [target = '', link = '', pipe = ''] = ['target', 'link', 'pipe'].map(name => join(directory, name));
+		ensureAccountKey(target);
+		const text = readFileSync(target, 'utf8');
+		symlinkSync(target, link);
+		expect(() => readAccountKey(link)).toThrow('ELOOP');
+		ensureAccountKey(link);
+		expect(readFileSync(target, 'utf8')).toBe(text);
+		execFileSync('mkfifo', ['-m', '600', pipe]);
+		expect(() => readAccountKey(pipe)).toThrow('is not a private file');
+	});
+});
