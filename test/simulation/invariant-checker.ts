@@ -114,6 +114,9 @@ export class InvariantChecker {
 	readonly #openings = new Set<string>();
 	/** The simulated user who holds each device. */
 	readonly #users = new Map<string, string>();
+	/** The users who have asked for each nick, and those whom a revocation may therefore have given a new id. */
+	readonly #claimants = new Map<string, Set<string | undefined>>();
+	readonly #revokedUsers = new Set<string | undefined>();
 	/** The devices that are not the first of their user. */
 	readonly #linkedDevices = new Set<string>();
 	/** The author of each session's messages, by "client/slot". */
@@ -345,9 +348,13 @@ export class InvariantChecker {
 		if (this.checksClients) this.validity(slot, value);
 		this.decided.set(slot, text);
 		for (const request of value.requests) {
+			if (request.type === 'revoke')
+				for (const user of this.#claimants.get(request.nick) ?? []) this.#revokedUsers.add(user);
 			if (request.type !== 'openSession' || !request.opener) continue;
 			const key = `${request.client}/${slot}`;
 			this.#sessionDevices.set(key, [...new Set(this.#sessionDevices.get(key)).add(request.opener.device)]);
+			const claimants = this.#claimants.get(request.nick) ?? new Set();
+			this.#claimants.set(request.nick, claimants.add(this.#users.get(request.opener.device)));
 		}
 
 		if (value.next) this.#configurations.push(value.next);
@@ -414,7 +421,10 @@ export class InvariantChecker {
 		const [device, ...others] = this.#sessionDevices.get(`${client}/${session}`) ?? [];
 		if (device === undefined) return;
 		const isReader = target?.readers?.includes(author) ?? true;
-		if (this.#users.get(author) !== this.#users.get(device) || !isReader)
+		const user = this.#users.get(device);
+		// A new id belongs to the first user who writes under it.
+		if (!this.#users.has(author) && this.#revokedUsers.has(user)) this.#users.set(author, user!);
+		if (this.#users.get(author) !== user || !isReader)
 			throw new InvariantViolation('authors are true', `${author} is not the author of ${position}`);
 		this.#sessionAuthors.set(`${client}/${session}`, author);
 		if (others.length > 0) return;
@@ -486,13 +496,14 @@ export class InvariantChecker {
 	}
 
 	/**
-	 * Returns the person behind a session. For a linked device, which a revocation may have cut loose, that is
+	 * Returns the person behind a session. For a device that is linked or may have been detached, that is
 	 * known only once the session has written.
 	 */
 	#personOf(client: string, session: Slot): string | undefined {
 		const key = `${client}/${session}`;
 		const [device = client, ...others] = this.#sessionDevices.get(key) ?? [];
-		return others.length > 0 || this.#linkedDevices.has(device) ? this.#sessionAuthors.get(key) : device;
+		const hasOtherId = this.#linkedDevices.has(device) || this.#revokedUsers.has(this.#users.get(device));
+		return others.length > 0 || hasOtherId ? this.#sessionAuthors.get(key) : device;
 	}
 
 	promisedViewNeverDecreases(id: ReplicaId, view: View) {

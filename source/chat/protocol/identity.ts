@@ -84,7 +84,7 @@ function signedBytes({version, cluster, rules, server, serverNonce, certificate}
 
 /**
  * Returns the id by which replicas know a device: the first 32 hex digits of the SHA-256 of its public key. A
- * person has the id of their first device.
+ * person has the id of their first device, unless a revocation has detached it.
  */
 export const deviceIdOf = (publicKey: string): string => shortHash(publicKey);
 
