@@ -129,6 +129,22 @@ describe('a chat that nobody has opened', () => {
 		expect(await new Place('other', port, {open: true}).run(['export'])).toMatchObject({code: 1, stdout: ''});
 	});
 
+	testAsRoot(
+		'is what the storage of a closed chat becomes under another file, even with the `was-closed` of 5e70627a',
+		async () => {
+			const {chat, port, replica} = await startChat('own', {open: false});
+			await replica.stop('SIGTERM');
+			writeFileSync(join(chat.path, 'data/replica-0/was-closed'), '');
+			const moved = new Place('own', port);
+			await moved.start('replica', '0', '--data', join(chat.path, 'data')).untilListening();
+			expect((await moved.run(['export'])).stdout).toContain('first');
+			expect(await new Place('other', port, {open: true}).run(['export'])).toMatchObject({
+				code: 1,
+				stdout: '',
+			});
+		},
+	);
+
 	test('is not reached through a forwarded port', async () => {
 		const {port} = await startChat('own');
 		await expectOtherPorts(new Place('own', await forward(port, '127.0.0.1', 0)), ['export']);

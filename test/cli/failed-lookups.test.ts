@@ -26,7 +26,7 @@ describe("one replica's unreadable directory", () => {
 		return path;
 	}
 
-	test.each([false, true])('stops no other replica and no repair with "open": %s', async open => {
+	test.each([false, true, undefined])('stops no other replica and no repair with "open": %s', async open => {
 		const cwd = await createChat({open});
 		const run = (command: string, input = '') => runIn(cwd, command.split(' '), fault, input);
 		expect(await run('--leave-running', 'two\n')).toEqual(success(/#2 \S+ two/));
@@ -49,7 +49,7 @@ describe("one replica's unreadable directory", () => {
 		expect(await runIn(cwd, ['replace', '0'], {...fault, errno})).toEqual(
 			success('r0 now votes with its new storage\n'),
 		);
-		expect(existsSync(join(cwd, 'data/replica-0.lost-1/was-closed'))).toBe(true);
+		expect(existsSync(join(cwd, 'data/replica-0.lost-1/meta'))).toBe(true);
 	});
 
 	test('confirms nothing for a backup', async () => {
@@ -85,33 +85,6 @@ describe("one replica's unreadable directory", () => {
 			code: 1,
 			stdout: expect.stringMatching(/^r1 +ok.*EIO.*replica-0.lock/ms),
 		});
-	});
-
-	test('may hold the only mark, so a chat that is open by default does not start until it says "open"', async () => {
-		const cwd = await createChat({});
-		expect(await runIn(cwd, ['replica', '1'], fault)).toEqual(
-			failure(
-				1,
-				/: cannot tell whether the chat was closed \(EIO.*replica-0.was-closed'\), and cluster.json would let anybody in: if it was closed, select the chat's own cluster.json with --config, or put .* back into cluster.json; if it is meant to be open, write "open": true into cluster.json\n$/,
-			),
-		);
-		writeFileSync(join(cwd, 'cluster.json'), read(cwd, 'cluster.json').replace('{', '{"open": true,'));
-		expect(await runIn(cwd, [], fault, 'two\n')).toEqual(success(/two/));
-	});
-
-	test('is not offered a way to open the chat if another replica has the mark', async () => {
-		const cwd = await createChat({open: false});
-		writeFileSync(join(cwd, 'cluster.json'), read(cwd, 'cluster.json').replace(',"open":false', ''));
-		expect(await runIn(cwd, ['replica', '1'], fault)).toEqual(failure(2, /the chat in data was closed/));
-	});
-
-	test('leads from the built-in file to one that says "open"', async () => {
-		const cwd = await createChat({});
-		rmSync(join(cwd, 'cluster.json'));
-		const restore = () => runIn(cwd, ['restore', 'data', '--data', 'new'], fault);
-		const [, text] = /save this as cluster.json: (.*)\n$/.exec((await restore()).stderr)!;
-		writeFileSync(join(cwd, 'cluster.json'), text!);
-		expect(await restore()).toEqual(success(/up to message 1\n/));
 	});
 });
 

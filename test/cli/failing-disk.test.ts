@@ -1,13 +1,4 @@
-import {
-	cpSync,
-	existsSync,
-	globSync,
-	mkdirSync,
-	readdirSync,
-	renameSync,
-	symlinkSync,
-	writeFileSync,
-} from 'node:fs';
+import {cpSync, globSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -95,41 +86,6 @@ describe("a failed sync of a new entry's parent", () => {
 		await screen.waitUntil(text => text.includes('EIO') && text.includes('up 1/1'));
 		await screen.type('still here\r');
 		await screen.waitUntil(text => /still here.*#\d/.test(text));
-	});
-});
-
-describe('the search for the mark of a closed chat', () => {
-	const chat = new TestDirectory();
-	beforeAll(async () => {
-		await chat.writeConfig(0, {open: false});
-		await chat.run([], 'private\n');
-		await chat.writeConfig(0);
-		cpSync(join(chat.path, 'data/replica-0/chat.jsonl'), join(chat.path, 'copies/chat.jsonl'));
-		symlinkSync('data/secret', join(chat.path, 'link'));
-	});
-
-	test.each([
-		['scandir', 'data', 'EIO', 'backup'],
-		['scandir', 'data', 'ESTALE', 'backup'],
-		['stat', 'data/replica-0/was-closed', 'EIO', 'backup'],
-		['stat', 'data/replica-0/chat.jsonl', 'EIO', 'restore data/replica-0/chat.jsonl --data'],
-		['stat', 'data/secret', 'EIO', 'restore copies --secret-file data/secret --data'],
-		['realpath', 'link', 'EIO', 'restore copies --secret-file link --data'],
-	] as const)('fails the command if %s of %s fails with %s', async (syscall, path, errno, command) => {
-		const target = join(temporaryDirectory(), 'new');
-		const result = await runIn(chat.path, [...command.split(' '), target], {syscall, path, errno});
-		expect(result).toEqual(
-			failure(1, new RegExp(`'${path}'(?:; check the disk|\\), and .* would let anybody in)`)),
-		);
-		expect(existsSync(target)).toBe(false);
-	});
-
-	test("tolerates a secret file's directory that the user may not list", async () => {
-		const open = await TestDirectory.create(0);
-		await open.run(['secret']);
-		cpSync(join(open.path, 'data/secret'), join(open.path, 'keys/secret'));
-		const fault = {syscall: 'scandir', path: 'keys', errno: 'EACCES'} as const;
-		expect(await runIn(open.path, ['--secret-file', 'keys/secret'], fault, 'hi\n')).toEqual(success(/hi/));
 	});
 });
 

@@ -82,11 +82,6 @@ describe("a check before the start refuses the whole command for one replica's",
 		expect(lastProcess()).toBe(before);
 	}
 
-	test('closed mark', async () => {
-		writeFileSync(pathOf('data/replica-0/was-closed'), '');
-		await expectRefusal(/the chat in data was closed/);
-	});
-
 	test('format', async () => {
 		writeFileSync(pathOf('data/replica-0/meta'), encodeChecksummed({format: 1000}));
 		await expectRefusal(/written by another version/);
