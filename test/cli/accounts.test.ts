@@ -4,8 +4,13 @@ import {type AddressInfo, connect, createServer} from 'node:net';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {nickOf} from '../../cli/cluster/context.ts';
+import {ReplicaConnection} from '../../source/chat/client/connection.ts';
+import type {ConnectionFailure} from '../../source/chat/client/connection-failure.ts';
+import {helloOf, newCredentials} from '../../source/chat/client/credentials.ts';
+import {systemClientEnvironment} from '../../source/chat/client/system-client-environment.ts';
 import {identityPath} from '../../source/chat/directory/identity-file.ts';
 import {newWord} from '../../source/chat/protocol/identity.ts';
+import {oldestProtocolVersion} from '../../source/chat/protocol/versions.ts';
 import {userDirectory} from '../../source/common/user-directory.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {testWithAddresses, testWithTools} from '../support/tools.ts';
@@ -144,6 +149,27 @@ describe('a chat that nobody has opened', () => {
 			});
 		},
 	);
+
+	test('makes a program of the previous release say that it needs an upgrade', async () => {
+		const {port} = await startChat('own');
+		const failure = await new Promise<ConnectionFailure>((onClosed, reject) => {
+			new ReplicaConnection({
+				// That release asks for no proof unless it has the secret.
+				environment: {
+					...systemClientEnvironment,
+					dial: (address, _, listener) =>
+						systemClientEnvironment.dial(address, {version: oldestProtocolVersion}, listener),
+				},
+				address: {id: 0, host: '127.0.0.1', bind: '127.0.0.1', port},
+				connectTimeoutMs: 30_000,
+				hello: challenge => helloOf('client', newCredentials(), challenge),
+				onWelcome: () => reject(new Error('it was admitted')),
+				onServerEvent: () => {},
+				onClosed,
+			});
+		});
+		expect(failure).toMatchObject({kind: 'denied', reason: expect.stringContaining('upgrade paxos-chat')});
+	});
 
 	test('is not reached through a forwarded port', async () => {
 		const {port} = await startChat('own');

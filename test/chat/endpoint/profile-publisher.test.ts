@@ -18,7 +18,6 @@ function startPublisher() {
 		network: {
 			publish: (_rooms, _event, roster) => lists.push((roster as RenamedPeople).people.map(({nick}) => nick)),
 		},
-		isOpen: true,
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});
@@ -68,7 +67,6 @@ test('a profile is sent again after a rename that was undone', () => {
 	const publisher = new ProfilePublisher({
 		limits: defaultEndpointLimits,
 		network: {publish() {}},
-		isOpen: true,
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});

@@ -220,7 +220,9 @@ describe('a backup of a chat with TLS', () => {
 	test('says so if it restores an open chat', async () => {
 		const closed = await TestDirectory.create(0, {tls: true, open: false});
 		expect((await closed.run(['restore', monday])).stdout).not.toContain('open');
-		expect((await new TestDirectory().run(['restore', monday])).stdout).toMatch(
+		expect((await new TestDirectory().run(['restore', monday])).stdout).not.toContain('open');
+		const open = await TestDirectory.create(0, {tls: true, open: true});
+		expect((await open.run(['restore', monday])).stdout).toMatch(
 			/open to everybody .* set "open": false in cluster.json/,
 		);
 	});
