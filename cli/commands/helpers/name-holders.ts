@@ -54,7 +54,8 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 	});
 }
 
-function holdersIn(
+/** Interprets a replica's answer. `reported` is the name's owner, which protocol 20 does not send. */
+export function holdersIn(
 	{members, invitations}: MemberList,
 	reported: PersonNames | null | undefined,
 	name: string,
