@@ -141,7 +141,7 @@ describe('a device that logs in', () => {
 		expect(ann.socket.closed).toBe(false);
 	});
 
-	test.each(['a replay', 'CHATHISTORY'])(
+	test.each(['a replay', 'CHATHISTORY', 'a restart of the gateway'])(
 		"cannot answer a name's new owner by mistake after %s",
 		async route => {
 			const {chat, logIn, texts, zoe} = await start();
@@ -154,14 +154,27 @@ describe('a device that logs in', () => {
 			);
 			const newcomer = chat.cluster.connect({credentials: {...newCredentials(), invitation}});
 			await newcomer.session('zoe').submit('well?', targetOf('@ann'));
+			const isRestart = route === 'a restart of the gateway';
+			if (isRestart) {
+				// The gateway starts with the last 100 messages.
+				const session = newcomer.session('zoe');
+				await Promise.all(numbered(100, 'filler').map(text => session.submit(text, targetOf('#ops'))));
+				await chat.restartGateway();
+			}
+
 			const ann = await logIn(route === 'a replay' ? 'batch' : 'batch draft/chathistory');
 			if (route === 'CHATHISTORY') ann.send('CHATHISTORY LATEST zoe * 10');
-			await ann.waitFor(/:question[\s\S]*:well/);
+			if (!isRestart) await ann.waitFor(/:question[\s\S]*:well/);
 			ann.send('PRIVMSG zoe :answer');
 			await ann.waitFor(/not sent: .*"!new": answer/);
 			ann.send('PRIVMSG zoe :second line', 'PRIVMSG zoe :!new', 'PRIVMSG zoe :welcome');
 			await synchronize(ann);
-			expect(texts()).toEqual(['question', 'well?', '!new', 'welcome']);
+			expect(texts().filter(text => !text.startsWith('filler'))).toEqual([
+				'question',
+				'well?',
+				'!new',
+				'welcome',
+			]);
 		},
 	);
 });

@@ -58,7 +58,8 @@ export class Client {
 	/** The highest position of this client's own messages. */
 	#acknowledgedPosition = 0;
 	#closeError: ClientError | null = null;
-	#correspondentsRead: Promise<unknown> | undefined;
+	/** The reads of `#readCorrespondents`, by the credentials of a gateway's user, or by this client for its own. */
+	readonly #correspondentsReads = new WeakMap<object, Promise<unknown>>();
 
 	constructor(options: ClientOptions) {
 		const {environment = systemClientEnvironment, requestTimeoutMs = 1500} = options;
@@ -109,7 +110,9 @@ export class Client {
 			sendRequest: session => this.#requests.send(session),
 			onSessionIdChanged: (session, oldId) => this.#requests.onSessionIdChanged(session, oldId),
 			personOf: session => this.personOf(session),
-			readCorrespondents: options.readsCorrespondents ? () => this.#readCorrespondents() : undefined,
+			readCorrespondents: options.readsCorrespondents
+				? session => this.#readCorrespondents(session)
+				: undefined,
 		};
 		this.#failover = new Failover({
 			...options,
@@ -279,14 +282,18 @@ export class Client {
 		if (credentials && !this.#requests.sessions.some(hasSameKey)) this.#profiles.forget(credentials);
 	}
 
-	/** Reads all private messages once, without keeping them. A read that has failed is repeated by the next call. */
-	#readCorrespondents(): Promise<unknown> {
+	/** Reads all private messages once for each user, without keeping them. The next call repeats a failed read. */
+	#readCorrespondents({credentials}: Session): Promise<unknown> {
+		const user = credentials ?? this;
 		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;
-		this.#correspondentsRead ??= this.readMatching(all, () => false).catch((error: unknown) => {
-			this.#correspondentsRead = undefined;
-			throw error;
-		});
-		return this.#correspondentsRead;
+		const read =
+			this.#correspondentsReads.get(user) ??
+			this.readMatching(all, () => false).catch((error: unknown) => {
+				this.#correspondentsReads.delete(user);
+				throw error;
+			});
+		this.#correspondentsReads.set(user, read);
+		return read;
 	}
 
 	async #reopen(nick: string, secret: string): Promise<Session['progress'] | undefined> {

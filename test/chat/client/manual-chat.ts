@@ -30,8 +30,17 @@ export class ManualChat {
 	}
 
 	/** Starts alice's client with this store, and returns its session. */
-	startClient(store: ClientStore, options?: SessionOptions, outbox?: Outbox): Session {
-		const session = new Session({...sessionClientOf('alice', store), outbox}, 'alice', options);
+	startClient(
+		store: ClientStore,
+		options?: SessionOptions,
+		outbox?: Outbox,
+		readCorrespondents?: SessionClient['readCorrespondents'],
+	): Session {
+		const session = new Session(
+			{...sessionClientOf('alice', store), outbox, readCorrespondents},
+			'alice',
+			options,
+		);
 		this.store = store;
 		this.#sessions.set('alice', session);
 		return session;
