@@ -6,7 +6,7 @@ import type {Denial, RequestResult, SessionlessRequest} from './types.ts';
 export type ChangeOutcomesState = ReadonlyArray<readonly [request: string, outcome: Slot | Denial]>;
 
 /** Whether a request does more than open a session. */
-export const isChange = (request: SessionlessRequest): boolean =>
+const isChange = (request: SessionlessRequest): boolean =>
 	request.type !== 'openSession' || request.opener?.intent === 'rename';
 
 /**

@@ -51,7 +51,7 @@ export type Device = {
 	outbox: readonly OutboxEntry[];
 };
 
-export const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;
+const hasAccessAt = ({lostAt}: Device, slot: Slot): boolean => lostAt === undefined || slot <= lostAt;
 
 /** Whether a device still gets its person's private messages. In an open chat, a revoked one keeps its access. */
 export const isAttachedAt = (device: Device, slot: Slot): boolean =>
