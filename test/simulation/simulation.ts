@@ -105,13 +105,17 @@ export class Simulation extends World {
 		this.replicas = replicas;
 		this.founders = founders;
 		this.options = {...defaultSettings, ...settings};
+		const addresses = this.ids.map(id => ({id, host: hostOf(id), port: 1, bind: hostOf(id)}));
 		this.cluster = {
 			...defaults,
 			...toLibrarySettings(this.options),
 			sessions,
 			checkpointBytes: faults.checkpointBytes,
 			f: (replicas - 1) / 2,
-			replicas: this.ids.map(id => ({id, host: hostOf(id), port: 1, bind: hostOf(id)})),
+			replicas: addresses,
+			// The fault 'voter change' shrinks the voters, which only a list that supersedes cluster.json permits. The
+			// simulations of reconfiguration start from the file alone.
+			listed: addresses,
 			open,
 			writeBytesPerSecond,
 		};
