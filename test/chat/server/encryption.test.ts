@@ -41,7 +41,7 @@ async function encryptedConfig(dataOf: number): Promise<ClusterConfig> {
 	const path = join(data, 'cluster.json');
 	const {f, replicas} = cluster.config;
 	const addresses = replicas.map(({id, host, port}) => ({id, host, port}));
-	writeFileSync(path, JSON.stringify({f, tls: true, replicas: addresses}));
+	writeFileSync(path, JSON.stringify({f, tls: true, open: true, replicas: addresses}));
 	expect(() => readConfig(path)).toThrow(/certificate: is missing.*paxos-chat secret/);
 	expect(await ensureCertificate(path, {data})).toBe(true);
 	const text = readFileSync(path, 'utf8');
