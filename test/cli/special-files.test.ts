@@ -68,6 +68,7 @@ describe('a special file in the data directory', () => {
 	test.each(withEachKind('replicas.log'))(
 		'stops the chat that starts replicas: %s as %s',
 		async (kind, name) => {
+			await directory.writeConfig(0);
 			const problem = plant(name, kind);
 			expect(await run()).toMatchObject({code: 2, stderr: expect.stringContaining(problem)});
 			expect(readFileSync(target, 'utf8')).toBe('precious\n');

@@ -1,8 +1,7 @@
 import {nextHash} from '../../replication/index.ts';
+import {maxDevices} from './authorize.ts';
 import type {Denial} from './types.ts';
 
-/** How many devices one person can have. */
-export const maxDevices = 8;
 /** How many removed devices, other than first devices, are remembered in order to explain their refusal. */
 const maxUnlinked = 1000;
 

@@ -1,11 +1,5 @@
-import {type Asker, authorize} from './authorize.ts';
-import {
-	DeviceTable,
-	type DeviceTableState,
-	type LinkedDevice,
-	maxDevices,
-	noDevices,
-} from './device-table.ts';
+import {type Asker, authorize, maxDevices} from './authorize.ts';
+import {DeviceTable, type DeviceTableState, type LinkedDevice, noDevices} from './device-table.ts';
 import {
 	InvitationTable,
 	invitationDenial,

@@ -1,7 +1,6 @@
 import {invitationHashOf} from '../../../source/chat/protocol/identity.ts';
 import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import {maxRenames} from '../../../source/chat/state/authorize.ts';
-import {maxDevices} from '../../../source/chat/state/device-table.ts';
+import {maxDevices, maxRenames} from '../../../source/chat/state/authorize.ts';
 import type {Community} from './community.ts';
 import {connectStranger} from './strangers.ts';
 import type {Seat} from './terminal.ts';
