@@ -7,7 +7,7 @@ import {NodeSession, type SessionContent} from './node-session.ts';
 import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.ts';
 import {type Outcome, outcomeOf} from './outcome.ts';
 import type {Change, Join, Member, NodeRequest, SessionRequest, VersionRequest} from './requests.ts';
-import {type RetryEntry, RetryWindow} from './retry-window.ts';
+import {type RetryContent, RetryWindow} from './retry-window.ts';
 import {deserialize, serialize} from './serialization.ts';
 import {assertImplemented, upgradeFailed, versionsOf} from './versions.ts';
 
@@ -27,7 +27,7 @@ export type StateListener = {
 	onUpgrade(from: number, context: ApplyContext): void;
 };
 
-/** The first line of a snapshot, as JSON. The serialized state of the application follows it. */
+/** The first line of a snapshot, as JSON. The displaced ids and the application's state follow it. */
 type SnapshotHeader = {
 	readonly slot: Slot;
 	/** The `snapshotFormat` of the writer. Absent in format 1. */
@@ -41,7 +41,10 @@ type SnapshotHeader = {
 	readonly members: readonly Member[];
 	readonly nextId: ReplicaId;
 	readonly sessions: ReadonlyArray<readonly [ReplicaId, SessionContent]>;
-	readonly retries: readonly RetryEntry[];
+	readonly retries: RetryContent['entries'];
+	readonly retryClock: RetryContent['clock'];
+	/** The length of `RetryContent.displaced`. Absent in format 1. */
+	readonly displacedBytes?: number;
 };
 
 /** The format of snapshots, and so of backups. Every format begins with a line of JSON that has its number. */
@@ -164,6 +167,7 @@ export class NodeState {
 
 	/** Encodes the whole state. Throws if the application's `snapshot` fails, or its result is too large. */
 	encode(): Buffer {
+		const {entries, clock, displaced} = this.#retries.content;
 		const header: SnapshotHeader = {
 			slot: this.#slot,
 			format: snapshotFormat,
@@ -176,14 +180,16 @@ export class NodeState {
 			members: this.members,
 			nextId: this.nextId,
 			sessions: Array.from(this.#sessions, ([id, {content}]) => [id, content]),
-			retries: this.#retries.entries,
+			retries: entries,
+			retryClock: clock,
+			displacedBytes: displaced.length,
 		};
 		const state = Buffer.from(serialize(this.#application.snapshot(), 'the result of `snapshot`'));
 		if (state.length > maxStateBytes)
 			throw new RangeError(
 				`the result of \`snapshot\` is ${state.length} bytes: the limit is ${maxStateBytes}`,
 			);
-		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), state]);
+		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), displaced, state]);
 	}
 
 	/**
@@ -199,7 +205,8 @@ export class NodeState {
 		const holder = `the snapshot of slot ${header.slot}`;
 		assertImplemented(this.#application, version, holder);
 		assertTableFits(this.#application, {version, commandTypes: header.commandTypes}, holder);
-		const state = deserialize(snapshot.toString('utf8', headerEnd + 1));
+		const stateStart = headerEnd + 1 + (header.displacedBytes ?? 0);
+		const state = deserialize(snapshot.toString('utf8', stateStart));
 		assertSynchronous('restore', this.#application.restore(state, {version}));
 		this.#slot = header.slot;
 		this.#hash = header.hash;
@@ -212,7 +219,11 @@ export class NodeState {
 		this.members = header.members;
 		this.nextId = header.nextId;
 		this.#sessions = new Map(header.sessions.map(([id, content]) => [id, new NodeSession(content)]));
-		this.#retries = new RetryWindow(header.retries);
+		this.#retries = new RetryWindow({
+			entries: header.retries,
+			clock: header.retryClock,
+			displaced: snapshot.subarray(headerEnd + 1, stateStart),
+		});
 	}
 
 	#raiseVersion(request: VersionRequest, slot: Slot, time: number): void {
@@ -256,7 +267,8 @@ export class NodeState {
 		};
 		if (change === null) return outcomeOf(() => undefined);
 		if (typeof change === 'string') return applyCommand(change);
-		if ('command' in change) return this.#retries.applyOnce(change, () => applyCommand(change.command));
+		if ('command' in change)
+			return this.#retries.applyOnce(change, context.time, () => applyCommand(change.command));
 		return outcomeOf(() => ('join' in change ? this.#join(change.join) : this.#remove(change.remove)));
 	}
 

@@ -12,7 +12,7 @@ import {CommandError, NodeError} from './types.ts';
 export type Outcome =
 	| ({readonly result: string} & Fingerprint)
 	| {
-			readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT' | 'UNKNOWN_COMMAND';
+			readonly code: 'COMMAND_FAILED' | 'RESULT_LOST' | 'ID_CONFLICT' | 'UNKNOWN_COMMAND' | 'QUEUE_FULL';
 			readonly message: string;
 			readonly applyCode?: string | number;
 	  };

@@ -29,7 +29,15 @@ export type Join = Pick<Member, 'address' | 'storageId'> & {
 };
 
 /** A serialized application command, with the id that is used to deduplicate its retries. */
-export type IdentifiedCommand = {readonly command: string; readonly id: string};
+export type IdentifiedCommand = {
+	readonly command: string;
+	readonly id: string;
+	/**
+	 * Absent only in older journals, which must replay as they ran. From the first command that has it, the
+	 * cluster remembers ids for a minimum time.
+	 */
+	readonly isTimed?: true;
+};
 
 /** The payload of a request: a serialized command, a change of members, or null for a no-op. */
 export type Change = string | IdentifiedCommand | null | {readonly join: Join} | {readonly remove: string};
@@ -103,8 +111,9 @@ export function decodeVersionRequest(data: unknown): VersionRequest | undefined 
 
 function decodeChange(data: unknown): Change | undefined {
 	if (data === null || typeof data === 'string') return data;
-	const {command, id, join, remove} = (data ?? {}) as Record<string, unknown>;
-	if (typeof command === 'string' && typeof id === 'string') return {command, id};
+	const {command, id, isTimed, join, remove} = (data ?? {}) as Record<string, unknown>;
+	if (typeof command === 'string' && typeof id === 'string')
+		return isTimed === true ? {command, id, isTimed} : {command, id};
 	if (typeof remove === 'string') return {remove};
 	const decoded = decodeJoin(join);
 	return decoded && {join: decoded};

@@ -218,7 +218,7 @@ export class RunningNode implements Node<unknown, unknown> {
 			throw new TypeError(`\`id\` must be a string of 1 to ${maxIdLength} characters`);
 		const text = serializeCommand(command);
 		if (this.#isLeaving) throw refusal('REMOVED', 'this node was removed from its cluster: use another one');
-		return this.#request(id === undefined ? text : {command: text, id}, signal);
+		return this.#request(id === undefined ? text : {command: text, id, isTimed: true}, signal);
 	}
 
 	async read<Value>(query: () => Value, {signal}: CallOptions = {}): Promise<Value> {

@@ -134,7 +134,8 @@ export type CallOptions = {
 export type SubmitOptions = CallOptions & {
 	/**
 	 * An idempotency key of up to 200 characters. A retry with the same id, on any node, gets the first result
-	 * instead of being applied again. The cluster remembers the last 100,000 ids, or 16 MiB of ids and results.
+	 * instead of being applied again. The cluster remembers an id for at least two minutes. Beyond the last
+	 * 100,000 ids, or 16 MiB of ids and results, a retry gets `RESULT_LOST` instead of the result.
 	 */
 	readonly id?: string | undefined;
 };
