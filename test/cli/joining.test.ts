@@ -17,11 +17,7 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
 import type {ReplicaAddress} from '../../source/chat/cluster.ts';
 import {isHost, readConfig} from '../../source/chat/config.ts';
-import {
-	createCertificate,
-	ensureCertificate,
-	findServerKey,
-} from '../../source/chat/directory/certificate.ts';
+import {ensureCertificate, findServerKey} from '../../source/chat/directory/certificate.ts';
 import {
 	keyDirectory,
 	rememberReplicas,
@@ -41,6 +37,7 @@ import type {ReplicaPlace} from '../../source/chat/state/types.ts';
 import {chatNamed, defaultChat, joinedChats} from '../../source/common/config-path.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {pinOf} from '../../source/common/sockets/key-pin.ts';
+import {createCertificate} from '../../source/common/sockets/self-signed.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';

@@ -6,7 +6,6 @@ import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
-import {createCertificate} from '../../source/chat/directory/certificate.ts';
 import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
 import {found} from '../../source/chat/directory/founding.ts';
 import {
@@ -16,6 +15,7 @@ import {
 } from '../../source/chat/directory/known-replicas.ts';
 import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
 import {newWord} from '../../source/chat/protocol/identity.ts';
+import {createCertificate} from '../../source/common/sockets/self-signed.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 const home = temporaryDirectory();
