@@ -100,6 +100,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	'source/chat/server/operator-commands.ts': ['chat/server/operator-commands'],
 	'source/node/node-state.ts': ['node/{node-state,snapshot-equivalence}'],
 	...share('source/node', ['snapshot-fetcher', 'snapshot-files'], 'node/snapshot-transfer'),
+	...share('source/node', ['retry-window', 'displaced-ids'], 'node/{retry-window,node-state}'),
 	'source/node/recovery.ts': ['node/{faults,members}'],
 
 	// The rest of the core and of its driver.

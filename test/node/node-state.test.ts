@@ -310,7 +310,7 @@ describe('commands with an id', () => {
 		}
 	});
 
-	test('the last 100,000 ids are remembered', () => {
+	test('an older log remembers only the last 100,000 ids', () => {
 		const state = found();
 		const requests = Array.from({length: 100_001}, (_, id) => request(id + 1, {command: add, id: `${id}`}));
 		state.apply(2, {at: 0, requests});
@@ -318,7 +318,7 @@ describe('commands with an id', () => {
 		expect([retry('1'), retry('0')]).toEqual([2, 100_002]);
 	});
 
-	test('at most 16 MiB are remembered, and no result above 1 MiB', () => {
+	test('an older log remembers at most 16 MiB, and no result above 1 MiB', () => {
 		const state = found();
 		const submit = submitterOf(state);
 		expect(submit('huge', commandOf(2_000_000))).toHaveLength(2_000_000);

@@ -97,10 +97,14 @@ const changes: fc.Arbitrary<Change> = fc.oneof(
 	{weight: 4, arbitrary: commands},
 	{
 		weight: 3,
-		arbitrary: fc.record({
-			id: fc.constantFrom('a', 'b', '\ud83d'),
-			command: fc.oneof(commands, fc.constant(commandOf('get'))),
-		}),
+		arbitrary: fc.record(
+			{
+				id: fc.constantFrom('a', 'b', '\ud83d'),
+				command: fc.oneof(commands, fc.constant(commandOf('get'))),
+				isTimed: fc.constant(true as const),
+			},
+			{requiredKeys: ['id', 'command']},
+		),
 	},
 	fc.constant(null),
 	fc.record({remove: addresses}),
