@@ -73,6 +73,14 @@ describe('a cluster.json is accepted', () => {
 		await chat.writeConfig(2);
 		expect(await chat.run([])).toEqual(failure(2, /but the chat in data has r0:/));
 	});
+
+	test('with the same --replicas after the list that it saved is lost', async () => {
+		const {chat} = await createChat(1, {}, ['--replicas', '1']);
+		rmSync(join(chat.path, 'data/replicas'));
+		expect(await chat.run(['--replicas', '3'])).toEqual(failure(2, /has 1 replica/));
+		expect(await chat.run(['--replicas', '1'], 'two\n')).toEqual(success(/#2 .*two/));
+		expect(filesIn(chat)).not.toContain('data/replica-1');
+	});
 });
 
 test('the monitor lists the voters that its own cluster.json omits', async () => {

@@ -44,6 +44,10 @@ async function readSetups(data: string): Promise<readonly Setup[]> {
 	return ids.flatMap(id => readSetup(replicaPath(data, id)) ?? []);
 }
 
+/** Resolves with the latest replica ids that a replica in the data directory has recorded, if any has. */
+export const recordedIds = async (data: string): Promise<readonly ReplicaId[] | undefined> =>
+	(await readSetups(data)).flatMap(({lists}) => lists).at(-1);
+
 /**
  * Records in a replica's directory that its chat runs with `cluster`. The list in cluster.json counts only once the
  * log's `voters` confirm it, or another list supersedes it. Throws the system's error.
