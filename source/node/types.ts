@@ -5,6 +5,7 @@ export type NodeErrorCode =
 	/** The command contains a value that cannot be serialized faithfully, such as a function. */
 	| 'NOT_SERIALIZABLE'
 	| 'TOO_LARGE'
+	/** Too many commands are waiting on this node, or the cluster remembers too many recent ids. */
 	| 'QUEUE_FULL'
 	/** The call's signal was aborted. The abort reason is the error's `cause`. */
 	| 'ABORTED'
@@ -17,7 +18,7 @@ export type NodeErrorCode =
 	| 'UNKNOWN_COMMAND'
 	/** `apply` threw, or the cluster refused to remove a member. */
 	| 'COMMAND_FAILED'
-	/** `apply` returned, but its result cannot be serialized or was too large to keep. */
+	/** `apply` returned, but its result cannot be serialized or was not retained. */
 	| 'RESULT_LOST'
 	| 'READ_TIMEOUT'
 	/** `snapshot` failed, or the file could not be created. The error's `cause` is the original one, if any. */
