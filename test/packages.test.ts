@@ -61,7 +61,7 @@ test('the core has no dependencies, and the node only those for transport and se
 	expect(core.packages).toEqual([]);
 	expect(core.kilobytes).toBeLessThan(200);
 	const node = loadedWith('./node');
-	expect(node.packages).toEqual(['devalue', 'socket.io', 'socket.io-client', 'ws']);
+	expect(node.packages).toEqual(['devalue', 'selfsigned', 'socket.io', 'socket.io-client', 'ws']);
 	expect(node.kilobytes).toBeLessThan(1024);
 });
 
@@ -87,7 +87,7 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	mkdirSync(installed, {recursive: true});
 	execFileSync('tar', ['xzf', path, '-C', installed, '--strip-components=1']);
 	const {dependencies} = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
-	expect(Object.keys(dependencies)).toEqual(['devalue', 'socket.io', 'socket.io-client', 'ws']);
+	expect(Object.keys(dependencies)).toEqual(['devalue', 'selfsigned', 'socket.io', 'socket.io-client', 'ws']);
 	for (const name of Object.keys(dependencies))
 		symlinkSync(join(root, 'node_modules', name), join(directory, 'node_modules', name));
 	// Run the example from docs/node.md, changed to increment only once.

@@ -12,7 +12,8 @@ import {assertTableFits, type ProgramOptions, type VersionTypes} from './command
 import {refusal} from './node-errors.ts';
 import type {Join, Member} from './requests.ts';
 import {decodeJoin, decodeMember, decodeVersionRequest, isDialable} from './requests.ts';
-import {assertImplemented, versionsOf} from './versions.ts';
+import {NodeError} from './types.ts';
+import {assertImplemented, protocolVersion, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
 export type ClusterDescription = {
@@ -39,17 +40,30 @@ export type JoinChannel = {
 	listen(answer: (body: string) => Promise<JoinResponse>): Promise<void>;
 	/**
 	 * Sends a request to `host:port`. Rejects, with a reason for the operator, if there is no response in time.
-	 * `timeoutMs` applies to each step after the lookup.
+	 * A NodeError means that retrying is useless. `timeoutMs` applies to each step after the lookup.
 	 */
 	post(address: string, body: string, timeoutMs: number): Promise<JoinResponse>;
+	/** Resolves with whether a member of a cluster dials this node, having waited as long as that may take. */
+	isDialedByMember?(): Promise<boolean>;
 };
 
 const joinTimeoutMs = 5000;
 /** The timeout of a query, which bounds how long an unreachable member can delay this node's start. */
 const queryTimeoutMs = 1000;
+/** The timeout of a call back to a joining node, which is meanwhile waiting for up to `joinTimeoutMs`. */
+const callbackTimeoutMs = 3000;
 const retryMs = 500;
 
-const statuses = {ok: 200, malformed: 400, otherSecret: 403, outdated: 409, notReady: 503} as const;
+const statuses = {
+	ok: 200,
+	malformed: 400,
+	otherSecret: 403,
+	outdated: 409,
+	addressTaken: 423,
+	addressSilent: 424,
+	otherProtocol: 426,
+	notReady: 503,
+} as const;
 
 /** Signs a request or response with HMAC-SHA256, proving knowledge of the secret. */
 const signatureOf = (key: Buffer, ...content: readonly unknown[]): string =>
@@ -70,31 +84,48 @@ type JoinHandler = {
 
 /**
  * Responds with the cluster description, and adds the sender as a member if it asks to join. `node` is
- * undefined until this node has started. The response signature covers the request's nonce.
+ * undefined until this node has started, and `client` is its own. The response signature covers the request's nonce.
  */
 export async function handleJoinRequest(
 	body: string,
 	key: Buffer,
 	node: JoinHandler | undefined,
+	client: Pick<JoinClient, 'storageId' | 'whoAnswersFor'>,
 ): Promise<JoinResponse> {
 	const refuse = (status: number) => ({status, body: '{}'});
-	const {nonce, cluster, join, proof} = parseObject(body);
+	const {nonce, cluster, join, proof, protocol} = parseObject(body);
 	const member = decodeJoin(join);
 	if (typeof nonce !== 'string' || (join !== undefined && !isDialable(member?.address)))
 		return refuse(statuses.malformed);
 	if (!isSigned(proof, key, 'request', nonce, cluster, member)) return refuse(statuses.otherSecret);
-	if (!node) return refuse(statuses.notReady);
-	const respond = (answer: ClusterDescription | JoinWelcome) => ({
-		status: statuses.ok,
-		body: JSON.stringify({answer, proof: signatureOf(key, 'response', nonce, answer)}),
-	});
+	if (protocol !== protocolVersion) return refuse(statuses.otherProtocol);
+	if (!node) {
+		const body = JSON.stringify({proof: signatureOf(key, 'starting', nonce, client.storageId)});
+		return {status: statuses.notReady, body};
+	}
+
+	const respond = (description: ClusterDescription | JoinWelcome) => {
+		const answer = {...description, protocol};
+		const body = JSON.stringify({answer, proof: signatureOf(key, 'response', nonce, answer)});
+		return {status: statuses.ok, body};
+	};
 	if (!member) return respond(node.description);
 	if (cluster !== node.description.cluster) return refuse(statuses.outdated);
+	if (wouldReplaceMember(member, node.description)) {
+		const answering = await client.whoAnswersFor(member);
+		if (answering === 'another node') return refuse(statuses.addressTaken);
+		if (answering === 'nobody') return refuse(statuses.addressSilent);
+	}
+
 	return node.addMember(member).then(
 		id => (id === undefined ? refuse(statuses.outdated) : respond({...node.description, id})),
 		() => refuse(statuses.notReady),
 	);
 }
+
+/** Whether a request would remove a member that has its address. An outdated or repeated one changes nothing. */
+const wouldReplaceMember = (join: Join, {members, nextId}: ClusterDescription): boolean =>
+	join.nextId >= nextId && members.some(({address}) => address === join.address);
 
 /** Parses untrusted JSON. Returns an empty object if it is malformed. */
 const parseObject = (text: string): Readonly<Record<string, unknown>> =>
@@ -120,6 +151,12 @@ class RetryLater extends Error {
 	}
 }
 
+const otherRelease = (address: string): NodeError =>
+	refusal(
+		'INCOMPATIBLE_CODE',
+		`${address} runs a release of this library that does not speak protocol ${protocolVersion}: update all nodes together`,
+	);
+
 type ClustersByAddress = Map<string, string>;
 
 /** Throws if the addresses belong to several clusters, as when the old one has come back after a recovery. */
@@ -137,6 +174,8 @@ function assertOneCluster(clusters: ClustersByAddress): void {
 export class JoinClient {
 	/** True once a request to join has been sent. The cluster may decide it even if no response arrives. */
 	hasAskedToJoin = false;
+	/** The storage with which this node joins; undefined unless it does. */
+	storageId: string | undefined;
 	readonly #environment: Host & {readonly joinChannel: JoinChannel};
 	readonly #key: Buffer;
 	readonly #log: Logger;
@@ -149,11 +188,12 @@ export class JoinClient {
 
 	/**
 	 * Tries the addresses in turn until a node adds this member. Rejects if a node has a different secret, if
-	 * the addresses belong to several clusters, if the member does not implement the cluster's version, or if
-	 * `signal` aborts.
+	 * the addresses belong to several clusters, if the member does not implement the cluster's version, if another
+	 * node answers at its address, or if `signal` aborts.
 	 */
 	async join(addresses: readonly string[], member: NewMember, signal?: AbortSignal): Promise<JoinWelcome> {
 		const logged = new Set<string>();
+		this.storageId = member.storageId;
 		for (;;) {
 			const clusters = await unlessAborted(this.#clustersAt(addresses), signal);
 			assertOneCluster(clusters);
@@ -178,6 +218,15 @@ export class JoinClient {
 	/** Fetches the cluster description from an address; undefined on a timeout or an invalid answer. */
 	describe(address: string): Promise<ClusterDescription | undefined> {
 		return this.#request(address, queryTimeoutMs).catch(() => undefined);
+	}
+
+	/** Calls back the address in a request to join. The applicant proves itself by signing its storage. */
+	async whoAnswersFor({address, storageId}: Join): Promise<'the applicant' | 'another node' | 'nobody'> {
+		const response = await this.#post(address, callbackTimeoutMs).catch(() => undefined);
+		if (!response) return 'nobody';
+		const {body, nonce, status} = response;
+		if (isSigned(parseObject(body).proof, this.#key, 'starting', nonce, storageId)) return 'the applicant';
+		return status === statuses.ok ? 'another node' : 'nobody';
 	}
 
 	/** Asks several addresses at once for their cluster. A single address cannot disagree, and is not asked. */
@@ -211,27 +260,47 @@ export class JoinClient {
 		return (await unlessAborted(this.#request(address, joinTimeoutMs, cluster, join), signal)) as JoinWelcome;
 	}
 
+	async #post(
+		address: string,
+		timeoutMs: number,
+		cluster?: string,
+		join?: Join,
+	): Promise<JoinResponse & {readonly nonce: string}> {
+		const nonce = randomId(this.#environment);
+		const proof = signatureOf(this.#key, 'request', nonce, cluster, join);
+		const response = await this.#environment.joinChannel
+			.post(address, JSON.stringify({protocol: protocolVersion, nonce, cluster, join, proof}), timeoutMs)
+			.catch((error: unknown) => {
+				throw error instanceof NodeError ? error : new RetryLater(messageOf(error));
+			});
+		return {...response, nonce};
+	}
+
 	async #request(
 		address: string,
 		timeoutMs: number,
 		cluster?: string,
 		join?: Join,
 	): Promise<ClusterDescription> {
-		const key = this.#key;
-		const nonce = randomId(this.#environment);
-		const request = {nonce, cluster, join, proof: signatureOf(key, 'request', nonce, cluster, join)};
-		const {status, body} = await this.#environment.joinChannel
-			.post(address, JSON.stringify(request), timeoutMs)
-			.catch((error: unknown) => {
-				throw new RetryLater(messageOf(error));
-			});
+		const {status, body, nonce} = await this.#post(address, timeoutMs, cluster, join);
 		if (status === statuses.otherSecret)
 			throw refusal('MISCONFIGURED', `${address} refuses this node: it has a different secret`);
+		if (status === statuses.otherProtocol) throw otherRelease(address);
+		if (status === statuses.addressTaken)
+			throw refusal(
+				'MISCONFIGURED',
+				`a running member already has the address ${join?.address}: give this node an \`address\` of its own`,
+			);
+		if (status === statuses.addressSilent)
+			throw new RetryLater(
+				`${join?.address} is the address of a member, which this node replaces only once it answers there: check \`address\` and \`bind\``,
+			);
 		if (status === statuses.notReady) throw new RetryLater('it is starting, or has no quorum');
 		if (status !== statuses.ok) throw new RetryLater('it is a different program', status);
 		const {answer, proof} = parseObject(body);
-		if (!isSigned(proof, key, 'response', nonce, answer))
+		if (!isSigned(proof, this.#key, 'response', nonce, answer))
 			throw refusal('MISCONFIGURED', `${address} cannot prove that it knows the secret`);
+		if ((answer as {protocol?: unknown} | null)?.protocol !== protocolVersion) throw otherRelease(address);
 		const decoded = decodeAnswer(answer, join !== undefined);
 		if (!decoded) throw refusal('MISCONFIGURED', `${address} sent a malformed answer: check \`join\``);
 		return decoded;

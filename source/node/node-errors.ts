@@ -1,5 +1,6 @@
 import type {StorageErrorKind} from '../common/errors.ts';
 import {messageOf, StorageError, toError, UserError} from '../common/errors.ts';
+import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
 import type {Slot} from '../consensus/index.ts';
 import {type Divergence, type HandshakeError, verdictPath} from '../replication/index.ts';
 import type {CommandOutcome, NodeErrorCode} from './types.ts';
@@ -105,7 +106,6 @@ export function describeClockDifference(differenceMs: number): string {
 
 const problems: Partial<Record<HandshakeError['kind'], string>> = {
 	proof: 'has a different `secret`',
-	certificate: 'presents no valid certificate: check `tls` on both nodes, and their clocks',
 	rules: 'is a different kind of program',
 	address: 'has started with an empty directory, and is rejoining',
 	process: 'is not the one that answers at its address: two processes run with copies of one directory',
@@ -117,4 +117,14 @@ const problems: Partial<Record<HandshakeError['kind'], string>> = {
  * Describes a peer connection problem, with advice that refers to `NodeOptions`. The text is meant to be
  * appended to the peer's name.
  */
-export const describePeerProblem = ({kind, text}: HandshakeError): string => problems[kind] ?? text;
+export const describePeerProblem = ({kind, text}: HandshakeError): string =>
+	kind === 'certificate' ? describeTlsProblem(text) : (problems[kind] ?? text);
+
+/** Adds the cause and the advice to a result of `certificateProblem`. */
+export function describeTlsProblem(problem: string): string {
+	if (problem === notEncrypted)
+		return 'does not use TLS, so it runs an earlier release of this library, or another program: update all nodes together';
+	if (problem === otherCertificate)
+		return 'has a different secret or certificate: give all nodes the same `secret`, and either no `tls` or the same authority';
+	return problem;
+}

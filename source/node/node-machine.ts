@@ -290,7 +290,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 	#replicaSetOf(members: readonly Member[]): ReplicaSet {
 		const wantedVoters = members.flatMap(({id, isLeaving}) => (isLeaving ? [] : [id]));
 		return {
-			peers: members.map(member => peerAddressOf(member, this.#options.application)),
+			peers: members.map(peerAddressOf),
 			nextId: this.state.nextId,
 			wantedVoters,
 			// Keep the count odd, because an even one needs a larger majority without tolerating more failures.
@@ -303,10 +303,6 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 }
 
 /** Converts a member's `host:port` to the address that the library dials. */
-export function peerAddressOf(
-	{id, address}: Pick<Member, 'id' | 'address'>,
-	{tls}: Pick<NodeOptions<never, unknown, never>, 'tls'>,
-): PeerAddress {
-	const certificate = tls?.ca ?? tls?.cert;
-	return {id, ...parseAddress(address), ...(certificate !== undefined && {certificate})};
+export function peerAddressOf({id, address}: Pick<Member, 'id' | 'address'>): PeerAddress {
+	return {id, ...parseAddress(address)};
 }

@@ -1,4 +1,3 @@
-import {createHash} from 'node:crypto';
 import {dirname} from 'node:path';
 import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
@@ -31,9 +30,7 @@ export async function openNode(
 	log: Logger,
 ): Promise<RunningNode> {
 	const {signal} = application;
-	const key = createHash('sha256')
-		.update(`paxos-chat node\n${application.secret ?? ''}`)
-		.digest();
+	const {key} = environment;
 	const client = new JoinClient(environment, key, log);
 	const directory = await lockNodeDirectory(environment.disk, absoluteDirectory, log).catch(
 		(error: unknown) => {
@@ -46,7 +43,7 @@ export async function openNode(
 	let isNewMember = false;
 	try {
 		signal?.throwIfAborted();
-		await environment.joinChannel.listen(body => handleJoinRequest(body, key, member));
+		await environment.joinChannel.listen(body => handleJoinRequest(body, key, member, client));
 		const {identity, isNew, seeds} = await loadOrCreateIdentity(
 			application,
 			environment,
@@ -59,7 +56,6 @@ export async function openNode(
 			directory,
 			identity,
 			seeds,
-			key,
 			log,
 			findMembers: known => findMembers(application, known, client),
 		});
@@ -96,13 +92,29 @@ async function loadOrCreateIdentity(
 		return {identity: await readReplicaIdentity(path, disk), isNew: false, seeds: []};
 	}
 
-	if (application.found)
+	if (application.found) {
+		await assertNoCluster(application, environment);
 		return {identity: await foundCluster(environment, path, application), isNew: true, seeds: []};
+	}
+
 	const storageId = randomId(environment);
 	const {cluster, id, members} = await joinCluster(application, client, storageId);
 	const identity = {cluster, id, storageId};
 	await createStorage(disk, nodeCodecs.values, path, identity);
 	return {identity, isNew: true, seeds: members};
+}
+
+/** Rejects if a running cluster has a member at this node's address, so that founding would create a second one. */
+async function assertNoCluster(
+	{address, directory, signal}: Application,
+	{joinChannel}: NodeEnvironment,
+): Promise<void> {
+	const isDialed = joinChannel.isDialedByMember?.();
+	if (isDialed && (await unlessAborted(isDialed, signal)))
+		throw refusal(
+			'OTHER_CLUSTER',
+			`${directory} holds no log, but a running cluster has a member at ${address}: correct \`directory\`, or, if the log is lost, replace \`found\` with \`join\`; if that cluster has no majority left, see \`recoverCluster\``,
+		);
 }
 
 function joinCluster(application: Application, client: JoinClient, storageId: string): Promise<JoinWelcome> {

@@ -1,6 +1,7 @@
 import {isAsyncFunction, isPromise} from 'node:util/types';
 import {isCount} from '../common/checks.ts';
 import {isLoopback} from '../common/local-address.ts';
+import {suggestion} from '../common/suggestion.ts';
 import {serialize} from './serialization.ts';
 import type {NodeError, NodeStatus} from './types.ts';
 import {versionsOf} from './versions.ts';
@@ -61,7 +62,7 @@ export type NodeOptions<Command, Result, State> = {
 	readonly bind?: string;
 	/**
 	 * Bootstraps a new single-node cluster if the directory is empty. Set it only for the first start of the
-	 * first node: if it stays set and the directory is lost, the node creates a second cluster.
+	 * first node. The node first listens for up to three seconds, and refuses if the members of a cluster dial it.
 	 */
 	readonly found?: boolean;
 	/**
@@ -70,14 +71,15 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	readonly join?: readonly string[];
 	/**
-	 * The shared secret of the cluster; anyone who knows it can join. Required unless the node listens only on
-	 * loopback.
+	 * The shared secret of the cluster; anyone who knows it can join. It must be random, and have at least 32
+	 * characters. Required unless the node listens only on loopback.
+	 * @default a key that only this account can read
 	 */
 	readonly secret?: string;
 	/**
-	 * Encrypts connections with TLS. All values are in PEM. `ca` is the authority that signed the certificates
+	 * Your own TLS key and certificate, in PEM. `ca` is the authority that signed the certificates
 	 * of all nodes, and defaults to `cert`, for nodes that share one certificate.
-	 * @default no encryption, and a warning if other machines can reach the node
+	 * @default a key that is derived from the secret
 	 */
 	readonly tls?: {readonly key: string; readonly cert: string; readonly ca?: string};
 	/**
@@ -167,19 +169,64 @@ export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Resul
 	readonly from: string;
 };
 
+const minSecretLength = 32;
+
+const optionNames = Object.keys({
+	directory: true,
+	address: true,
+	bind: true,
+	found: true,
+	join: true,
+	secret: true,
+	tls: true,
+	apply: true,
+	snapshot: true,
+	restore: true,
+	version: true,
+	oldestVersion: true,
+	upgrade: true,
+	snapshotBytes: true,
+	queueBytes: true,
+	signal: true,
+	log: true,
+	onApplied: true,
+	onStatus: true,
+	onStop: true,
+} satisfies Record<keyof NodeOptions<never, unknown, never>, true>);
+
+/**
+ * Throws a TypeError for a property that resembles an option which is not set. Other properties are allowed, because
+ * the options may be the application's own object, with fields such as `kind` or `queue`.
+ */
+function refuseMisspellings(options: object, names: readonly string[]): void {
+	const unset = names.filter(name => !(name in options));
+	for (const given of Object.keys(options).filter(key => !names.includes(key))) {
+		const word = given.toLowerCase().replace(/^ssl$/, 'tls');
+		const similar = unset.filter(name => name[0] === word[0] && Math.abs(name.length - word.length) <= 2);
+		const question = suggestion(word, similar);
+		if (question) throw new TypeError(`\`${given}\` is not an option${question}`);
+	}
+}
+
 /**
  * Throws a TypeError for options with which a node would lose data, be exposed without a secret, or wait
  * forever. Calls none of the application's functions.
  */
 export function checkOptions<Command, Result, State>(options: NodeOptions<Command, Result, State>): void {
 	const {found, join, secret, tls} = options;
+	refuseMisspellings(options, optionNames);
 	checkPath('directory', options.directory);
 	// A promise would become the secret `[object Promise]`, and the string 'false' would found a second cluster.
 	if (secret !== undefined && typeof secret !== 'string')
 		throw new TypeError("`secret` must be a string: await a promise, and read a file as 'utf8'");
+	if (secret !== undefined && secret.length < minSecretLength)
+		throw new TypeError(
+			`\`secret\` must have at least ${minSecretLength} characters: give all nodes the same \`secret\`, such as one from \`openssl rand -hex 32\``,
+		);
 	if (found !== undefined && typeof found !== 'boolean') throw new TypeError('`found` must be true or false');
 	if (tls !== undefined && !(tls?.key?.length && tls.cert?.length))
 		throw new TypeError('`tls` must have a `key` and a `cert` in PEM, or be left out');
+	if (tls) refuseMisspellings(tls, ['ca']);
 	if (found && join)
 		throw new TypeError('`found` and `join` cannot be combined: a node either founds a cluster or joins one');
 	for (const name of ['apply', 'snapshot', 'restore'] as const) {
@@ -206,7 +253,7 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 }
 
 /** Returns the host of `address`, or else `bind`, if other machines can reach it. Throws a TypeError for a bad address. */
-export function findReachableHost({
+function findReachableHost({
 	address,
 	bind,
 }: {

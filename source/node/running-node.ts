@@ -39,7 +39,7 @@ import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import {isSnapshotFile} from './snapshot-files.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
-import {versionsOf} from './versions.ts';
+import {protocolVersion, versionsOf} from './versions.ts';
 
 /** If a quorum read takes longer than this, the node falls back to submitting a no-op through the log. */
 const readFallbackMs = 500;
@@ -53,8 +53,8 @@ const defaultQueueBytes = 268_435_456;
 
 const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
 	...nodeCodecs,
-	// The version of the wire protocol, which is independent of the application's `version`.
-	version: 1,
+	version: protocolVersion,
+	oldestVersion: protocolVersion,
 	rules: 'node',
 };
 
@@ -65,8 +65,6 @@ type NodeParts = {
 	readonly identity: ReplicaIdentity;
 	/** The members to ask for the log, if this node has just joined. */
 	readonly seeds: readonly Member[];
-	/** The key with which nodes authenticate each other. */
-	readonly key: Buffer;
 	readonly log: Logger;
 	/** Asks other nodes for the current members. Rejects if they belong to another cluster. */
 	findMembers(known: ClusterDescription): Promise<readonly Member[]>;
@@ -97,7 +95,7 @@ export class RunningNode implements Node<unknown, unknown> {
 
 	/** Starts the replica. Takes ownership of the directory, and unlocks it if the start fails. */
 	static async start(application: Application, parts: NodeParts): Promise<RunningNode> {
-		const {directory, environment, identity, key, log, seeds} = parts;
+		const {directory, environment, identity, log, seeds} = parts;
 		const own = {id: identity.id, address: application.address};
 		const commandTypes = typesOf(application.apply);
 		const setup: ReplicaSetup<NodeRequest, SnapshotTransfer> = {
@@ -105,10 +103,8 @@ export class RunningNode implements Node<unknown, unknown> {
 			settings: environment.settings,
 			directory,
 			identity,
-			peers: [own, ...seeds.filter(({id}) => id !== own.id)].map(member =>
-				peerAddressOf(member, application),
-			),
-			secret: createHmac('sha256', key).update(identity.cluster).digest(),
+			peers: [own, ...seeds.filter(({id}) => id !== own.id)].map(peerAddressOf),
+			secret: createHmac('sha256', environment.key).update(identity.cluster).digest(),
 			protocol,
 			versioning: {
 				supportedVersion: versionsOf(application).latest,
@@ -201,7 +197,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	async searchMembers(): Promise<void> {
 		const members = await this.#parts.findMembers(this.description);
 		if (this.#replica.isStopped) return;
-		this.#replica.peers.introduce(members.map(member => peerAddressOf(member, this.#application)));
+		this.#replica.peers.introduce(members.map(peerAddressOf));
 	}
 
 	/**

@@ -2,6 +2,12 @@ import {messageOf} from '../common/errors.ts';
 import type {Slot} from '../consensus/index.ts';
 import {refusal} from './node-errors.ts';
 
+/**
+ * The version of the wire protocol, which is independent of the application's `version`. Nodes of protocol 1 are
+ * refused, because they would compute other results from the same log.
+ */
+export const protocolVersion = 2;
+
 /** The options that say which versions of the state machine a program implements. */
 export type VersionOptions = {
 	readonly version?: number | undefined;

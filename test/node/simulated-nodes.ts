@@ -43,6 +43,7 @@ export class SimulatedNodes extends World {
 			...process.environment,
 			settings: this.#settings,
 			joinChannel: this.joinNetwork.channelOf(process),
+			key: Buffer.from('the key'),
 		};
 		let count = 0;
 		const application = {

@@ -30,6 +30,10 @@ export type SocketNetworkOptions = {
 	listen?(): Promise<void>;
 	/** Called when a connection has proved that it belongs to a peer. */
 	onAdmitted?(socket: TcpSocket): void;
+	/** The certificate to expect at addresses that have none of their own. */
+	readonly certificate?: string;
+	/** Parameters to add to the URL of every dial. */
+	readonly query?: Readonly<Record<string, string>>;
 };
 
 /**
@@ -84,9 +88,11 @@ export class SocketNetwork implements Network {
 	}
 
 	dial(address: PeerAddress, version: number, listener: DialListener): OutgoingConnection {
-		const socket = dial(address, {
+		const {certificate, query} = this.#options;
+		const target = {...(certificate !== undefined && {certificate}), ...address};
+		const socket = dial(target, {
 			path: peersPath,
-			query: {version},
+			query: {...query, version},
 			maxFrameBytes,
 			onStep: listener.onStep,
 			onConnected: stream => stream.on('data', (chunk: Buffer) => listener.onBytes(chunk.length)),

@@ -136,7 +136,12 @@ export class NodeHost extends ReplicaHost {
 	protected async launch(log: (line: string) => void, onStop: (error: Error) => void): Promise<void> {
 		const {joinNetwork, settings} = this.simulation;
 		const process = this.process!;
-		const environment = {...process.environment, settings, joinChannel: joinNetwork.channelOf(process)};
+		const environment = {
+			...process.environment,
+			settings,
+			joinChannel: joinNetwork.channelOf(process),
+			key: Buffer.from('the key'),
+		};
 		this.#list = [];
 		this.#hasVoted = false;
 		this.#syncingAtFetch = undefined;
