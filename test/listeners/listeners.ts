@@ -43,7 +43,7 @@ export async function startListeners() {
 		directory: temporaryDirectory(),
 		address: `127.0.0.1:${node.port}`,
 		found: true,
-		secret: newWord(),
+		secret: crypto.randomUUID(),
 		tls: certificate,
 		apply: () => null,
 		snapshot: () => null,

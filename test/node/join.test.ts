@@ -17,7 +17,7 @@ function createMember(cluster = ours) {
 		description: {cluster, nextId: 1, members: [], version: 1},
 		addMember: async (join: Join) => admitted.push(join),
 	};
-	return {admitted, node, answer: (body: string) => handleJoinRequest(body, key, node)};
+	return {admitted, node, answer: (body: string) => handleJoinRequest(body, key, node, idleClient)};
 }
 
 type Post = (body: string) => Promise<JoinResponse>;
@@ -26,6 +26,8 @@ function createClient(post: Post): JoinClient {
 	const joinChannel = {listen: async () => {}, post: (_: string, body: string) => post(body)};
 	return new JoinClient({...systemHost, joinChannel}, key, () => {});
 }
+
+const idleClient = createClient(() => Promise.reject(new Error('no answer')));
 
 const joinThrough = (post: Post) => createClient(post).join(['member:1'], newcomer);
 
@@ -60,8 +62,16 @@ describe('an overheard request to join', () => {
 	});
 });
 
+test('a request of the earlier protocol admits nobody', async () => {
+	const {admitted, answer} = createMember();
+	const {status} = await answer((await overhearRequest()).replace('"protocol":2,', ''));
+	expect([status, admitted]).toEqual([426, []]);
+});
+
 test('a node that is still starting admits nobody', async () => {
-	expect(await handleJoinRequest(await overhearRequest(), key, undefined)).toMatchObject({status: 503});
+	expect(await handleJoinRequest(await overhearRequest(), key, undefined, idleClient)).toMatchObject({
+		status: 503,
+	});
 });
 
 test.each(['nonce', 'cluster', 'join', 'proof'])(

@@ -48,7 +48,7 @@ class LogNode {
 	/** `prefix` is a command that runs the process in another network namespace. */
 	constructor(address: string, options: object, prefix: readonly string[] = []) {
 		this.address = address;
-		this.#options = {directory: join(directory, address), address, secret: 'of the test', ...options};
+		this.#options = {directory: join(directory, address), address, secret: 's'.repeat(32), ...options};
 		this.#prefix = prefix;
 		onCleanup(() => this.kill());
 	}

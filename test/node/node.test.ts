@@ -1,4 +1,6 @@
+import {once} from 'node:events';
 import {chmodSync, existsSync, readdirSync, rmSync, statSync} from 'node:fs';
+import {request} from 'node:https';
 import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
@@ -62,7 +64,7 @@ describe('startNode', () => {
 		await waitUntil(() => nodes.every(isConnected), 'all connections');
 		const dial = jest.spyOn(SocketNetwork.prototype, 'dial');
 		onCleanup(() => dial.mockRestore());
-		const strangers = Array.from({length: 300}, () => new Stranger({port: ports[0]!, isEncrypted: false}));
+		const strangers = Array.from({length: 300}, () => new Stranger({port: ports[0]!, isEncrypted: true}));
 		await pollUntil(() => strangers.some(stranger => stranger.isClosed), 'a full quota');
 		for (const {node} of nodes) await node.submit({key: 'a', value: 1});
 		expect(dial).not.toHaveBeenCalled();
@@ -245,62 +247,33 @@ describe('startNode', () => {
 	test('rejects unauthenticated requests and keeps running', async () => {
 		const [port] = await freePorts(1);
 		const {node} = await start(port!, {found: true});
-		const url = `http://${addressOf(port!)}`;
+		const url = `https://${addressOf(port!)}`;
+		const statusOf = async (path: string, body?: string) => {
+			const options = {method: body ? 'POST' : 'GET', rejectUnauthorized: false};
+			const [response] = await once(request(url + path, options).end(body), 'response');
+			return response.resume().statusCode;
+		};
 		const body = JSON.stringify({
 			nonce: '1',
 			join: {address: 'a:1', storageId: '0'.repeat(32), nextId: 1, version: 1},
 			proof: 'guessed',
 		});
 		const answers = [
-			fetch(`${url}/peers/?EIO=4&transport=polling`),
-			fetch(url),
-			fetch(`${url}/join`, {method: 'POST', body: '{'}),
-			fetch(`${url}/join`, {method: 'POST', body}),
+			statusOf('/peers/?EIO=4&transport=polling'),
+			statusOf('/'),
+			statusOf('/join', '{'),
+			statusOf('/join', body),
 		];
-		expect((await Promise.all(answers)).map(({status}) => status)).toEqual([400, 404, 400, 403]);
+		expect(await Promise.all(answers)).toEqual([400, 404, 400, 403]);
 		expect(await node.submit({key: 'a', value: 1})).toBeNull();
 	});
 
-	test.each([
-		{host: '127.0.0.1', bind: '0.0.0.0', hasTls: false, warnings: 1},
-		{host: '192.0.2.1', bind: '127.0.0.1', hasTls: false, warnings: 1},
-		{host: '127.0.0.1', bind: '127.0.0.1', hasTls: false, warnings: 0},
-		{host: '127.0.0.1', bind: '0.0.0.0', hasTls: true, warnings: 0},
-	])(
-		'warns if other machines can reach it without encryption: %j',
-		async ({host, bind, hasTls, warnings}) => {
-			const [port] = await freePorts(1);
-			const lines: string[] = [];
-			await start(port!, {
-				address: `${host}:${port}`,
-				bind,
-				found: true,
-				secret: 'of the test',
-				...(hasTls && {tls: await ownCertificate(directory)}),
-				log: line => lines.push(line),
-			});
-			expect(lines.filter(line => line.includes('not encrypted'))).toHaveLength(warnings);
-		},
-	);
-
 	test('encrypts the connections if it gets a certificate', async () => {
 		const {key, cert} = await ownCertificate(directory);
-		const {nodes} = await startThree({tls: {key, cert}, secret: 'of the test'});
+		const {nodes} = await startThree({tls: {key, cert}, secret: 's'.repeat(32)});
 		await nodes[1].node.submit({key: 'a', value: 1});
 		expect(await nodes[2].node.read(() => nodes[2].values().get('a'))).toBe(1);
 	});
-});
-
-test('a node that has lost its directory and founds another cluster is not mistaken for the old one', async () => {
-	const [one, two] = (await freePorts(2)) as [number, number];
-	const first = await start(one, {found: true});
-	const lines: string[] = [];
-	await start(two, {join: [addressOf(one)], log: line => lines.push(line)});
-	await first.node.stop();
-	rmSync(join(directory, `${one}`), {recursive: true});
-	await start(one, {found: true});
-	const expected = `replica 0 at ${addressOf(one)} belongs to another cluster`;
-	await pollUntil(() => lines.includes(expected), expected);
 });
 
 describe('startNode refuses', () => {
@@ -348,6 +321,9 @@ describe('startNode refuses', () => {
 		[{snapshot: () => ({run() {}})}, 'it holds a function at .run'],
 		[{secret: Promise.resolve('secret')}, '`secret` must be a string'],
 		[{secret: Buffer.alloc(0)}, '`secret` must be a string'],
+		[{secret: 'x'.repeat(31)}, 'at least 32 characters'],
+		[{ssl: {}}, '`ssl` is not an option; did you mean tls?'],
+		[{secert: ''}, 'did you mean secret?'],
 		[{found: 'false'}, '`found` must be true or false'],
 		[{tls: {cert: 'certificate'}}, '`tls` must have a `key` and a `cert`'],
 		[{tls: {key: 'key', cert: Buffer.alloc(0)}}, '`tls` must have a `key` and a `cert`'],
@@ -373,15 +349,15 @@ describe('startNode refuses', () => {
 
 	test('another secret, a directory in use, and another address', async () => {
 		const [one, two] = (await freePorts(2)) as [number, number];
-		const first = await start(one, {found: true, secret: 'right'});
-		await expect(start(two, {join: [addressOf(one)], secret: 'wrong'})).rejects.toMatchObject(
+		const first = await start(one, {found: true, secret: 'r'.repeat(32)});
+		await expect(start(two, {join: [addressOf(one)], secret: 'w'.repeat(32)})).rejects.toMatchObject(
 			refusedWith('MISCONFIGURED', 'different secret'),
 		);
 		await expect(start(two, {directory: join(directory, `${one}`), found: true})).rejects.toMatchObject(
 			refusedWith('DIRECTORY_IN_USE', 'is in use'),
 		);
 		await first.node.stop();
-		const moved = {directory: join(directory, `${one}`), secret: 'right'};
+		const moved = {directory: join(directory, `${one}`), secret: 'r'.repeat(32)};
 		await expect(start(two, moved)).rejects.toMatchObject(
 			refusedWith('MISCONFIGURED', `knows this node as ${addressOf(one)}`),
 		);

@@ -50,6 +50,12 @@ describe.each(storedSets())('the node of %s', set => {
 		await expectState({...optionsOf(root), directory: join(root, 'node-directory')}, allKeys);
 	});
 
+	test('starts with a secret, although it was made without one', async () => {
+		const root = copySet(set);
+		const options = {...optionsOf(root), directory: join(root, 'node-directory'), secret: 's'.repeat(32)};
+		await expectState(options, allKeys);
+	});
+
 	const sources: Array<[string, string[]]> = [
 		['node-directory', allKeys],
 		['node-directory/node/before-version-2', allKeys.slice(0, 3)],

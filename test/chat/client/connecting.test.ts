@@ -11,6 +11,7 @@ import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
 import {ownCertificate} from '../../../source/chat/directory/certificate.ts';
 import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {credentialsOf} from '../../../source/node/credentials.ts';
 import {HttpJoinChannel} from '../../../source/node/http-join-channel.ts';
 import {createSystemEnvironment} from '../../../source/replication/index.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
@@ -75,11 +76,15 @@ describe('slow steps', () => {
 			cluster: withNames(slow),
 			onConnectionStatus: ({state}) => states.add(state),
 		});
-		const address = `${newHostName()}:${named.replicas[0]!.port}`;
+		const [port] = await freePorts(1);
+		const channel = new HttpJoinChannel({address: `127.0.0.1:${port}`}, await credentialsOf({}));
+		await channel.listen(async () => ({status: 404, body: '{}'}));
+		closeAfterTest(channel.httpServer);
+		const address = `${newHostName()}:${port}`;
 		const [failure, report, response] = await Promise.all([
 			client.session('ann').open(),
 			closeAfterTest(new Monitor({cluster: named})).once(),
-			new HttpJoinChannel({address}).post(address, '{}', 5000),
+			channel.post(address, '{}', 5000),
 		]);
 		expect(failure).toBeUndefined();
 		expect(states).not.toContain('offline');
