@@ -13,9 +13,11 @@ import {hashOf} from './snapshot-fetcher.ts';
 const startPattern = /^[\da-f]{64}\n\{"/;
 const startBytes = 128;
 
-/** Returns the content of the file for a snapshot. */
-export const encodeBackup = (snapshot: Buffer): Buffer =>
-	Buffer.concat([Buffer.from(`${hashOf(snapshot)}\n`), snapshot]);
+/** Returns the content of the file for a snapshot, in parts, which saves copying it. */
+export const encodeBackup = (snapshot: Buffer): readonly Buffer[] => [
+	Buffer.from(`${hashOf(snapshot)}\n`),
+	snapshot,
+];
 
 /** Returns whether the path leads to a file that starts like a backup. The rest may be damaged. */
 export async function isBackupFile(disk: Disk, path: string): Promise<boolean> {

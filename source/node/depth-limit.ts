@@ -2,7 +2,7 @@
  * devalue is recursive, and the depth at which it overflows the stack depends on how far V8 has optimized it.
  * Without a fixed limit, a node could write a snapshot that it cannot read after a restart.
  */
-const maxDepth = 500;
+export const maxDepth = 500;
 
 /**
  * Returns hooks that track the depth of one call of devalue's `stringify`, without a second pass over the

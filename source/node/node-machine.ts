@@ -12,7 +12,7 @@ import type {
 	ReplicaSet,
 	StateMachine,
 } from '../replication/index.ts';
-import {maxStateBytes, NodeState, type StateListener} from './node-state.ts';
+import {NodeState, type StateListener} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {parseAddress} from './options.ts';
 import type {Outcome} from './outcome.ts';
@@ -20,6 +20,7 @@ import type {Member, NodeRequest} from './requests.ts';
 import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-fetcher.ts';
 import {SnapshotFetcher} from './snapshot-fetcher.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
+import {maxStateBytes} from './state-encoding.ts';
 import {type UpgradeBackup, writeUpgradeBackup} from './upgrade-backup.ts';
 
 /** The default journal size at which a snapshot is taken. */

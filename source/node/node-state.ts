@@ -8,7 +8,8 @@ import {type ApplyContext, assertSynchronous, type NodeOptions} from './options.
 import {type Outcome, outcomeOf} from './outcome.ts';
 import type {Change, Join, Member, NodeRequest, SessionRequest, VersionRequest} from './requests.ts';
 import {type RetryContent, RetryWindow} from './retry-window.ts';
-import {deserialize, serialize} from './serialization.ts';
+import {deserialize} from './serialization.ts';
+import {decodeState, encodeState} from './state-encoding.ts';
 import {assertImplemented, upgradeFailed, versionsOf} from './versions.ts';
 
 /** The application's state machine. */
@@ -51,8 +52,6 @@ type SnapshotHeader = {
 const snapshotFormat = 2;
 /** The number of recent hashes kept, so that nodes at different slots can be compared. */
 const retainedHashes = 10_000;
-/** The serialized state has to fit into one string when it is restored. V8 allows 536 million characters. */
-export const maxStateBytes = 500_000_000;
 
 /**
  * The replicated state of a node. Applies decided values in slot order, and the requests of each node once
@@ -184,12 +183,8 @@ export class NodeState {
 			retryClock: clock,
 			displacedBytes: displaced.length,
 		};
-		const state = Buffer.from(serialize(this.#application.snapshot(), 'the result of `snapshot`'));
-		if (state.length > maxStateBytes)
-			throw new RangeError(
-				`the result of \`snapshot\` is ${state.length} bytes: the limit is ${maxStateBytes}`,
-			);
-		return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), displaced, state]);
+		const prefix = Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), displaced]);
+		return encodeState(prefix, this.#application.snapshot());
 	}
 
 	/**
@@ -206,7 +201,7 @@ export class NodeState {
 		assertImplemented(this.#application, version, holder);
 		assertTableFits(this.#application, {version, commandTypes: header.commandTypes}, holder);
 		const stateStart = headerEnd + 1 + (header.displacedBytes ?? 0);
-		const state = deserialize(snapshot.toString('utf8', stateStart));
+		const state = decodeState(snapshot.subarray(stateStart), holder);
 		assertSynchronous('restore', this.#application.restore(state, {version}));
 		this.#slot = header.slot;
 		this.#hash = header.hash;

@@ -33,6 +33,7 @@ import {Notifier} from './notifier.ts';
 import type {NodeOptions} from './options.ts';
 import {checkPath, parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
+import {assertPortable} from './portability.ts';
 import type {Change, Join, Member, NodeRequest} from './requests.ts';
 import {nodeCodecs} from './requests.ts';
 import {deserialize, serialize} from './serialization.ts';
@@ -427,7 +428,7 @@ export class RunningNode implements Node<unknown, unknown> {
 function serializeCommand(command: unknown): string {
 	let text: string;
 	try {
-		text = serialize(command, 'the command');
+		text = serialize(command, 'the command', assertPortable);
 		// A command in the log that cannot be decoded would stop every node.
 		deserialize(text);
 	} catch (error) {

@@ -10,8 +10,14 @@ const reducers = {
 };
 
 const revivers = {
+	// devalue's own error would not name the missing type.
+	...(!('Float16Array' in globalThis) && {Float16Array: refuseFloat16}),
 	Buffer: ([base64]: readonly [string]) => Buffer.from(base64, 'base64'),
 };
+
+function refuseFloat16(): never {
+	throw new TypeError('it holds a Float16Array, which needs Node 24');
+}
 
 /**
  * Describes a typed array or a DataView as if it had its own memory. Otherwise devalue would encode the whole
@@ -37,12 +43,16 @@ function refuseInstances(value: unknown): false {
 /**
  * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would
  * not restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names
- * the data in the error message.
+ * the data in the error message. `check` is called with each value in the data, and may throw to reject it.
  */
-export function serialize(data: unknown, what: string): string {
+export function serialize(data: unknown, what: string, check?: (value: unknown) => void): string {
 	const {enter, operations} = limitDepth();
 	try {
-		return stringify(data, {Depth: enter, ...reducers}, {operations: {...operations, viewInfo}});
+		return stringify(
+			data,
+			{Depth: enter, ...reducers, ...(check && {Check: check})},
+			{operations: {...operations, viewInfo}},
+		);
 	} catch (error) {
 		const {path} = error as {readonly path?: string};
 		const problem = messageOf(error)
@@ -54,5 +64,5 @@ export function serialize(data: unknown, what: string): string {
 	}
 }
 
-/** Decodes the result of `serialize`. Throws if the text is malformed. */
+/** Decodes the result of `serialize`. Throws if the text is malformed, or holds a type that this Node lacks. */
 export const deserialize = (text: string): unknown => parse(text, revivers);

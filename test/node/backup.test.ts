@@ -107,7 +107,7 @@ describe('backup, on a real disk', () => {
 
 	test('is refused as too new if it has a later format', async () => {
 		const path = join(backups, 'monday');
-		writeFileSync(path, encodeBackup(Buffer.from('{"format":3}\nanything')));
+		writeFileSync(path, Buffer.concat(encodeBackup(Buffer.from('{"format":3}\nanything'))));
 		await expect(recover(path)).rejects.toMatchObject(refusedWith('INCOMPATIBLE_CODE', 'too new'));
 		expect(existsSync(join(directory, 'recovered'))).toBe(false);
 	});

@@ -176,6 +176,6 @@ describe('a file of the last release keeps its bytes when it is read and written
 		const state = new NodeState({...createApplication(), version: 2});
 		state.restore(snapshot);
 		expectSameOrNewer(`${state.encode()}`, `${snapshot}`);
-		expect(`${encodeBackup(snapshot)}`).toBe(textOf(path));
+		expect(`${Buffer.concat(encodeBackup(snapshot))}`).toBe(textOf(path));
 	});
 });

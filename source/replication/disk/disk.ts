@@ -143,7 +143,7 @@ export async function writeAll(
 }
 
 /** The content of a file, either whole or as chunks that are produced while it is being written. */
-type FileContent = string | Buffer | Generator<string>;
+type FileContent = string | Buffer | readonly Buffer[] | Generator<string>;
 
 /** Replaces a file atomically: after a crash it has either the old or the new content. Its mode is 0600. */
 export async function writeAtomically(
@@ -164,7 +164,7 @@ export async function writeDurably(path: string, content: FileContent, files: Fi
 		const chunks = typeof content === 'string' || Buffer.isBuffer(content) ? [content] : content;
 		let position = 0;
 		for (const chunk of chunks) {
-			const bytes = Buffer.from(chunk);
+			const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
 			await writeAll(files, fd, bytes, position);
 			position += bytes.length;
 		}

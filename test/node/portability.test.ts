@@ -1,0 +1,40 @@
+import {describe, expect, test} from '@jest/globals';
+import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {assertPortable} from '../../source/node/portability.ts';
+import {start} from './fixtures.ts';
+
+const regExp = (source: string, flags = '') => new RegExp(source, flags);
+
+test('`submit` refuses a command that Node 22.13 cannot decode, or decodes differently', async () => {
+	const [port] = await freePorts(1);
+	const {node} = await start(port!, {found: true});
+	const values = [
+		new (Reflect.get(globalThis, 'Float16Array'))(1),
+		regExp('(?i:a)'),
+		regExp('[(?](?-i:a)'),
+		regExp('(?<a>x)|(?<a>y)'),
+		regExp(String.raw`(?<a>x)|(?<\u0061>y)`),
+		regExp(String.raw`\p{Script=Garay}`, 'u'),
+		new URL('http://\u{16ebb}.example'),
+	];
+	for (const value of values)
+		await expect(node.submit({key: 'a', value})).rejects.toMatchObject({
+			code: 'NOT_SERIALIZABLE',
+			message: expect.stringContaining('not every supported version of Node'),
+		});
+});
+
+describe('assertPortable', () => {
+	test.each<unknown>([
+		/^(?:a|(?<b>b))(?=c)(?!d)(?<=e)(?<!f)\k<b>$/dgimsy,
+		/\(?i:[(?i:]/,
+		/\p{Lu}\P{L}\u{1f600}\d\./u,
+		regExp('[[a-z]--[b]](?:c)', 'v'),
+		new URL('https://example.org/a b?c=^'),
+		Buffer.of(1),
+		new Float32Array(1),
+		Object.create(null),
+	])('accepts %p', value => {
+		expect(() => assertPortable(value)).not.toThrow();
+	});
+});
