@@ -9,7 +9,13 @@ import {untilShutdown} from '../shutdown.ts';
 
 export type LineClientOptions = Pick<
 	ClientOptions,
-	'credentials' | 'onConnectionStatus' | 'onMessages' | 'onProfile' | 'onRedacted' | 'outbox'
+	| 'credentials'
+	| 'onConnectionStatus'
+	| 'onMessages'
+	| 'onProfile'
+	| 'onRedacted'
+	| 'outbox'
+	| 'subscribeFrom'
 >;
 
 export const uncertainAtExit = 'exited before the message was acknowledged: it may or may not be in the chat';
@@ -27,7 +33,6 @@ export class LineClient {
 		this.client = new Client({
 			...clientOptionsOf(context),
 			...options,
-			subscribeFrom: 'now',
 			withAmendments: true,
 			readsCorrespondents: true,
 			timeoutMs: timeoutMsOf(flags),

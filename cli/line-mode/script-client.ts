@@ -35,6 +35,7 @@ export class ScriptClient {
 		this.#context = context;
 		this.connection = new LineClient(context, {
 			...options,
+			subscribeFrom: 'now',
 			onProfile: profile => this.#onProfile(profile),
 			onConnectionStatus: status => {
 				this.#wasOnline ||= status.state === 'online';

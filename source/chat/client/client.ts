@@ -14,6 +14,7 @@ import type {ClientOptions} from './client-options.ts';
 import {ClientStore} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {Failover} from './failover.ts';
+import {FreshStart} from './fresh-start.ts';
 import {defaultClientLimits} from './limits.ts';
 import {LogReads, readMatching} from './log-reads.ts';
 import {Outbox} from './outbox.ts';
@@ -32,6 +33,7 @@ import {Ticker} from './ticker.ts';
  * - `Failover` keeps a connection to a healthy replica.
  * - Each `Session` turns its user's calls into requests, which `RequestsInFlight` sends until they are answered.
  * - `Subscription`, `LogReads` and `Profiles` receive new messages, older messages and the users' names.
+ * - `FreshStart` finds the first new message for a subscription from `'now'`.
  * - `Outbox` keeps unacknowledged messages across restarts.
  * - `ClientStore` presents all of this to user interfaces.
  */
@@ -47,6 +49,7 @@ export class Client {
 	readonly #profiles: Profiles;
 	readonly #sessionClient: SessionClient;
 	readonly #subscription: Subscription | null;
+	readonly #freshStart: FreshStart | null;
 	readonly #ownMessages: OwnMessages | null;
 	readonly #presence = announcePresence();
 	readonly #readMarks = announceReadMarks();
@@ -93,6 +96,7 @@ export class Client {
 		this.#subscription = options.subscribeFrom
 			? this.#createSubscription(options.subscribeFrom, environment.clock)
 			: null;
+		this.#freshStart = options.subscribeFrom === 'now' ? this.#createFreshStart(environment.clock) : null;
 		this.#requests = new RequestsInFlight({
 			environment,
 			ticker: this.#ticker,
@@ -100,6 +104,7 @@ export class Client {
 			onAcknowledged: (request, position) => {
 				this.#acknowledgedPosition = Math.max(this.#acknowledgedPosition, position);
 				this.#ownMessages?.onAcknowledged(request, position);
+				this.#freshStart?.onAcknowledged(position);
 			},
 		});
 		this.#sessionClient = {
@@ -324,6 +329,7 @@ export class Client {
 		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		this.#requests.onConnected(connection);
 		this.#subscription?.onConnected(this.#failover.highestPosition);
+		this.#freshStart?.onConnected(connection, this.#failover.highestPosition);
 		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
 		this.#reads.onConnected(connection, () => this.#failover.position < seen);
 		this.outbox?.onConnected(connection.challenge!.cluster);
@@ -350,6 +356,9 @@ export class Client {
 			case 'messages':
 				this.#subscription?.onMessages(event.data);
 				break;
+			case 'confirmed':
+				this.#freshStart?.onConfirmed(event.data.slot);
+				break;
 			case 'read':
 				this.#reads.onAnswer(event.data.id, event.data.page);
 				break;
@@ -375,6 +384,7 @@ export class Client {
 			this.#requests.retryBusyRequests();
 			for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#ticker.now);
 			this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs + backlogMs);
+			this.#freshStart?.check();
 			this.#reads.check(this.#ticker.now, backlogMs);
 		}
 
@@ -399,6 +409,15 @@ export class Client {
 		onTimeout?.(this.#failover.wasReached ? 'no quorum' : 'unreachable');
 	}
 
+	#createFreshStart(clock: Clock): FreshStart {
+		return new FreshStart({
+			clock,
+			read: this.store.read,
+			isOwnSession: id => this.#requests.sessions.some(session => session.id === id),
+			onReady: after => this.#subscription?.release(after),
+		});
+	}
+
 	#createSubscription(from: SubscriptionStart, clock: Clock): Subscription {
 		return new Subscription({
 			from,
@@ -409,9 +428,11 @@ export class Client {
 				connection?.emit('subscribe', {after, ...(hasLoads && {hasLoads}), ...connection.pageSize.limit});
 			},
 			onAnswered: ({messages}, ms) => this.#failover.connection?.pageSize.onPage(messages, ms),
-			onMessages: range => {
+			onMessages: received => {
 				if (this.#closeError) return;
-				this.#ownMessages?.onMessages(range);
+				this.#ownMessages?.onMessages(received);
+				const range = this.#freshStart ? this.#freshStart.newPartOf(received) : received;
+				if (range === null) return;
 				this.store.append(range);
 				const {onMessages, withAmendments} = this.#options;
 				const messages = withAmendments ? range.messages : range.messages.filter(each => !isAmendment(each));

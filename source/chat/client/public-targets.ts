@@ -1,7 +1,7 @@
 /** The targets of the client library. Unlike those of the protocol, they always name their room, even #main. */
 
 import * as v from 'valibot';
-import {isPrivate, roomOf} from '../state/rooms.ts';
+import {isPrivate, mainRoom, roomOf} from '../state/rooms.ts';
 import type {ChatMessage, Destination, Reference} from '../state/types.ts';
 import {messageArgument} from './public-arguments.ts';
 
@@ -31,6 +31,10 @@ export type PublicDestination = PublicKind &
  */
 export const publicTargetOf = (room: string, kind?: PublicKind): PublicDestination => ({...kind, room});
 
+/** Returns a message whose target names even #main, so that `replyTo` can tell if a stored copy has lost its target. */
+export const withRoom = (message: ChatMessage): ChatMessage =>
+	message.target?.room === undefined ? {...message, target: {...message.target, room: mainRoom}} : message;
+
 /**
  * Returns the target for an answer: the same room, or the author of a private message. Throws a TypeError unless
  * `message` is a whole message of this library, which may have been stored as JSON.
@@ -38,7 +42,7 @@ export const publicTargetOf = (room: string, kind?: PublicKind): PublicDestinati
 export function replyTo(message: ChatMessage): PublicDestination {
 	if (!v.is(messageArgument, message))
 		throw new TypeError(
-			'replyTo: the argument must be one whole message from `onMessages` or `read`; for a message from --json, use session.reply(position, text)',
+			'replyTo: the argument must be one whole message from `onMessages` or `read`, with its `target`; for any other, use session.reply(position, text)',
 		);
 	return isPrivate(message) ? {room: `@${message.nick}`, recipient: message.author} : {room: roomOf(message)};
 }

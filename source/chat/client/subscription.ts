@@ -3,6 +3,7 @@ import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
 
 /**
  * Where a subscription starts: after a position, at the last `last` messages, or at the next new message.
+ * `'now'` delivers nothing until a majority has confirmed where the chat ends, whereas `last` takes a replica's word.
  * `recent` is like `last`, but settles for the newest messages that arrive within about a second.
  * `cluster` is the `clusterId` that the position belongs to; with any other, the client fails with `otherCluster`.
  */
@@ -43,9 +44,13 @@ export class Subscription {
 	#activeAt = 0;
 	#hasLoads = false;
 	#isReadingRecent = false;
+	/** Whether pages are dropped until `release`. The subscription exists even so, because it brings the presence list. */
+	#isHeld: boolean;
+	#hasDroppedPage = false;
 
 	constructor(options: SubscriptionOptions) {
 		this.#options = options;
+		this.#isHeld = options.from === 'now';
 		if (typeof options.from === 'object' && 'after' in options.from) {
 			this.#position = options.from.after;
 			this.resumedCluster = options.from.cluster;
@@ -90,6 +95,14 @@ export class Subscription {
 		this.resubscribe();
 	}
 
+	/** Lets a subscription from `'now'` deliver the messages after a position. */
+	release(after: number): void {
+		const isReplicaAhead = this.#hasDroppedPage || after !== this.#position;
+		this.#isHeld = false;
+		this.#position = after;
+		if (isReplicaAhead) this.resubscribe();
+	}
+
 	/** Reads backward from `end` until the time is up, delivers the result, and subscribes to what follows. */
 	async #startWithRecent(after: number, end: number): Promise<void> {
 		const {now, onMessages, read} = this.#options;
@@ -125,6 +138,12 @@ export class Subscription {
 		if (this.#isRequesting) this.#options.onAnswered(range, this.#options.now() - this.#activeAt);
 		this.#activeAt = this.#options.now();
 		const isNew = range.end > this.#position;
+		if (isNew && this.#isHeld) {
+			this.#hasDroppedPage = true;
+			this.#isRequesting = false;
+			return;
+		}
+
 		if (isNew && range.after > this.#position) {
 			// Drop a page that follows a gap; the response to the subscribe request will include it again.
 			if (!this.#isRequesting) this.resubscribe();
@@ -147,7 +166,7 @@ export class Subscription {
 	 */
 	check(lastPosition: number, timeoutMs: number): void {
 		if (this.#position === null || this.#options.now() - this.#activeAt <= timeoutMs) return;
-		if (this.#isRequesting || this.position < lastPosition) this.resubscribe();
+		if (this.#isRequesting || (this.position < lastPosition && !this.#isHeld)) this.resubscribe();
 	}
 
 	/** Requests the messages after the last delivered one. */

@@ -97,7 +97,12 @@ describe('submit', () => {
 		await bot.session.submit('text', targetOf('#main', {isNotice: true}));
 		await bot.session.submit('text', targetOf('#ops', targetOf('#main', {isTopic: false})));
 		const targets = (await bot.client.read({})).map(({target}) => target);
-		expect(targets).toEqual([undefined, undefined, {isNotice: true}, {room: '#ops'}]);
+		expect(targets).toEqual([
+			{room: '#main'},
+			{room: '#main'},
+			{room: '#main', isNotice: true},
+			{room: '#ops'},
+		]);
 	});
 });
 
@@ -140,7 +145,14 @@ describe('replyTo', () => {
 		const message = await say(ann, 'psst', '@bot');
 		const {author, nick, position, text} = message;
 		const printed = [toJsonEvent, toJsonMessage].map(print => print({...message, room: '@ann'}));
-		const damaged = [null, {}, {room: '@bot'}, JSON.stringify(message.target)].map(target => ({
+		const damaged = [
+			undefined,
+			null,
+			{},
+			{isNotice: true},
+			{room: '@bot'},
+			JSON.stringify(message.target),
+		].map(target => ({
 			...message,
 			target,
 		}));
@@ -271,6 +283,7 @@ describe('connect', () => {
 		['credentials.invitation must be', {credentials: {identity, invitation: `${identity.word}\n`}}],
 		['credentials.secret must be', {credentials: {identity, secret: Buffer.alloc(0)}}],
 		['subscribeFrom must be', {subscribeFrom: {after: undefined}}],
+		['`client.clusterId` that was stored', {subscribeFrom: {after: 5}}],
 	])('rejects with "%s", and quotes no secret', async (problem, options) => {
 		const connecting = connect({cluster: stoppedCluster, ...options}).then(closeAfterTest);
 		await expect(connecting).rejects.toMatchObject(invalid(problem));
