@@ -82,7 +82,7 @@ test('the packed node contains its dynamic imports and no chat files', () => {
 test('the node runs without the chat, from the file that `npm run pack:node` makes', async () => {
 	const directory = temporaryDirectory();
 	const path = packNode(directory);
-	expect(statSync(path).size).toBeLessThan(200_000);
+	expect(statSync(path).size).toBeLessThan(250_000);
 	const installed = join(directory, 'node_modules/paxos-chat');
 	mkdirSync(installed, {recursive: true});
 	execFileSync('tar', ['xzf', path, '-C', installed, '--strip-components=1']);

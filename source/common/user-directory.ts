@@ -1,5 +1,5 @@
-import {homedir} from 'node:os';
-import {join} from 'node:path';
+import {homedir, userInfo} from 'node:os';
+import {isAbsolute, join} from 'node:path';
 import {attempt} from './system-errors.ts';
 
 const defaultPaths = {
@@ -24,3 +24,13 @@ export const userDirectory = (
  * `DynamicUser` without nss-systemd.
  */
 const homeOrRoot = (): string => attempt(homedir) ?? '/';
+
+/**
+ * Like `userDirectory('DATA')`, but ignores relative paths, as the specification demands, so that the result does not
+ * depend on the working directory. Throws if the user has no home directory.
+ */
+export function absoluteDataDirectory(): string {
+	const {HOME = '', XDG_DATA_HOME = ''} = process.env;
+	if (isAbsolute(XDG_DATA_HOME)) return userDirectory('DATA', {XDG_DATA_HOME});
+	return userDirectory('DATA', {HOME: isAbsolute(HOME) ? HOME : userInfo().homedir});
+}

@@ -1,10 +1,9 @@
 import {createHash, createHmac, X509Certificate} from 'node:crypto';
-import {userInfo} from 'node:os';
-import {isAbsolute, join} from 'node:path';
+import {join} from 'node:path';
 import {ensureAccountKey} from '../common/account-key.ts';
 import {messageOf} from '../common/errors.ts';
 import {createCertificate, deriveKey, pemOf} from '../common/sockets/self-signed.ts';
-import {userDirectory} from '../common/user-directory.ts';
+import {absoluteDataDirectory} from '../common/user-directory.ts';
 import {refusal} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 
@@ -21,7 +20,7 @@ export type NodeCredentials = {
 };
 
 /** Derives the credentials from `secret`, or else from the key of this account. Rejects if that is unusable. */
-export async function credentialsOf({
+export async function deriveCredentials({
 	secret = accountSecret(),
 	tls,
 }: SecurityOptions): Promise<NodeCredentials> {
@@ -42,7 +41,7 @@ async function deriveTls(secret: Buffer): Promise<{readonly key: string; readonl
 
 function accountSecret(): string {
 	try {
-		return ensureAccountKey(accountKeyPath()).toString('hex');
+		return ensureAccountKey(join(absoluteDataDirectory(), 'node-key')).toString('hex');
 	} catch (error) {
 		throw refusal(
 			'MISCONFIGURED',
@@ -50,13 +49,4 @@ function accountSecret(): string {
 			{cause: error},
 		);
 	}
-}
-
-/** Ignores relative paths, as the XDG specification demands: nodes in two directories would get two keys. */
-function accountKeyPath(): string {
-	const {HOME = '', XDG_DATA_HOME = ''} = process.env;
-	const variables = isAbsolute(XDG_DATA_HOME)
-		? {XDG_DATA_HOME}
-		: {HOME: isAbsolute(HOME) ? HOME : userInfo().homedir};
-	return join(userDirectory('DATA', variables), 'node-key');
 }

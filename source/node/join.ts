@@ -13,7 +13,7 @@ import {refusal} from './node-errors.ts';
 import type {Join, Member} from './requests.ts';
 import {decodeJoin, decodeMember, decodeVersionRequest, isDialable} from './requests.ts';
 import {NodeError} from './types.ts';
-import {assertImplemented, protocolVersion, versionsOf} from './versions.ts';
+import {assertImplemented, nodeProtocolVersion, versionsOf} from './versions.ts';
 
 /** A member's description of its cluster. */
 export type ClusterDescription = {
@@ -98,7 +98,7 @@ export async function handleJoinRequest(
 	if (typeof nonce !== 'string' || (join !== undefined && !isDialable(member?.address)))
 		return refuse(statuses.malformed);
 	if (!isSigned(proof, key, 'request', nonce, cluster, member)) return refuse(statuses.otherSecret);
-	if (protocol !== protocolVersion) return refuse(statuses.otherProtocol);
+	if (protocol !== nodeProtocolVersion) return refuse(statuses.otherProtocol);
 	if (!node) {
 		const body = JSON.stringify({proof: signatureOf(key, 'starting', nonce, client.storageId)});
 		return {status: statuses.notReady, body};
@@ -154,7 +154,7 @@ class RetryLater extends Error {
 const otherRelease = (address: string): NodeError =>
 	refusal(
 		'INCOMPATIBLE_CODE',
-		`${address} runs a release of this library that does not speak protocol ${protocolVersion}: update all nodes together`,
+		`${address} runs a release of this library that does not speak protocol ${nodeProtocolVersion}: update all nodes together`,
 	);
 
 type ClustersByAddress = Map<string, string>;
@@ -269,7 +269,7 @@ export class JoinClient {
 		const nonce = randomId(this.#environment);
 		const proof = signatureOf(this.#key, 'request', nonce, cluster, join);
 		const response = await this.#environment.joinChannel
-			.post(address, JSON.stringify({protocol: protocolVersion, nonce, cluster, join, proof}), timeoutMs)
+			.post(address, JSON.stringify({protocol: nodeProtocolVersion, nonce, cluster, join, proof}), timeoutMs)
 			.catch((error: unknown) => {
 				throw error instanceof NodeError ? error : new RetryLater(messageOf(error));
 			});
@@ -300,7 +300,8 @@ export class JoinClient {
 		const {answer, proof} = parseObject(body);
 		if (!isSigned(proof, this.#key, 'response', nonce, answer))
 			throw refusal('MISCONFIGURED', `${address} cannot prove that it knows the secret`);
-		if ((answer as {protocol?: unknown} | null)?.protocol !== protocolVersion) throw otherRelease(address);
+		if ((answer as {protocol?: unknown} | null)?.protocol !== nodeProtocolVersion)
+			throw otherRelease(address);
 		const decoded = decodeAnswer(answer, join !== undefined);
 		if (!decoded) throw refusal('MISCONFIGURED', `${address} sent a malformed answer: check \`join\``);
 		return decoded;

@@ -40,7 +40,7 @@ import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import {isSnapshotFile} from './snapshot-files.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
-import {protocolVersion, versionsOf} from './versions.ts';
+import {nodeProtocolVersion, versionsOf} from './versions.ts';
 
 /** If a quorum read takes longer than this, the node falls back to submitting a no-op through the log. */
 const readFallbackMs = 500;
@@ -54,8 +54,8 @@ const defaultQueueBytes = 268_435_456;
 
 const protocol: Protocol<NodeRequest, SnapshotTransfer> = {
 	...nodeCodecs,
-	version: protocolVersion,
-	oldestVersion: protocolVersion,
+	version: nodeProtocolVersion,
+	oldestVersion: nodeProtocolVersion,
 	rules: 'node',
 };
 

@@ -6,7 +6,7 @@ import {refusal} from './node-errors.ts';
  * The version of the wire protocol, which is independent of the application's `version`. Nodes of protocol 1 are
  * refused, because they would compute other results from the same log.
  */
-export const protocolVersion = 2;
+export const nodeProtocolVersion = 2;
 
 /** The options that say which versions of the state machine a program implements. */
 export type VersionOptions = {

@@ -4,12 +4,12 @@ import type {AddressInfo} from 'node:net';
 import {createServer} from 'node:tls';
 import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {credentialsOf} from '../../source/node/credentials.ts';
+import {deriveCredentials} from '../../source/node/credentials.ts';
 import {HttpJoinChannel} from '../../source/node/http-join-channel.ts';
 import {createSystemEnvironment} from '../../source/replication/index.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 
-const credentials = await credentialsOf({secret: 's'.repeat(32)});
+const credentials = await deriveCredentials({secret: 's'.repeat(32)});
 
 test('a node whose replica has not started yet is not mistaken for a different program', async () => {
 	const [port] = (await freePorts(1)) as [number];

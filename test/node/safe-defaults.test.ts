@@ -4,7 +4,7 @@ import {join} from 'node:path';
 import {connect} from 'node:tls';
 import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {credentialsOf} from '../../source/node/credentials.ts';
+import {deriveCredentials} from '../../source/node/credentials.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, start, startThree} from './fixtures.ts';
 import {refusedWith} from './refusal.ts';
@@ -27,9 +27,9 @@ test('a node without a secret encrypts, and admits only those who have the key o
 });
 
 test('a relative XDG_DATA_HOME is ignored', async () => {
-	const {key} = await credentialsOf({});
+	const {key} = await deriveCredentials({});
 	setVariables({XDG_DATA_HOME: 'relative'});
-	expect((await credentialsOf({})).key).toEqual(key);
+	expect((await deriveCredentials({})).key).toEqual(key);
 });
 
 test('a founder that has lost its directory does not found a second cluster', async () => {

@@ -11,7 +11,7 @@ import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
 import {ownCertificate} from '../../../source/chat/directory/certificate.ts';
 import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
-import {credentialsOf} from '../../../source/node/credentials.ts';
+import {deriveCredentials} from '../../../source/node/credentials.ts';
 import {HttpJoinChannel} from '../../../source/node/http-join-channel.ts';
 import {createSystemEnvironment} from '../../../source/replication/index.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
@@ -77,7 +77,7 @@ describe('slow steps', () => {
 			onConnectionStatus: ({state}) => states.add(state),
 		});
 		const [port] = await freePorts(1);
-		const channel = new HttpJoinChannel({address: `127.0.0.1:${port}`}, await credentialsOf({}));
+		const channel = new HttpJoinChannel({address: `127.0.0.1:${port}`}, await deriveCredentials({}));
 		await channel.listen(async () => ({status: 404, body: '{}'}));
 		closeAfterTest(channel.httpServer);
 		const address = `${newHostName()}:${port}`;
