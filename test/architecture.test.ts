@@ -203,6 +203,8 @@ test('replicas take time, randomness and files from their environment, so that t
 		'source/node/recovery.ts',
 		// This file guards only the real entry points, `startNode` and `recoverCluster`.
 		'source/node/state-users.ts',
+		// This file only recognizes the dates in a state.
+		'source/node/suits-binary.ts',
 		'source/replication/disk/directory-lock.ts',
 		'source/replication/disk/lease.ts',
 		'source/replication/disk/private-files.ts',

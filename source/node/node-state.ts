@@ -9,7 +9,7 @@ import {type Outcome, outcomeOf} from './outcome.ts';
 import type {Change, Join, Member, NodeRequest, SessionRequest, VersionRequest} from './requests.ts';
 import {type RetryContent, RetryWindow} from './retry-window.ts';
 import {deserialize} from './serialization.ts';
-import {decodeState, encodeState} from './state-encoding.ts';
+import {decodeSnapshotState, encodeSnapshotState} from './state-encoding.ts';
 import {assertImplemented, upgradeFailed, versionsOf} from './versions.ts';
 
 /** The application's state machine. */
@@ -184,7 +184,7 @@ export class NodeState {
 			displacedBytes: displaced.length,
 		};
 		const prefix = Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), displaced]);
-		return encodeState(prefix, this.#application.snapshot());
+		return encodeSnapshotState(prefix, this.#application.snapshot());
 	}
 
 	/**
@@ -201,7 +201,7 @@ export class NodeState {
 		assertImplemented(this.#application, version, holder);
 		assertTableFits(this.#application, {version, commandTypes: header.commandTypes}, holder);
 		const stateStart = headerEnd + 1 + (header.displacedBytes ?? 0);
-		const state = decodeState(snapshot.subarray(stateStart), holder);
+		const state = decodeSnapshotState(snapshot.subarray(stateStart), holder);
 		assertSynchronous('restore', this.#application.restore(state, {version}));
 		this.#slot = header.slot;
 		this.#hash = header.hash;

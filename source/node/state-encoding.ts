@@ -13,7 +13,7 @@ import {suitsBinary} from './suits-binary.ts';
 export const maxStateBytes = 500_000_000;
 
 /** Returns `prefix` followed by the encoded state. Throws if that cannot be serialized, or is too large. */
-export function encodeState(prefix: Buffer, state: unknown): Buffer {
+export function encodeSnapshotState(prefix: Buffer, state: unknown): Buffer {
 	const binary = tryBinary(prefix, state);
 	if (binary && binary.length - prefix.length <= maxStateBytes) return binary;
 	const text = Buffer.from(serialize(state, 'the result of `snapshot`'));
@@ -32,10 +32,10 @@ function tryBinary(prefix: Buffer, state: unknown): Buffer | undefined {
 }
 
 /**
- * Decodes the result of `encodeState`, without its prefix. Throws a NodeError if it holds a value that this
+ * Decodes the result of `encodeSnapshotState`, without its prefix. Throws a NodeError if it holds a value that this
  * version of Node lacks. `holder` names the snapshot in the error message.
  */
-export function decodeState(bytes: Buffer, holder: string): unknown {
+export function decodeSnapshotState(bytes: Buffer, holder: string): unknown {
 	try {
 		return isBinary(bytes) ? decodeBinary(bytes) : deserialize(bytes.toString());
 	} catch (error) {

@@ -3,13 +3,13 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {decodeBinary, isBinary} from '../../source/node/binary-encoding.ts';
 import {serialize} from '../../source/node/serialization.ts';
-import {decodeState, encodeState} from '../../source/node/state-encoding.ts';
+import {decodeSnapshotState, encodeSnapshotState} from '../../source/node/state-encoding.ts';
 
 const padding = Array.from({length: 5000}, () => 0);
-const encode = (state: unknown) => encodeState(Buffer.alloc(0), state);
+const encode = (state: unknown) => encodeSnapshotState(Buffer.alloc(0), state);
 /** Encodes a value as part of a state that is large enough for the binary encoding. */
 const encodeLarge = (value: unknown) => encode([value, padding]);
-const decodeLarge = (bytes: Buffer) => (decodeState(bytes, 'the snapshot') as unknown[])[0];
+const decodeLarge = (bytes: Buffer) => (decodeSnapshotState(bytes, 'the snapshot') as unknown[])[0];
 /** Describes types, order and shared references too, and unlike `toEqual` ignores the realm of an object. */
 const textOf = (value: unknown) => serialize(value, 'the state');
 const nest = (depth: number, wrap: (inner: unknown) => unknown): unknown =>
@@ -39,7 +39,7 @@ const rare = fc.oneof(
 	),
 );
 
-describe('encodeState', () => {
+describe('encodeSnapshotState', () => {
 	test('restores every state unchanged, with its shared references and cycles, or rejects it like a command', () => {
 		const encodings = new Set<boolean>();
 		const values = fc.array(fc.oneof({arbitrary: common, weight: 9}, {arbitrary: rare, weight: 1}), {
@@ -97,11 +97,11 @@ describe('encodeState', () => {
 
 	test("writes a large state in version 15 of V8's format, after the prefix", () => {
 		const expected = Buffer.concat([Buffer.from('0aff0f', 'hex'), v8Serialize(padding).subarray(2)]);
-		expect(encodeState(Buffer.from('\n'), padding).equals(expected)).toBe(true);
+		expect(encodeSnapshotState(Buffer.from('\n'), padding).equals(expected)).toBe(true);
 	});
 });
 
-describe('decodeState', () => {
+describe('decodeSnapshotState', () => {
 	test('reads the binary encoding as it was first stored', () => {
 		const views = [
 			Buffer.of(1),
@@ -125,7 +125,7 @@ describe('decodeState', () => {
 	});
 
 	test('says what to do about a value that this version of Node cannot decode', () => {
-		expect(() => decodeState(Buffer.from('[["RegExp","a","z"]]'), 'the snapshot')).toThrow(
+		expect(() => decodeSnapshotState(Buffer.from('[["RegExp","a","z"]]'), 'the snapshot')).toThrow(
 			/^Node [\d.]+ cannot decode the snapshot: .+; run the same version of Node as the node that wrote it/,
 		);
 	});
