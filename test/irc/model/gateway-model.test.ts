@@ -122,3 +122,9 @@ test('a replay keeps the order of the messages that a revoked person wrote under
 	];
 	await GatewayRun.run(history, patienceMs.searching);
 });
+
+test('a revoked operator returns as a new person each time', async () => {
+	const revoke = ['revoke', 'owner@laptop'] as const;
+	const write = ['write', 'owner@laptop', 'ann'] as const;
+	await GatewayRun.run([write, revoke, write, write, revoke, write], patienceMs.searching);
+});

@@ -10,6 +10,7 @@ import {
 	devices,
 	GatewayModel,
 	isRoom,
+	type Message,
 	type PersonName,
 	personOfDevice,
 	type RoomName,
@@ -70,6 +71,8 @@ export class GatewayRun {
 	readonly #connections: Connection[] = [];
 	/** The connections that are logged in. */
 	readonly #online = new Map<DeviceName, Connection>();
+	/** The ids under which revoked people have written again, by person and number of revocations. */
+	readonly #laterIds = new Map<string, string>();
 	#serial = 0;
 
 	private constructor(chat: ClosedChat, patienceMs: number) {
@@ -270,11 +273,17 @@ export class GatewayRun {
 			() => stored()?.text === last.text,
 			() => `${last.text} does not end the log`,
 		);
-		check(
-			'login',
-			stored()!.author === this.#chat.idOf(`${last.from}@laptop`),
-			`${device} wrote as another person`,
-		);
+		check('login', this.#isIdOf(last, stored()!.author), `${device} wrote as another person`);
+	}
+
+	/** A person has the id of their first key. After each revocation, they have one that nobody has had before. */
+	#isIdOf({from, revocations}: Message, author: string): boolean {
+		if (revocations === 0) return author === this.#chat.idOf(`${from}@laptop`);
+		const known = this.#laterIds.get(`${from} ${revocations}`);
+		if (known !== undefined) return author === known;
+		const used = ['', ...devices.map(device => this.#chat.idOf(device)), ...this.#laterIds.values()];
+		this.#laterIds.set(`${from} ${revocations}`, author);
+		return !used.includes(author);
 	}
 
 	async #readHistory(device: DeviceName, target: Addressee, limit: number): Promise<void> {
@@ -286,7 +295,7 @@ export class GatewayRun {
 			.slice(-limit)
 			.map(({text}) => text);
 		// A revoked person's nicks no longer lead to each other, so only privacy is checked for them.
-		const isPromised = isRoom(target) || !model.revoked.has(target);
+		const isPromised = isRoom(target) || !model.revocations.has(target);
 		let texts: readonly string[] = [];
 		// The gateway may not have heard of the latest message or nick yet, so ask until it has.
 		const isComplete = async () => {

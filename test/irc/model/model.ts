@@ -28,10 +28,12 @@ export const isRoom = (to: string): to is RoomName => to.startsWith('#');
 type Stream = RoomName | 'private';
 const streamOf = (to: string): Stream => (isRoom(to) ? to : 'private');
 
-type Message = {
+export type Message = {
 	readonly position: number;
 	readonly text: string;
 	readonly from: PersonName;
+	/** How often the author had been revoked. Only the holder of the secret can return, as a new person. */
+	readonly revocations: number;
 	readonly to: Addressee;
 	/** The device whose client showed the message as it was typed, and so expects no copy. */
 	readonly typedAt: DeviceName | undefined;
@@ -68,7 +70,7 @@ export class GatewayModel {
 		cat: [],
 		eve: [],
 	};
-	readonly revoked = new Set<PersonName>();
+	readonly revocations = new Map<PersonName, number>();
 	readonly unlinked = new Set<DeviceName>();
 	/** For each device without access, the length of the chat when it lost it. */
 	readonly #lostAt = new Map<DeviceName, number>([['eve@laptop', 0]]);
@@ -101,7 +103,7 @@ export class GatewayModel {
 	}
 
 	revoke(person: PersonName): void {
-		this.revoked.add(person);
+		this.revocations.set(person, (this.revocations.get(person) ?? 0) + 1);
 		this.nicks[person] = [];
 		for (const device of devices) if (personOfDevice(device) === person) this.#lockOut(device);
 	}
@@ -114,7 +116,8 @@ export class GatewayModel {
 	write(from: PersonName, to: Addressee, typedAt?: DeviceName): string {
 		if (!isRoom(to) && this.nicks[to].length === 0) return 'text-0';
 		const position = this.messages.length + 1;
-		const message = {position, text: `text-${position}`, from, to, typedAt};
+		const revocations = this.revocations.get(from) ?? 0;
+		const message = {position, text: `text-${position}`, from, revocations, to, typedAt};
 		this.messages.push(message);
 		if (typedAt) this.#inboxes.get(typedAt)!.shown.add(message);
 		return message.text;
