@@ -42,7 +42,7 @@ export function startBrowser() {
 			if (!expectedLog?.test(message.text())) problems.push(message.text());
 		});
 		page.on('request', request => {
-			if (!request.url().startsWith(url.split('#')[0]!)) problems.push(`loads ${request.url()}`);
+			if (!request.url().startsWith(url.split(/[#?]/)[0]!)) problems.push(`loads ${request.url()}`);
 		});
 		await page.goto(url);
 		return page;
