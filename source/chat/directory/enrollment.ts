@@ -1,0 +1,161 @@
+/**
+ * Writes a ticket's cluster into a machine's files. Whether that is allowed is the caller's decision. Nothing is
+ * deleted, and after a crash the same call completes the work.
+ */
+
+import {readdir, rm} from 'node:fs/promises';
+import {join} from 'node:path';
+import {isDeepStrictEqual} from 'node:util';
+import {UserError} from '../../common/errors.ts';
+import {attempt} from '../../common/system-errors.ts';
+import type {ReplicaId} from '../../consensus/index.ts';
+import {
+	createStorage,
+	randomId,
+	readMountedFile,
+	readReplicaIdentity,
+	systemDisk,
+	systemHost,
+	withLock,
+	writeAtomically,
+} from '../../replication/index.ts';
+import type {ClusterConfig} from '../cluster.ts';
+import {certificateEntry} from '../config.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
+import {chatValues} from '../protocol/value-codec.ts';
+import {writeConfig} from './certificate.ts';
+import {
+	type ClusterSecret,
+	readSecret,
+	type SecretLocation,
+	secretPath,
+	writeSecretFile,
+} from './cluster-secret.ts';
+import {createDataDirectory} from './founding.ts';
+import {encodeKnownReplicas, knownReplicasPath} from './known-replicas.ts';
+import {replicaIds, replicaPath} from './paths.ts';
+import {isSettingAside, originPath, setAside} from './set-aside.ts';
+import type {Ticket} from './ticket.ts';
+
+/** The places of a machine's secret, data directory and cluster.json. */
+export type MachinePaths = SecretLocation & {readonly config: string};
+
+/** What a machine has, in relation to one cluster. */
+export type Holdings = {
+	/** The replicas whose storage is that cluster's. */
+	readonly own: readonly ReplicaId[];
+	/** The replicas whose storage is another cluster's. */
+	readonly foreign: readonly ReplicaId[];
+	readonly secret: 'same' | 'other' | 'none';
+	/** The text of cluster.json. */
+	readonly config: string | undefined;
+	/** Set if an enrollment was interrupted, with the replica that it was for. */
+	readonly interrupted: {readonly id: ReplicaId | undefined} | undefined;
+};
+
+/** The file that exists during an enrollment. It keeps the replica's id while no storage does. */
+const intentPath = (data: string): string => join(data, 'enrolling');
+
+/** Examines a machine. Storage belongs to the cluster in its `meta`, or, if that is lost, to the secret beside it. */
+export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): Promise<Holdings> {
+	const {data} = paths;
+	const secretText = await readMountedFile(secretPath(paths));
+	const isSame = secretText?.trim().startsWith(secret.toString('hex')) === true;
+	const [own, foreign]: [ReplicaId[], ReplicaId[]] = [[], []];
+	for (const id of await replicaIds(systemDisk, data, '.used')) {
+		const identity = await readReplicaIdentity(replicaPath(data, id), systemDisk).catch(() => undefined);
+		const isOwn = identity ? identity.cluster === clusterIdOf(secret) : isSame && !isSettingAside(data);
+		(isOwn ? own : foreign).push(id);
+	}
+
+	const intent = await readMountedFile(intentPath(data));
+	return {
+		own,
+		foreign,
+		secret: secretText === undefined ? 'none' : isSame ? 'same' : 'other',
+		config: await readMountedFile(paths.config),
+		interrupted: intent === undefined ? undefined : {id: /^\d+$/.test(intent) ? Number(intent) : undefined},
+	};
+}
+
+/** Whether cluster.json is the ticket's, apart from the edits that a machine may make to its own copy. */
+export function keepsConfig({own, foreign, secret, config, interrupted}: Holdings, ticket: Ticket): boolean {
+	const certificateIn = (text: string) => certificateEntry.exec(text)?.[1];
+	// A restore keeps the certificate, so only the secret or the storage tells the new file from the former one.
+	const isMember = own.length > 0 || (secret === 'same' && foreign.length === 0 && !interrupted);
+	return isMember && config !== undefined && certificateIn(config) === certificateIn(ticket.config);
+}
+
+export type Enrollment = {
+	/** The directories that hold former files, if this enrollment may have put any there. */
+	readonly formerDirectories: readonly string[];
+	/** The keys of cluster.json whose values were replaced, except the certificate. */
+	readonly replacedKeys: readonly string[];
+};
+
+/**
+ * Gives the machine the ticket's files, and storage without a vote for replica `id`, unless it has storage of that
+ * cluster. Sets everything aside that it replaces. Rejects with a UserError if `holdings` no longer holds.
+ */
+export async function enrollMachine(
+	paths: MachinePaths,
+	ticket: Ticket,
+	holdings: Holdings,
+	id: ReplicaId | undefined,
+): Promise<Enrollment> {
+	const {data} = paths;
+	const {own, foreign, secret, config: before, interrupted} = holdings;
+	const config = keepsConfig(holdings, ticket) ? before! : withOwnBind(ticket.config, before, id);
+	const replacedKeys = before === undefined ? [] : changedKeys(before, config);
+	await createDataDirectory(data);
+	return withLock(data, async () => {
+		if (!isDeepStrictEqual(await findHoldings(paths, ticket.secret), holdings))
+			throw new UserError(`another command has changed ${data} meanwhile: try again`);
+		await writeAtomically(intentPath(data), String(id ?? ''), systemDisk);
+		const replaces =
+			foreign.length > 0 || secret === 'other' || replacedKeys.length > 0 || isSettingAside(data);
+		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
+		if (config !== before) await writeConfig(paths.config, config);
+		if (own.length === 0) await writeLists(data, ticket);
+		// A secret that others can read is written again.
+		if (secret !== 'same' || !(await readSecret(paths).catch(() => undefined)))
+			await writeSecretFile(paths, ticket);
+		if (id !== undefined && own.length === 0) {
+			const identity = {cluster: clusterIdOf(ticket.secret), id, storageId: randomId(systemHost)};
+			await createStorage(systemDisk, chatValues, replicaPath(data, id), identity);
+		}
+
+		await rm(intentPath(data));
+		await systemDisk.syncDirectory(data);
+		const names =
+			replaces || interrupted ? (await readdir(data)).filter(name => name.startsWith('former-')) : [];
+		return {formerDirectories: names.sort().map(name => join(data, name)), replacedKeys};
+	});
+}
+
+async function writeLists(data: string, {replicas, origin}: Ticket): Promise<void> {
+	if (replicas) await writeAtomically(knownReplicasPath(data), encodeKnownReplicas(replicas), systemDisk);
+	if (origin !== undefined) await writeAtomically(originPath(data), origin, systemDisk);
+}
+
+type ConfigFile = Partial<Pick<ClusterConfig, 'replicas'>> & Record<string, unknown>;
+
+/** Parses a cluster.json without validating it. A damaged file counts as empty. */
+const parseFile = (text: string | undefined): ConfigFile =>
+	Object(attempt(() => JSON.parse(text!.replace(/^\uFEFF/, ''))));
+
+/** Carries replica `id`'s listen address over from this machine's file, unless the replica has moved. */
+function withOwnBind(text: string, ownText: string | undefined, id: ReplicaId | undefined): string {
+	const entryIn = ({replicas}: ConfigFile) => attempt(() => replicas?.find(each => each.id === id));
+	const file = parseFile(text);
+	const [entry, own] = [entryIn(file), entryIn(parseFile(ownText))];
+	if (!entry || own?.host !== entry.host || own.bind === undefined || own.bind === entry.bind) return text;
+	Object.assign(entry, {bind: own.bind});
+	return `${JSON.stringify(file, undefined, '\t')}\n`;
+}
+
+function changedKeys(beforeText: string, afterText: string): readonly string[] {
+	const [before, after] = [parseFile(beforeText), parseFile(afterText)];
+	const keys = Object.keys({...before, ...after});
+	return keys.filter(key => key !== 'certificate' && !isDeepStrictEqual(before[key], after[key]));
+}

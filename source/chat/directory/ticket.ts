@@ -1,0 +1,84 @@
+/** A ticket holds, in one line, all that another machine needs to become part of a cluster, including its secret. */
+
+import {deflateSync, inflateSync} from 'node:zlib';
+import * as v from 'valibot';
+import {UsageError} from '../../common/errors.ts';
+import {programName} from '../../common/program-name.ts';
+import {attempt} from '../../common/system-errors.ts';
+import {readMountedFile} from '../../replication/index.ts';
+import {readConfigText} from '../config.ts';
+import {clusterIdOf} from '../protocol/authentication.ts';
+import {serverDecoders} from '../protocol/client-codec.ts';
+import type {KnownReplicas} from '../protocol/events.ts';
+import {hasInvitation} from '../text/invitations.ts';
+import {readSecretFile, type SecretFile, type SecretLocation} from './cluster-secret.ts';
+import {knownReplicasPath, readKnownReplicas} from './known-replicas.ts';
+import {originPath} from './set-aside.ts';
+
+export type Ticket = SecretFile & {
+	/** The text of cluster.json. */
+	readonly config: string;
+	readonly replicas?: KnownReplicas | undefined;
+	/** The content of the file at `originPath`. */
+	readonly origin?: string | undefined;
+};
+
+/** Identifies a ticket, and gives its format version. `hasTicket` recognizes it in a message. */
+const prefix = 'paxos-chat-SECRET-1-';
+const anyPrefix = /paxos-chat-SECRET-\d+-/g;
+const maxBytes = 2 * 1024 * 1024;
+
+const schema = v.object({
+	secret: v.pipe(
+		v.string(),
+		v.regex(/^[0-9a-f]{64}$/),
+		v.transform(hex => Buffer.from(hex, 'hex')),
+	),
+	privateKey: v.optional(v.string()),
+	config: v.string(),
+	replicas: v.optional(v.pipe(v.unknown(), v.transform(serverDecoders.replicas))),
+	origin: v.optional(v.string()),
+});
+
+/** Reads a ticket from this machine's files. Resolves with undefined if there is no secret. */
+export async function ticketFromFiles(
+	location: SecretLocation & {readonly config: string},
+): Promise<Ticket | undefined> {
+	const file = await readSecretFile(location);
+	if (!file) return undefined;
+	const replicas = readKnownReplicas(knownReplicasPath(location.data));
+	const config = readConfigText(location.config);
+	// A restore on another machine replaces a shared secret, but not this data directory.
+	if (replicas?.cluster !== undefined && replicas.cluster !== clusterIdOf(file.secret))
+		return {...file, config};
+	return {...file, config, replicas, origin: await readMountedFile(originPath(location.data))};
+}
+
+/** Encodes a ticket as a line without spaces. The zlib format ends with a checksum, which reveals a cut. */
+export function encodeTicket({secret, ...rest}: Ticket): string {
+	const text = JSON.stringify({secret: secret.toString('hex'), ...rest});
+	return prefix + deflateSync(text, {level: 9}).toString('base64url');
+}
+
+/**
+ * Decodes the last ticket in a text, which may have been wrapped. Throws a UserError, which never quotes the text.
+ */
+export function decodeTicket(wrapped: string): Ticket {
+	const text = wrapped.replaceAll(/\s/g, '');
+	const start = [...text.matchAll(anyPrefix)].at(-1);
+	if (!start) {
+		const what = hasInvitation(text)
+			? `this is an invitation, for \`${programName} join\``
+			: 'no ticket was given';
+		throw new UsageError(`${what}: get a ticket with \`${programName} ticket\` on a machine of the cluster`);
+	}
+
+	if (start[0] !== prefix)
+		throw new UsageError('this ticket is from another version of paxos-chat: install that version');
+	const bytes = Buffer.from(text.slice(start.index + prefix.length), 'base64url');
+	const ticket = attempt(() =>
+		v.parse(schema, JSON.parse(inflateSync(bytes, {maxOutputLength: maxBytes}).toString())),
+	);
+	if (!ticket) throw new UsageError('this ticket is incomplete or mistyped: copy the whole line');
+	return ticket;
+}
