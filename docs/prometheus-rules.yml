@@ -3,7 +3,11 @@ groups:
   - name: paxos-chat
     rules:
       - alert: PaxosChatNoQuorum
-        expr: max by (job) (paxos_chat_has_quorum) == 0 or absent(paxos_chat_has_quorum)
+        # A chat that is wholly down has no metrics, so it is recognized by its job's name, or by its recent past.
+        expr: >-
+          group by (job) (up{job=~"paxos-chat.*"} == 0 or last_over_time(paxos_chat_has_quorum[1h]))
+          unless on (job) paxos_chat_has_quorum == 1
+          or absent_over_time(paxos_chat_has_quorum[1h]) unless on () up{job=~"paxos-chat.*"} == 0
         for: 30s
         labels: {severity: critical}
         annotations:

@@ -18,6 +18,8 @@ x-replica: &replica
         https.get({port: 7100 + Number(process.env.PAXOS_CHAT_ID), path: '/readyz', rejectUnauthorized: false},
         ({statusCode}) => process.exit(statusCode === 200 ? 0 : 1))
     interval: 10s
+    # Without this, `up --wait` gives up after three checks, while a replica may still be reading a long log.
+    start_period: 10m
 
 services:
   r0:
