@@ -1,6 +1,7 @@
 import {spawn} from 'node:child_process';
 import {once} from 'node:events';
-import {mkdtemp, readFile, rm, writeFile} from 'node:fs/promises';
+import {readFileSync} from 'node:fs';
+import {mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {countOf} from '../../source/common/count-of.ts';
@@ -8,17 +9,19 @@ import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {ownCommand} from '../../source/common/installation.ts';
 import {defaultEditor, hasJobControl, shellQuote} from '../../source/common/platform.ts';
+import {createFile, flushParentOrRemove} from '../../source/common/user-file.ts';
 import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Replaces a leading `~/` with the user's home directory, as a shell would. */
 export const expandHome = (path: string): string =>
 	path.startsWith('~/') ? join(homedir(), path.slice(2)) : path;
 
-/** Writes a new file that only its owner can read. Fails if the file exists. */
+/** Durably writes a new file that only its owner can read. Fails if the file exists. */
 export async function saveFile(path: string, text: string): Promise<UiEvent> {
 	const expanded = expandHome(path);
 	try {
-		await writeFile(expanded, text, {flag: 'wx', mode: 0o600});
+		createFile(expanded, text);
+		flushParentOrRemove(expanded);
 		return outcome(true, `wrote ${countOf(text.match(/^#/gm)?.length ?? 0, 'message')} to ${expanded}`);
 	} catch (error) {
 		const reason = (error as NodeJS.ErrnoException).code === 'EEXIST' ? 'the file exists' : messageOf(error);
@@ -40,7 +43,7 @@ export async function openInEditor({conversation, text}: Effect & {type: 'edit'}
 		const child = spawn(`${trap}${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
 		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		const edited = await readFile(path, 'utf8');
+		const edited = readFileSync(path, 'utf8');
 		if (edited !== text) return {type: 'edited', conversation, text: edited};
 		return outcome(true, 'the draft is unchanged; an editor that is still open needs a flag like --wait');
 	} catch (error) {

@@ -36,20 +36,53 @@ export function writeUserFile(
 	{flush = true, keepExisting = false, replaceLink = false}: WriteOptions = {},
 ): void {
 	const target = replaceLink ? path : followLinks(path);
-	const temporary = `${target}.${process.pid}`;
 	createUserDirectory(dirname(target));
-	rmSync(temporary, {force: true});
 	try {
-		writeFileSync(temporary, text, {flag: 'wx', mode: 0o600, flush});
-		if (!keepExisting) renameSync(temporary, target);
-		else if (!tryLink(temporary, target)) createExclusively(target, text, flush);
+		if (keepExisting) createFile(target, text, {flush});
+		else
+			withTemporaryFile(
+				target,
+				0o600,
+				file => writeFileSync(file, text, {flush}),
+				temporary => renameSync(temporary, target),
+			);
 	} catch (error) {
 		if (!keepExisting || codeOf(error) !== 'EEXIST') throw withPath(error, target);
-	} finally {
-		rmSync(temporary, {force: true});
 	}
 
 	if (flush) flushDirectory(dirname(target));
+}
+
+/**
+ * Creates a file, private by default, that appears with its whole text or not at all. Its name is durable only after
+ * `flushParent`. Throws the system's error, which is EEXIST if the path is taken, even by a broken link.
+ */
+export function createFile(
+	path: string,
+	text: string | Buffer,
+	{mode = 0o600, flush = true}: {readonly mode?: number; readonly flush?: boolean} = {},
+): void {
+	const fill = (file: number): void => writeFileSync(file, text, {flush});
+	withTemporaryFile(path, mode, fill, temporary => {
+		if (!tryLink(temporary, path)) createExclusively(path, mode, fill);
+	});
+}
+
+/** Creates a temporary file next to `path`, and lets `fill` write it and `place` give it its final name. */
+export function withTemporaryFile(
+	path: string,
+	mode: number,
+	fill: (file: number) => void,
+	place: (temporary: string) => void,
+): void {
+	const temporary = `${path}.unfinished-${process.pid}`;
+	rmSync(temporary, {force: true});
+	createExclusively(temporary, mode, fill);
+	try {
+		place(temporary);
+	} finally {
+		rmSync(temporary, {force: true});
+	}
 }
 
 /** Makes a hard link, or returns false if the file system has none. */
@@ -63,11 +96,11 @@ function tryLink(existing: string, path: string): boolean {
 	}
 }
 
-/** Creates a private file that must not exist. Unlike a hard link, it is visible while it is still empty. */
-function createExclusively(path: string, text: string | Buffer, flush: boolean): void {
-	const file = openSync(path, 'wx', 0o600);
+/** Creates a file that must not exist. Unlike a hard link, it is visible while it is still empty. */
+function createExclusively(path: string, mode: number, fill: (file: number) => void): void {
+	const file = openSync(path, 'wx', mode);
 	try {
-		writeFileSync(file, text, {flush});
+		fill(file);
 	} catch (error) {
 		rmSync(path);
 		throw error;

@@ -1,8 +1,18 @@
-import {once} from 'node:events';
-import {closeSync, createWriteStream, existsSync, openSync, readSync, type WriteStream} from 'node:fs';
+import {
+	closeSync,
+	createWriteStream,
+	existsSync,
+	fstatSync,
+	open,
+	openSync,
+	readSync,
+	type WriteStream,
+} from 'node:fs';
 import {finished} from 'node:stream/promises';
+import {promisify} from 'node:util';
 import * as v from 'valibot';
 import {attempt} from '../common/system-errors.ts';
+import {flushParent} from '../common/user-file.ts';
 
 const operationSchema = v.strictObject({
 	client: v.string(),
@@ -48,7 +58,9 @@ export function tailOperations(path: string): (isFinished?: boolean) => Operatio
 		const file = openSync(path, 'r');
 		try {
 			for (;;) {
-				const length = readSync(file, buffer, 0, buffer.length, offset);
+				let length = 0;
+				for (let read = -1; read !== 0; length += read)
+					read = readSync(file, buffer, length, buffer.length - length, offset + length);
 				const end = buffer.subarray(0, length).lastIndexOf('\n') + 1 || (isFinished ? length : 0);
 				if (end === 0) return operations;
 				offset += end;
@@ -82,9 +94,11 @@ export class OperationLog {
 	 * opened.
 	 */
 	static async create(path: string): Promise<OperationLog> {
-		const stream = createWriteStream(path, {mode: 0o600});
-		await once(stream, 'open');
-		return new OperationLog(stream);
+		const fd = await promisify(open)(path, 'w', 0o600);
+		// A pipe or a terminal cannot be synced.
+		const flush = fstatSync(fd).isFile();
+		if (flush) flushParent(path);
+		return new OperationLog(createWriteStream(path, {fd, flush}));
 	}
 
 	append({client, sequence, text, start, end, position, slot, status}: Operation): void {
@@ -92,7 +106,7 @@ export class OperationLog {
 	}
 
 	/**
-	 * Flushes and closes the file. Rejects with the first file system error, including that of an earlier
+	 * Syncs and closes the file. Rejects with the first file system error, including that of an earlier
 	 * write.
 	 */
 	async close(): Promise<void> {

@@ -16,11 +16,13 @@ export {
 	readKey,
 	type Unlock,
 	withReusedBuffer,
+	writeAll,
 	writeAtomically,
 	writeDurably,
 } from './disk/disk.ts';
 export {isLeased} from './disk/lease.ts';
 export {createPrivateDirectory, ensureDataDirectory, lostAndFound} from './disk/private-files.ts';
+export {readAt} from './disk/read-at.ts';
 export {isReleasedError, releasedError, releaseMarkerPath} from './disk/release-marker.ts';
 export {checkReplicaIdentity, type ReplicaIdentity, readReplicaIdentity} from './disk/replica-identity.ts';
 export {readMountedFile, systemDisk} from './disk/system-disk.ts';

@@ -57,6 +57,8 @@ export type DiskFaultPlan = {
 	readonly syncsUntilError?: number;
 	readonly logSyncsUntilError?: number;
 	readonly maxWriteBytes?: number;
+	/** The most that one read of an open file returns. */
+	readonly maxReadBytes?: number;
 };
 
 const errorWithCode = (code: string, reason: string) =>
@@ -344,7 +346,9 @@ export class SimulatedDisk implements Disk {
 			isAt: path => this.#findInode(path) === file,
 			size: async () => file.cachedContent.length,
 			read: async (buffer, offset, length, position) => ({
-				bytesRead: file.cachedContent.subarray(position, position + length).copy(buffer, offset),
+				bytesRead: file.cachedContent
+					.subarray(position, position + Math.min(length, this.faultPlan.maxReadBytes ?? length))
+					.copy(buffer, offset),
 			}),
 			write: (bytes, from, length, position) => {
 				if (this.#isProcessKilled) return length;

@@ -51,7 +51,7 @@ const diskFaults = {
 		inject(simulation, machine) {
 			if (!machine.currentRun) return false;
 			const {random} = simulation;
-			machine.disk.planFaults({maxWriteBytes: random.between(20, 200)});
+			machine.disk.planFaults({maxWriteBytes: random.between(20, 200), maxReadBytes: 100});
 			return scheduleFault(simulation, random.between(10, 500), () => cutPower(simulation, machine));
 		},
 	},

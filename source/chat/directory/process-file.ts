@@ -3,7 +3,8 @@ import {join} from 'node:path';
 import * as v from 'valibot';
 import {UsageError} from '../../common/errors.ts';
 import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platform.ts';
-import {ignoreUnlessSpecial, withRegularFile} from '../../common/regular-file.ts';
+import {ignoreUnlessSpecial, readToEnd, withRegularFile} from '../../common/regular-file.ts';
+import {rewriteJsonFile} from '../../common/rewrite-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {isLeased, isLocked, systemDisk, withLock} from '../../replication/index.ts';
@@ -45,26 +46,27 @@ export async function writeProcessFile(directory: string, {acceptsFaults = false
 		owner: firstOwner,
 		acceptsFaults,
 	};
-	await write(directory, file).catch(ignoreUnlessSpecial);
+	await withRegularFile(join(directory, fileName), 'overwrite', handle =>
+		handle.writeFile(JSON.stringify(file)),
+	).catch(ignoreUnlessSpecial);
 }
-
-const write = (directory: string, file: ReplicaProcessFile): Promise<void> =>
-	withRegularFile(join(directory, fileName), 'overwrite', handle => handle.writeFile(JSON.stringify(file)));
 
 /**
  * Detaches a replica, so that it outlives its owner. Rejects with a UserError if the file cannot be written.
  */
 export async function removeOwner(data: string, {id, ...file}: LocalReplica): Promise<void> {
 	const directory = replicaPath(data, id);
-	await write(directory, {...file, owner: null}).catch((error: unknown) => {
+	try {
+		rewriteJsonFile(join(directory, fileName), JSON.stringify({...file, owner: null}));
+	} catch (error) {
 		throw toUserError(directory, error);
-	});
+	}
 }
 
 /** Reads a replica's process file. Resolves with undefined if it is missing or invalid. */
 export async function readProcessFile(data: string, id: ReplicaId): Promise<ReplicaProcessFile | undefined> {
 	const path = join(replicaPath(data, id), fileName);
-	const text = await withRegularFile(path, 'read', handle => handle.readFile('utf8')).catch(() => '');
+	const text = await withRegularFile(path, 'read', readToEnd).then(String, () => '');
 	const file = v.safeParse(v.pipe(v.string(), v.parseJson(), fileSchema), text);
 	return file.success ? file.output : undefined;
 }

@@ -9,6 +9,7 @@ import {
 	type LogFile,
 	type LogPoint,
 	type ReadableFile,
+	readAt,
 	systemDisk,
 	writeAt,
 } from '../../replication/index.ts';
@@ -23,20 +24,6 @@ import {readRedactions} from './redactions.ts';
 /** The size of one read, small enough to verify in a few milliseconds. */
 const chunkBytes = 65_536;
 const progressMs = 2000;
-
-/**
- * Reads `length` bytes at `offset`, or fewer at the end of the file. Reuses `spare` if it is large enough.
- */
-export async function readAt(
-	file: ReadableFile,
-	offset: number,
-	length: number,
-	spare?: Buffer,
-): Promise<Buffer> {
-	const buffer = spare && spare.length >= length ? spare : Buffer.allocUnsafe(length);
-	const {bytesRead} = await file.read(buffer, 0, length, offset);
-	return buffer.subarray(0, bytesRead);
-}
 
 /** Overwrites the redacted texts in a chat.jsonl with spaces, up to `toByte`, and syncs the file. */
 export async function overwriteTexts(file: LogFile, redacted: RedactedSlots, toByte: number): Promise<void> {

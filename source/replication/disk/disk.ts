@@ -16,7 +16,7 @@ export type Disk = FileOperations &
 		 * concurrent calls for one name, only one succeeds; without hard links, the others may reject with a UserError.
 		 */
 		renameUnlessTaken(from: string, to: string): Promise<boolean>;
-		/** Reads up to `length` bytes of a file, starting at `position`. */
+		/** Reads `length` bytes of a file at `position`, or fewer at its end. */
 		readRange(path: string, position: number, length: number): Promise<Buffer>;
 		/** Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. */
 		readPrivateFile(path: string): Promise<{text: string; isPrivate: boolean} | undefined>;
@@ -87,6 +87,7 @@ export type FileReader = {
 };
 
 export type ReadableFile = {
+	/** May read fewer bytes than asked for anywhere in the file, and reads none only at its end. See `readAt`. */
 	read(buffer: Buffer, offset: number, length: number, position: number): Promise<{bytesRead: number}>;
 };
 

@@ -9,6 +9,7 @@ import {
 	ignoreUnlessSpecial,
 	openRegularDescriptor,
 	readAndClose,
+	readToEnd,
 	withRegularFile,
 } from '../../common/regular-file.ts';
 import type {Lease} from './disk.ts';
@@ -95,6 +96,6 @@ const readMachine = async (path: string): Promise<string> => readAndClose(await 
 /** Opens the file rather than calling `stat`, because only then does NFS refresh its cached attributes. */
 const readLease = (path: string): Promise<LeaseFile | undefined> =>
 	withRegularFile(path, 'read', async file => ({
-		machine: await file.readFile('utf8'),
+		machine: (await readToEnd(file)).toString(),
 		renewedAt: (await file.stat()).mtimeMs,
 	})).catch(() => undefined);

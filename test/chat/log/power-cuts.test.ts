@@ -271,7 +271,7 @@ class CrashHistory {
 			{freeBytes: random.below(60_000)},
 			{syncsUntilError: random.below(30)},
 			{logSyncsUntilError: random.below(4)},
-			{maxWriteBytes: random.between(50, 300)},
+			{maxWriteBytes: random.between(50, 300), maxReadBytes: 100},
 		]);
 	}
 

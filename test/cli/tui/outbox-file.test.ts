@@ -121,7 +121,7 @@ describe('openOutbox', () => {
 		const {directory, open, problems, dataFiles} = setUp();
 		const file = await open();
 		file.write([entryOf('one')]);
-		mkdirSync(join(directory, `1.json.${process.pid}`));
+		mkdirSync(join(directory, `1.json.unfinished-${process.pid}`));
 		for (const text of ['two', 'three']) file.write([entryOf(text)]);
 		expect(problems).toEqual([expect.stringContaining('unsent messages will be lost')]);
 		expect(dataFiles()).not.toContain('1.json');
