@@ -8,6 +8,8 @@ const lengthPerValue = 256;
 const minValues = 5000;
 /** An object with up to this many primitive values is cheaper to visit again than to remember. */
 const maxRevisitedValues = 16;
+/** Copies of equal strings may add this many characters for each value. Shorter strings are therefore not compared. */
+const maxRepeatedLengthPerValue = 64;
 
 const viewPrototypes = new Set<unknown>(viewTypes.map(type => type.prototype));
 
@@ -29,7 +31,7 @@ export function suitsBinary(data: unknown): boolean {
 	function visit(value: unknown): boolean {
 		values++;
 		if (typeof value === 'object') return value === null || seen.has(value) || visitObject(value);
-		if (typeof value === 'string' && isLarge(value)) {
+		if (typeof value === 'string' && value.length > maxRepeatedLengthPerValue) {
 			if (seen.has(value)) repeatedLength += value.length;
 			else distinctLength += value.length;
 			seen.add(value);
@@ -86,7 +88,7 @@ export function suitsBinary(data: unknown): boolean {
 	}
 
 	if (!visit(data)) return false;
+	if (values + distinctLength / lengthPerValue < minValues) return false;
 	// Text holds equal strings only once, whereas V8 writes and restores every copy.
-	const textCost = values + distinctLength / lengthPerValue;
-	return textCost >= minValues && repeatedLength / lengthPerValue <= textCost;
+	return repeatedLength <= values * maxRepeatedLengthPerValue + distinctLength;
 }

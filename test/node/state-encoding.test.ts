@@ -84,8 +84,11 @@ describe('encodeSnapshotState', () => {
 		expect(textOf(decodeLarge(encodeLarge(value)))).toBe(textOf(value));
 	});
 
-	test('does not multiply a long string that the state repeats', () => {
-		expect(encodeLarge(new Array(1000).fill('x'.repeat(1_000_000))).length).toBeLessThan(2_000_000);
+	test.each([
+		[1_000_000, 1000],
+		[200, 50_000],
+	])('does not multiply a string of %i characters that the state repeats', (length, count) => {
+		expect(encodeLarge(new Array(count).fill('x'.repeat(length))).length).toBeLessThan(2_000_000);
 	});
 
 	test('restores views that share no memory with the snapshot', () => {
