@@ -3,6 +3,7 @@
  * decodes alike. The rules list what is allowed, so that they also cover what later versions add.
  */
 
+import {domainToASCII, domainToUnicode} from 'node:url';
 import {viewTypes} from './binary-encoding.ts';
 
 const portableTypes = new Set([
@@ -23,19 +24,41 @@ export function assertPortable(value: unknown): void {
 function problemOf(value: object, type: string): string | undefined {
 	if (type === 'RegExp' && !isPortableRegExp(value as RegExp)) return `the regular expression ${value}`;
 	if (type === 'URL' && !isPortableUrl(value as URL))
-		return 'a URL with an international host, or a space or ^ in its path';
+		return 'a URL with a rare character in its host, or with ^ or a final space in its path';
 	return undefined;
 }
 
-/** Node's versions validate international hosts with different tables, and only some escape these characters. */
+/** Only some versions of Node escape these characters in a path. */
 const isPortableUrl = ({hostname, pathname}: URL): boolean =>
-	!/(^|\.)xn--/.test(hostname) && !/[ ^]/.test(pathname);
+	isPortableHost(hostname) && !/\^| $/.test(pathname);
+
+/**
+ * Node refuses a host with a character that is newer than its tables. These ranges of Latin, Greek, Cyrillic, Hebrew,
+ * Arabic, Devanagari, Thai, kana, Han and Hangul are older than those of any supported version.
+ */
+const portableHost =
+	/^[!-\u024f\u03ac-\u03ce\u0400-\u052f\u05d0-\u05ea\u0620-\u06ff\u0900-\u097f\u0e01-\u0e3a\u0e40-\u0e59\u1e00-\u1eff\u3041-\u3096\u30a1-\u30ff\u4e00-\u9fff\uac00-\ud7a3]+$/;
+
+function isPortableHost(hostname: string): boolean {
+	if (!hostname.includes('xn--')) return true;
+	const unicode = domainToUnicode(hostname);
+	// A label that is still encoded is invalid, which only some versions mind.
+	return portableHost.test(unicode) && !/(^|\.)xn--/.test(unicode) && domainToASCII(unicode) === hostname;
+}
 
 /** Matches an escape, a bracket, or the start of a special group with its name, if any. */
-const tokenPattern = /\\[pP]\{\w*\}|\\.|[[\]]|\(\?(?:<[=!]|<[\w$]+>|[:=!])?/gs;
+const tokenPattern = /\\[pP]\{[\w=]*\}|\\.|[[\]]|\(\?(?:<[=!]|<[\w$]+>|[:=!])?/gs;
 const portableGroup = /^\(\?(?:[:=!]|<[=!]|<[\w$]+>)$/;
-/** Of the Unicode properties, this allows the general categories, because each version of Unicode adds scripts. */
-const portableUnicodeEscape = /^\\(?:[^a-zA-Z]|[bBcdDfknqrsStuvwWx]|[pP]\{[A-Z][a-z]?\})$/;
+/** The short general categories, and the common names. Each version of Unicode adds scripts and properties. */
+const portableProperties = [
+	'[A-Z][a-z]?|(?:(?:Upper|Lower)case_)?Letter|Mark|(?:Decimal_)?Number|Punctuation|(?:Currency_)?Symbol|Separator|Control',
+	'ASCII|Alphabetic|Diacritic|Lowercase|Uppercase|White_Space|X?ID_(?:Start|Continue)',
+	'Emoji|Emoji_Presentation|Extended_Pictographic|RGI_Emoji',
+	'Arabic|Armenian|Bengali|Common|Cyrillic|Devanagari|Georgian|Greek|Han|Hangul|Hebrew|Hiragana|Katakana|Latin|Tamil|Thai',
+].join('|');
+const portableUnicodeEscape = new RegExp(
+	String.raw`^\\(?:[^a-zA-Z]|[bBcdDfknqrsStuvwWx]|[pP]\{(?:(?:General_Category|gc|Script|sc|Script_Extensions|scx)=)?(?:${portableProperties})\})$`,
+);
 
 /** Refuses modifiers, repeated or non-ASCII group names, and unknown flags, escapes and properties. */
 function isPortableRegExp({source, flags}: RegExp): boolean {

@@ -43,16 +43,23 @@ function refuseInstances(value: unknown): false {
 /**
  * Encodes a command, a result or a state as text. Throws a TypeError for anything that `deserialize` would
  * not restore, such as a function, an instance of a class, or data that is nested too deeply. `what` names
- * the data in the error message. `check` is called with each value in the data, and may throw to reject it.
+ * the data in the error message. `check` is called with each object of data that is otherwise valid, and may throw.
  */
 export function serialize(data: unknown, what: string, check?: (value: unknown) => void): string {
 	const {enter, operations} = limitDepth();
+	const objects: object[] = [];
+	function collect(value: unknown): void {
+		if (typeof value === 'object' && value !== null) objects.push(value);
+	}
+
 	try {
-		return stringify(
+		const text = stringify(
 			data,
-			{Depth: enter, ...reducers, ...(check && {Check: check})},
+			{Depth: enter, ...reducers, ...(check && {Collect: collect})},
 			{operations: {...operations, viewInfo}},
 		);
+		for (const object of objects) check?.(object);
+		return text;
 	} catch (error) {
 		const {path} = error as {readonly path?: string};
 		const problem = messageOf(error)
