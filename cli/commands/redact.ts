@@ -2,6 +2,7 @@ import {readdir} from 'node:fs/promises';
 import {join} from 'node:path';
 import {integer, parseValue} from '../../source/chat/argument-types.ts';
 import {addressOf} from '../../source/chat/cluster.ts';
+import {listFormer} from '../../source/chat/directory/set-aside.ts';
 import type {Monitor} from '../../source/chat/monitor/monitor.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -29,7 +30,7 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 
 /**
  * Lists the directories that may still contain redacted text: those of removed replicas, and those set aside
- * by `paxos-chat replace`.
+ * by `replace`, `restore` or `enroll`.
  */
 async function findLeftovers({cluster, known}: Monitor, data: string): Promise<readonly string[]> {
 	const names = await readdir(data).catch((): string[] => []);
@@ -39,5 +40,6 @@ async function findLeftovers({cluster, known}: Monitor, data: string): Promise<r
 			names.includes(`replica-${id}`) ? join(data, `replica-${id}`) : `replica-${id} where r${id} ran`,
 		),
 		...names.filter(name => /^replica-\d+\.lost-\d+$/.test(name)).map(name => join(data, name)),
+		...(await listFormer(data)),
 	];
 }

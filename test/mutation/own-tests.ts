@@ -91,7 +91,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	'source/replication/disk/replica-identity.ts': ['chat/directory/replica-directory'],
 	...share(
 		'source/chat/backup',
-		['journal-values', 'copy-chat', 'restore', 'keep-last'],
+		['journal-values', 'copy-chat', 'restore', 'keep-recent'],
 		...within('chat/backup', 'journal-values', 'restore'),
 		'releases/stored-chat',
 	),

@@ -9,17 +9,20 @@ import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
 import {ReplicatedState} from '../state/replicated-state.ts';
 
+/** Where the messages to keep begin: at the first one that is after a position, and not before a time in milliseconds. */
+type Cutoff = {readonly after: number; readonly since: number};
+
 /**
- * Rewrites a chat.jsonl to hold only its last `count` messages, preceded by a line with the state before them.
+ * Rewrites a chat.jsonl to hold only its recent messages, preceded by a line with the state before them.
  * Resolves with the log's new end and marks. The file is not fsynced.
  */
-export async function keepLast(count: number, path: string, end: LogPoint, sessions: number) {
+export async function keepRecent({after, since}: Cutoff, path: string, end: LogPoint, sessions: number) {
 	const chat = new ReplicatedState({sessions});
 	let hasBegun = false;
 	const keep = (slot: LogSlot): Buffer => {
 		if (hasBegun) return slot.lines;
 		const lines = linesOf(path, slot);
-		const first = lines.findIndex(line => 'text' in line && line.position > end.position - count);
+		const first = lines.findIndex(line => 'text' in line && line.position > after && line.at >= since);
 		hasBegun = first >= 0;
 		chat.replay(hasBegun ? lines.slice(0, first) : lines, slot.end);
 		if (!hasBegun) return Buffer.alloc(0);
