@@ -7,7 +7,7 @@ import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {testWithTools} from '../support/tools.ts';
-import {type Place, Shells, stepsOf} from './checklist.ts';
+import {followRestore} from './restore-advice.ts';
 import {TestProcess, waitUntil} from './test-process.ts';
 
 jest.setTimeout(180_000);
@@ -34,7 +34,7 @@ beforeEach(() => {
 	publishNames(network.addresses);
 });
 
-function placeOf(machine: Machine): Place {
+function placeOf(machine: Machine) {
 	const HOME = pathOn(machine);
 	return {
 		cwd: HOME,
@@ -266,9 +266,11 @@ test('a restored cluster has the replicas and members of the backup, and accepts
 		/revoked, unlinked or redacted after monday was written is back.*\nmembers: bob, eve\n/,
 	);
 	expect(advice).toContain('r1 at bee:7100 (as in cluster.json), r3 at dog:7100 (as in the backup)');
-	const steps = stepsOf(advice);
-	expect(steps[0]!.hosts).toEqual(['bee', 'dog']);
-	await new Shells(names, host => placeOf(host as Machine)).follow(steps);
+	expect(await followRestore(advice, (host, line) => start(host as Machine, line))).toEqual([
+		'ant',
+		'bee',
+		'dog',
+	]);
 	await untilHealthy();
 	for (const listener of listeners)
 		expect(await listener.exited).toMatchObject({

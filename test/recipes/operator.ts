@@ -8,13 +8,25 @@ import {binCommand} from '../cli/test-process.ts';
 import {textOf} from '../source-files.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
-/** Returns the first block of commands in a document that contains `words`, without its prompts. */
-export function recipeOf(document: string, words: string): string {
+function blockOf(document: string, words: string): string {
 	const blocks = textOf(document).matchAll(/^ *```(?:sh|console)\n(.*?)^ *```$/gms);
 	const block = [...blocks].find(([, commands]) => commands!.includes(words));
 	if (!block) throw new Error(`${document} has no recipe with "${words}"`);
-	return block[1]!.replace(/^ *\w+\$ /gm, '');
+	return block[1]!;
 }
+
+/** Returns the first block of commands in a document that contains `words`, without its prompts. */
+export const recipeOf = (document: string, words: string): string =>
+	blockOf(document, words).replace(/^ *\w+\$ /gm, '');
+
+/** A command line, and the machine that its prompt names. */
+export type Step = {readonly host: string; readonly line: string};
+
+/** Like `recipeOf`, for a block whose prompts name machines. The prompt `all` stands for each of `hosts`. */
+export const stepsOf = (document: string, words: string, hosts: readonly string[]): readonly Step[] =>
+	[...blockOf(document, words).matchAll(/^(\w+)\$ (.*?)(?: +#.*)?$/gm)].flatMap(([, prompt, line]) =>
+		(prompt === 'all' ? hosts : [prompt!]).map(host => ({host, line: line!})),
+	);
 
 type Outcome = {readonly isOk: boolean; readonly stdout: string; readonly stderr: string};
 

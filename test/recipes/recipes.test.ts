@@ -12,9 +12,8 @@ import {textOf} from '../source-files.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {testWithTools} from '../support/tools.ts';
-import {pollUntil, untilNextSecond} from '../support/wait.ts';
 import {createEngine} from './engine.ts';
-import {Operator, recipeOf} from './operator.ts';
+import {Operator, recipeOf, stepsOf} from './operator.ts';
 import {createServices} from './services.ts';
 
 const network = createNamespaces(['r0', 'r1', 'r2']);
@@ -130,7 +129,7 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 
 describe('the recipes for a host', () => {
 	const backUp = recipeOf('docs/storage.md', 'backup monday');
-	const restore = recipeOf('docs/storage.md', 'restore monday');
+	const restore = recipeOf('docs/storage.md', 'restore monday').split('\n').slice(0, 2).join(' && ');
 	const rotate = recipeOf('docs/security.md', '--drop-invitations');
 	const drop = recipeOf('docs/storage.md', '--last 1000');
 	const log = 'replica-0/chat.jsonl';
@@ -141,17 +140,16 @@ describe('the recipes for a host', () => {
 		const [port] = await freePorts(1);
 		const replicas = [{id: 0, host: '127.0.0.1', port}];
 		writeFileSync(join(home, 'cluster.json'), JSON.stringify({f: 0, replicas}));
-		const directories = () => globSync('data*', {cwd: home}).sort();
-		onCleanup(() => Promise.all(directories().map(name => stopReplicas(join(home, name), 0))));
+		onCleanup(() => stopReplicas(join(home, 'data'), 0));
 		const say = (text: string) => operator.run(`echo ${text} | paxos-chat --leave-running`);
 		await say('january');
-		return {operator, home, directories, say};
+		return {operator, home, say};
 	}
 
 	test(
 		'keep the newest messages, unless they restore an intact backup',
 		async () => {
-			const {operator, home, directories, say} = await createHost();
+			const {operator, home, say} = await createHost();
 			await operator.paste(restore, 'fails');
 			await operator.paste(backUp);
 			await say('february');
@@ -159,45 +157,26 @@ describe('the recipes for a host', () => {
 			const good = read(home, 'monday', log);
 			for (const content of [good.slice(0, -9), good.replace('january', 'janvier')]) {
 				writeFileSync(join(home, 'monday', log), content, 'latin1');
-				// The block must end at `verify`, because `restore` would advise moving the chat aside.
-				expect(await operator.paste(restore, 'fails')).not.toContain('rename it');
+				expect(await operator.paste(restore, 'fails')).toContain('monday is damaged');
 			}
 
 			expect(textsIn(home, 'data', log)).toEqual(['january', 'february']);
 			writeFileSync(join(home, 'monday', log), good, 'latin1');
-			await operator.pasteWithFailures(restore, () =>
-				expect(directories().flatMap(name => textsIn(home, name, log))).toContain('february'),
-			);
 			await operator.paste(restore);
-
 			const texts = ['january'];
-			const sayMore = async () => {
+			for (const recipe of [restore, rotate, drop, drop]) {
 				texts.push(`message${texts.length}`);
-				await Promise.all([say(texts.at(-1)!), untilNextSecond()]);
+				await say(texts.at(-1)!);
+				await operator.paste(recipe);
 				expect(textsIn(home, 'data', log)).toEqual(texts);
-			};
-			await sayMore();
-			for (const recipe of [rotate, drop]) {
-				const outcomes: boolean[] = [];
-				await operator.pasteWithFailures(recipe, async ({isOk}) => {
-					outcomes.push(isOk);
-					if (!existsSync(join(home, 'data')))
-						await operator.run(`paxos-chat restore ${directories().at(-1)}`);
-					await sayMore();
-				});
-				// Even a failed `stop` must end the recipe, because the replica is still running.
-				expect(outcomes).toEqual([false, false, false, true]);
 			}
 		},
 		timeoutMs,
 	);
 
-	test('move nothing without the program, and restore without a replica, or on a new machine', async () => {
-		const {operator, home, directories} = await createHost();
+	test('restore without a replica, or on a new machine', async () => {
+		const {operator, home} = await createHost();
 		await operator.paste(backUp);
-		for (const recipe of [restore, rotate, drop])
-			await operator.paste(recipe.replaceAll('paxos-chat', 'not-installed'), 'fails');
-		expect(directories()).toEqual(['data']);
 		await operator.run('paxos-chat stop');
 		for (const lost of ['data/replica-0', 'data cluster.json']) {
 			await operator.run(`rm -r ${lost}`);
@@ -212,7 +191,7 @@ describe('the recipes for a host', () => {
 		const recipe = `paxos-chat stop; ${advice.split('run: ')[1]}`;
 		await operator.paste(recipe);
 		await say('june');
-		await operator.paste(recipe, 'fails');
+		await operator.paste(recipe);
 		expect(textsIn(home, 'data', log)).toEqual(['january', 'june']);
 	});
 
@@ -256,165 +235,28 @@ describe('the recipes for a host', () => {
 		});
 });
 
-describe('the recipe for a restore under systemd', () => {
-	const hosts = ['ant', 'bee', 'cat'];
-	const others = hosts.slice(1);
-	const recipe = (words: string) => recipeOf('docs/operating.md', words);
-	const [stop, start] = [recipe('systemctl stop'), recipe('systemctl start')];
-	const [restore, moveAside] = [recipe('restore monday'), recipe('cp -p cluster.json')];
-	const [bring, startOldChat] = [recipe('mkdir monday'), recipe('--no-block')];
-	const check = recipe('paxos-chat monitor --once').trim().split('\n').at(-1)!;
-	const [send = '', unpack = ''] = recipe('chat-secret.tar').split('\n');
-
-	/** Starts a chat whose backup has only the first of its two messages. */
-	async function startChat() {
+testWithNetwork(
+	'the restore under systemd brings back the backup, and keeps the old chat',
+	async () => {
+		const hosts = ['ant', 'bee', 'cat'];
 		const {operator, on} = createServices(hosts, network!);
-		const pathOn = (host: string, path = '') => join(operator.home, host, 'service', path);
 		const run = (host: string, line: string) => operator.run(on(host, `sudo -iu paxos-chat ${line}`));
 		const say = (text: string) => run('cat', `sh -c 'echo ${text} | paxos-chat'`);
-		const pasteOn = async (machines: readonly string[], commands: string) => {
-			for (const host of machines) await operator.paste(on(host, commands));
-		};
-		/** Follows step 4 for one machine, and resolves with the errors of its second command. */
-		const copyTo = async (host: string, expected?: 'fails') => {
-			await operator.paste(on('ant', send.replaceAll('bee', host)));
-			const archive = join(operator.home, host, 'operator/chat-secret.tar');
-			expect(statSync(archive).mode & 0o77).toBe(0);
-			// Many people make `rm` ask, and it must not take its answer from the archive.
-			const errors = await operator.paste(on(host, `rm() { command rm -i "$@"; }\n${unpack}`), expected);
-			expect(existsSync(archive)).toBe(false);
-			return errors;
-		};
 		await run('ant', 'paxos-chat secret');
-		for (const host of others) await copyTo(host);
-		await pasteOn(hosts, start);
+		await run('ant', 'paxos-chat ticket > ../../ticket');
+		for (const id of [1, 2]) await run(hosts[id]!, `paxos-chat enroll --id ${id} < ../../ticket`);
+		for (const host of hosts) await operator.run(on(host, 'sudo systemctl start paxos-chat'));
 		await say('january');
 		await run('ant', 'paxos-chat backup monday');
 		await say('june');
-		return {operator, on, pathOn, run, say, pasteOn, copyTo};
-	}
 
-	testWithNetwork(
-		'brings back the backup, keeps the old chat, and says when it has copied no secret',
-		async () => {
-			const {operator, on, pathOn, run, say, pasteOn, copyTo} = await startChat();
-			const secrets = () => hosts.map(host => read(pathOn(host, 'data/secret')));
-			const [oldSecret] = secrets();
-			await pasteOn(hosts, stop);
-			await pasteOn(['ant'], restore);
-			const [newSecret] = secrets();
-			const refusal = /^NOT copied to data\/secret: .*\n$/;
-			// Step 3 was skipped.
-			for (const host of others) expect(await copyTo(host, 'fails')).toMatch(refusal);
-			expect(secrets()).toEqual([newSecret, oldSecret, oldSecret]);
-
-			await pasteOn(others, moveAside);
-			// The target cannot be reached, the source has no secret, or nothing arrives.
-			for (const [from, to] of [
-				['ant', 'dog'],
-				['cat', 'bee'],
-			] as const)
-				expect(await operator.paste(on(from, send.replaceAll('bee', to)), 'fails')).toContain(
-					`NOT copied to ${to}\n`,
-				);
-			await operator.run(on('bee', 'touch chat-secret.tar'));
-			expect(await operator.paste(on('bee', unpack), 'fails')).toMatch(/^NOT copied to data\/secret/m);
-			for (const host of others) {
-				expect(await copyTo(host)).toBe('');
-				expect(await copyTo(host, 'fails')).toMatch(refusal);
-			}
-
-			expect(secrets()).toEqual([newSecret, newSecret, newSecret]);
-			await pasteOn(hosts, start);
-			await pasteOn(['ant'], check);
-			await say('july');
-			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
-			const oldLogs = globSync('*/service/data.*/replica-*/chat.jsonl', {cwd: operator.home});
-			expect(oldLogs).toHaveLength(3);
-			expect(oldLogs.flatMap(path => textsIn(operator.home, path))).toContain('june');
-			for (const host of others) {
-				expect(statSync(pathOn(host, 'data/secret')).mode & 0o77).toBe(0);
-				expect(globSync('cluster.json.*', {cwd: pathOn(host)})).toHaveLength(1);
-			}
-		},
-		timeoutMs,
-	);
-
-	testWithNetwork(
-		'returns to the old chat after a refusal, and repairs a machine that has kept it by mistake',
-		async () => {
-			const {operator, on, pathOn, run, pasteOn, copyTo} = await startChat();
-			await pasteOn(hosts, stop);
-			await operator.paste(on('ant', restore.replace('restore monday', 'restore tuesday')), 'fails');
-			const [dated] = globSync('data.*', {cwd: pathOn('ant')});
-			const moveBack = on('ant', recipe('data.DATE').replace('data.DATE', dated!));
-			// An interrupted `restore` has left an unfinished directory.
-			await run('ant', 'mkdir -p data/replica-0');
-			await operator.paste(moveBack, 'fails');
-			const moveUnfinished = on('ant', /`([^`]* data\.unfinished)`/.exec(textOf('docs/operating.md'))![1]!);
-			await operator.paste(moveUnfinished);
-			await operator.paste(moveBack);
-			// Whether `mv -n` fails in this case depends on its version, but it must not move the old chat.
-			await operator.run(`${moveUnfinished}\ntrue`);
-			expect(await operator.paste(moveBack, 'fails')).toMatch(/^NOT moved back: .*\n$/);
-			await pasteOn([...hosts, ...hosts], startOldChat);
-			const isHealthy = async () => (await operator.run(on('ant', `${check}; echo $?`))).endsWith('\n0\n');
-			await pollUntil(isHealthy, 'the check to succeed');
-			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'june']);
-
-			// Steps 3 and 4 are skipped.
-			await pasteOn(hosts, stop);
-			await pasteOn(['ant'], `${restore}${start}`);
-			for (const host of others) {
-				// A start that hangs and is interrupted leaves the service running, as one without waiting does.
-				const startCount = () => read(pathOn(host, '../log')).split(' is listening on ').length;
-				const before = startCount();
-				await pasteOn([host], startOldChat);
-				await pollUntil(() => startCount() > before, `the old replica on ${host} to start`);
-				await pasteOn([host], `${stop}${moveAside}`);
-				await copyTo(host);
-				await pasteOn([host], start);
-			}
-
-			await pasteOn(['ant'], check);
-			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january']);
-		},
-		timeoutMs,
-	);
-
-	testWithNetwork('closes a backup that has lost its modes, and never unpacks over one', async () => {
-		const {operator, on} = createServices(hosts, network!);
-		await operator.run(on('ant', 'mkdir -m 777 monday && touch monday/secret && chmod 777 monday/secret'));
-		// The stand-in for sudo keeps root's rights, with which tar would ignore the umask.
-		await operator.paste(on('ant', `export TAR_OPTIONS=--no-same-permissions\n${bring}`));
-		await operator.paste(on('ant', bring), 'fails');
-		for (const path of ['monday', 'monday/secret'])
-			expect(statSync(join(operator.home, 'ant/service', path)).mode & 0o77).toBe(0);
-	});
-
-	testWithNetwork(
-		'moves nothing after a failed check, and still works if its steps are pasted twice',
-		async () => {
-			const {operator, on, pathOn, run, pasteOn, copyTo} = await startChat();
-			const failToStop = (commands: string) => commands.replace('paxos-chat stop', 'false');
-			await operator.paste(on('ant', failToStop(restore)), 'fails');
-			await operator.paste(on('bee', failToStop(moveAside)), 'fails');
-			const log = pathOn('ant', 'monday/replica-0/chat.jsonl');
-			const good = read(log);
-			writeFileSync(log, good.replace('january', 'janvier'), 'latin1');
-			await operator.paste(on('ant', restore), 'fails');
-			expect(globSync('*/service/data.*', {cwd: operator.home})).toEqual([]);
-			writeFileSync(log, good, 'latin1');
-
-			await pasteOn([...hosts, ...hosts], stop);
-			await pasteOn(['ant'], restore);
-			await untilNextSecond();
-			await pasteOn(['ant'], restore);
-			await pasteOn([...others, ...others], moveAside);
-			for (const host of others) await copyTo(host);
-			await pasteOn([...hosts, ...hosts], start);
-			expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january']);
-		},
-		timeoutMs,
-	);
-});
+		for (const {host, line} of stepsOf('docs/operating.md', 'restore monday', hosts))
+			await operator.paste(on(host, `${line} ${line.endsWith('ticket') ? '>' : '<'} ../../ticket`));
+		await say('july');
+		expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
+		const oldLogs = globSync('*/service/data/former-*/replica-*/chat.jsonl', {cwd: operator.home});
+		expect(oldLogs).toHaveLength(3);
+		expect(oldLogs.flatMap(path => textsIn(operator.home, path))).toContain('june');
+	},
+	timeoutMs,
+);

@@ -54,7 +54,6 @@ stop() {
 
 case $* in
 	'sudo systemctl start paxos-chat') start ;;
-	'sudo systemctl start --no-block paxos-chat') launch ;;
 	'sudo systemctl stop paxos-chat') stop ;;
 	'sudo -iu paxos-chat '*) enter "$(escape "${@:4}")" ;;
 	'ssh '*) cd "$machine/../$2/operator" && HOME=$PWD exec sh -c "$3" ;;

@@ -209,7 +209,7 @@ describe('openReplicaDirectory', () => {
 		expect(await refusal(() => openWithSecret(1), 2)).toContain('copy the cluster secret there first');
 		// No new secret is created, because the other replicas would refuse it.
 		await expect(found(dataDirectory, [0])).rejects.toThrow(
-			/secret is missing, but replicas here were started with it: .* restore NAME` with your usual --data and --config$/,
+			/secret is missing, but replicas here were started with it: .* restore DATA --replace` with your usual --data and --config$/,
 		);
 		await ensureSecret(join(parent, 'elsewhere'));
 		renameSync(join(parent, 'elsewhere', 'secret'), join(dataDirectory, 'secret'));

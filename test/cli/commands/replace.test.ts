@@ -54,14 +54,13 @@ test('suggests a working restore command if a majority has lost its storage', as
 	const {code, stderr} = await directory.run(['replace', '1', '2', '--timeout', '3']);
 	expect(code).toBe(4);
 	expect(stderr).toContain(
-		'start a new cluster from the messages in this one: stop the replicas on every machine (this one last), and run: test ! -e data.old && mv data data.old && npx paxos-chat restore data.old',
+		'start a new cluster from the messages in this one: stop the replicas on every machine (this one last), and run: npx paxos-chat restore data --replace',
 	);
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
 	expect(await directory.run(['replace', '1', '2'])).toMatchObject({
 		code: 3,
-		stderr: expect.stringContaining('restore data.old'),
+		stderr: expect.stringContaining('restore data --replace'),
 	});
-	renameSync(join(directory.path, 'data'), join(directory.path, 'data.old'));
-	expect(await directory.run(['restore', 'data.old'])).toMatchObject({code: 0});
+	expect(await directory.run(['restore', 'data', '--replace'])).toMatchObject({code: 0});
 	expect(await directory.run(['--nick', 'ann'], 'four\n')).toEqual(success('#4 ann: four\n'));
 });
