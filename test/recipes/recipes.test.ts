@@ -2,7 +2,7 @@
  * Pastes the recipes that move, overwrite or delete data as people do: twice, after one another, and while something
  * is broken. The chat or its last good backup must survive.
  */
-import {existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
+import {globSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect} from '@jest/globals';
 import {salvageAdvice} from '../../cli/cluster/advice.ts';
