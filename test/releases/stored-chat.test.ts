@@ -121,7 +121,9 @@ describe.each(storedSets())('the backup of %s', set => {
 		const withoutState = decodeLogLines(chatLogIn(backup))!.filter(line => !('state' in line));
 		const replayed = new ReplicatedState(defaults);
 		replayed.replay(withoutState, end);
-		expect(replayed.members.state()).toEqual(decodeState(state)!.members);
+		const {members} = decodeState(state)!;
+		// Older releases do not record which names were given up.
+		expect(replayed.members.state()).toEqual({...members, names: {givenUp: [], ...members.names}});
 	});
 
 	test('restores the whole chat, with its TLS key', async () => {

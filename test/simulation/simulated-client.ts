@@ -185,6 +185,7 @@ export class SimulatedClient {
 			credentials,
 			environment: this.host.environment,
 			via: random.pick(this.#replicas),
+			readsCorrespondents: true,
 		});
 	}
 

@@ -26,8 +26,8 @@ export type ClientOptions = LogReadsOptions & {
 	/** Keeps the store's pending messages across restarts; see `Outbox`. Default: they are not kept. */
 	readonly outbox?: OutboxFile | undefined;
 	/**
-	 * Reads the user's earlier private messages before the first one is sent to a name, so that the log declines it if
-	 * the name has changed hands since. Default: false.
+	 * Finds out whom a name has stood for before the first message is sent to it, so that the log declines the message
+	 * if the name has changed hands since. Default: false.
 	 */
 	readonly readsCorrespondents?: boolean;
 	/** The replica to try first. Default: 0, the initial leader. */

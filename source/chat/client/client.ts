@@ -61,8 +61,8 @@ export class Client {
 	/** The highest position of this client's own messages. */
 	#acknowledgedPosition = 0;
 	#closeError: ClientError | null = null;
-	/** The reads of `#readCorrespondents`, by the credentials of a gateway's user, or by this client for its own. */
-	readonly #correspondentsReads = new WeakMap<object, Promise<unknown>>();
+	/** The reads of `#readPrivateMessages`, by the credentials of a gateway's user, or by this client for its own. */
+	readonly #privateReads = new WeakMap<object, Promise<unknown>>();
 
 	constructor(options: ClientOptions) {
 		const {environment = systemClientEnvironment, requestTimeoutMs = 1500} = options;
@@ -116,7 +116,7 @@ export class Client {
 			onSessionIdChanged: (session, oldId) => this.#requests.onSessionIdChanged(session, oldId),
 			personOf: session => this.personOf(session),
 			readCorrespondents: options.readsCorrespondents
-				? session => this.#readCorrespondents(session)
+				? (session, room) => this.#readCorrespondents(session, room)
 				: undefined,
 		};
 		this.#failover = new Failover({
@@ -206,8 +206,8 @@ export class Client {
 		request: ReadRequest,
 		passes?: (message: ChatMessage) => boolean,
 	): Promise<readonly ChatMessage[]> {
-		const {read, lastPosition} = this.store;
-		const known = Math.max(lastPosition, this.#acknowledgedPosition);
+		const {read} = this.store;
+		const known = this.#knownPosition;
 		if (request.before === undefined || request.before <= known + 1)
 			return readMatching(read, request, passes);
 		// Ask where the chat ends, because it may have grown since the replica's last report.
@@ -287,17 +287,38 @@ export class Client {
 		if (credentials && !this.#requests.sessions.some(hasSameKey)) this.#profiles.forget(credentials);
 	}
 
+	/** The highest position that is known to exist. */
+	get #knownPosition(): number {
+		return Math.max(this.store.lastPosition, this.#acknowledgedPosition);
+	}
+
+	/** See `SessionClient.readCorrespondents`. It searches the log only if the name may have changed hands. */
+	async #readCorrespondents(session: Session, room: string): Promise<void> {
+		const user = session.credentials ?? this;
+		if (!this.#privateReads.has(user)) {
+			// Ask for the last known message, so that a replica answers only once it has caught up with this client.
+			const known = this.#knownPosition;
+			const range = known > 0 ? {after: known - 1, before: known + 1} : {after: 0};
+			const {onlyOwner} = await this.store.read({...range, by: 1, limit: 1, name: room.slice(1)});
+			if (onlyOwner === null) return;
+			const person = this.personOf(session);
+			// The name may change hands before the message is applied, or may have done so beyond this replica's log.
+			if (onlyOwner && person) return this.store.correspondents.bind(person, room, onlyOwner);
+		}
+
+		await this.#readPrivateMessages(user);
+	}
+
 	/** Reads all private messages once for each user, without keeping them. The next call repeats a failed read. */
-	#readCorrespondents({credentials}: Session): Promise<unknown> {
-		const user = credentials ?? this;
+	#readPrivateMessages(user: object): Promise<unknown> {
 		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;
 		const read =
-			this.#correspondentsReads.get(user) ??
+			this.#privateReads.get(user) ??
 			this.readMatching(all, () => false).catch((error: unknown) => {
-				this.#correspondentsReads.delete(user);
+				this.#privateReads.delete(user);
 				throw error;
 			});
-		this.#correspondentsReads.set(user, read);
+		this.#privateReads.set(user, read);
 		return read;
 	}
 

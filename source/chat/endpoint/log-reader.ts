@@ -60,6 +60,7 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
 	/** Returns the id of the person who owns a nick. */
 	readonly ownerOf: (nick: string) => string | undefined;
+	readonly onlyOwnerOf: (nick: string) => MessageRange['onlyOwner'];
 };
 
 /**
@@ -91,7 +92,7 @@ export class LogReader {
 		reads.delete(read);
 	}
 
-	async #answer(connection: ClientConnection, {id, bytes, ...request}: NumberedRead): Promise<void> {
+	async #answer(connection: ClientConnection, {id, bytes, name, ...request}: NumberedRead): Promise<void> {
 		try {
 			const {limit, slot} = request;
 			const range = await (slot === undefined
@@ -99,7 +100,12 @@ export class LogReader {
 				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
 			// A read takes several turns, during which a person may lose access or leave a gateway.
 			const messages = range.messages.filter(message => connection.mayRead(message));
-			this.#options.gate.answer(connection, id, {...range, messages});
+			const onlyOwner = name === undefined ? undefined : this.#options.onlyOwnerOf(name);
+			this.#options.gate.answer(connection, id, {
+				...range,
+				messages,
+				...(onlyOwner !== undefined && {onlyOwner}),
+			});
 		} catch (error) {
 			connection.refuse('this replica cannot read its chat log: try another');
 			this.#options.onError(error);

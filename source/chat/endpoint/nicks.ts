@@ -1,3 +1,6 @@
+import {isNickOf} from '../client/names.ts';
+import type {MessageRange} from '../protocol/events.ts';
+import {nameKeyOf} from '../protocol/names.ts';
 import type {Members} from '../state/members.ts';
 import type {Name} from '../state/name-table.ts';
 
@@ -24,6 +27,14 @@ export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): bool
 export function resolveNameKey({key, nick}: Name, members: Members): string {
 	const keys = members.spelledLike(nick).map(name => name.key);
 	return keys.includes(key) ? key : (keys[0] ?? key);
+}
+
+/** See `MessageRange.onlyOwner`. */
+export function onlyOwnerOf(nick: string, members: Members): MessageRange['onlyOwner'] {
+	const key = resolveNameKey({key: nameKeyOf(nick), nick}, members);
+	if (members.mayHaveChangedHands({key, nick})) return undefined;
+	const owner = members.ownerOf(key);
+	return owner !== undefined && isNickOf(members.namesOf(owner), nick) ? owner : null;
 }
 
 /** Returns a person's nick for logs and monitors. The label of a nameless one is too long to be anybody's nick. */

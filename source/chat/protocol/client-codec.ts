@@ -153,7 +153,9 @@ export function decodeMessagePage(value: unknown): MessagePage | undefined {
 function decodeReadAnswer(value: unknown): {readonly id: number; readonly page: MessagePage} | undefined {
 	const answer = bySchema.read(value);
 	const page = decodeMessagePage(answer);
-	return answer && page && {id: answer.id, page: answer.slot ? {...page, slot: answer.slot} : page};
+	if (!answer || !page) return undefined;
+	const {id, onlyOwner, slot} = answer;
+	return {id, page: {...page, ...(slot && {slot}), ...(onlyOwner !== undefined && {onlyOwner})}};
 }
 
 const requestsWithoutSecret = new Set<ClientRequest['type']>([

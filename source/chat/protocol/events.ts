@@ -82,6 +82,11 @@ export type MessageRange = {
 	readonly messages: readonly ChatMessage[];
 	/** The report for the slot, if the request asked for one. */
 	readonly slot?: SlotReport;
+	/**
+	 * The only person whom the request's `name` has ever stood for, or null if there is none. Absent if it may have
+	 * changed hands, and with protocol 20.
+	 */
+	readonly onlyOwner?: string | null;
 };
 /** A summary of a slot and its surroundings in the log. */
 export type SlotReport = NonNullable<FromServer['read']['slot']>;

@@ -77,7 +77,7 @@ export const noMembers: MembersState = {
 	devices: noDevices,
 	denials: [],
 	recentRenames: [],
-	names: {owned: [], retired: []},
+	names: {owned: [], retired: [], givenUp: []},
 	invitations: [],
 };
 
@@ -189,6 +189,11 @@ export class Members {
 		return this.#names.ownerOf(nameKey);
 	}
 
+	/** See `NameTable.mayHaveChangedHands`. */
+	mayHaveChangedHands(name: Name): boolean {
+		return this.#names.mayHaveChangedHands(name);
+	}
+
 	/**
 	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode form.
 	 * This depends on the version of Unicode, so it must not be used while applying a slot.
@@ -293,7 +298,11 @@ export class Members {
 		if (typeof grant === 'string') return grant;
 		const {person} = grant;
 		this.#keep(person);
-		if (grant.effect === 'none') return undefined;
+		if (grant.effect === 'none') {
+			if (opener.claimsName) this.#names.onUsed(person, toName(opener, nick));
+			return undefined;
+		}
+
 		const claimed = grant.effect === 'redeem' ? grant.invitation.name : toName(opener, nick);
 		if (this.#hasTwin(claimed, time)) return 'nameTaken';
 		if (grant.effect === 'redeem') {

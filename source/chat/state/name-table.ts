@@ -20,12 +20,20 @@ export const areTwins = (one: Name, other: Name): boolean =>
 
 const spellingOf = ({nick, spelling}: Name): string => spelling ?? toRoomName(nick);
 
+/** How many keys and spellings `NameTableState.givenUp` holds. */
+const maxGivenUp = 10_000;
+
 /** The serializable form of `NameTable`. */
 export type NameTableState = {
 	/** Each person's former nicks, followed by their nick. */
 	readonly owned: ReadonlyArray<readonly [person: string, names: readonly Name[]]>;
 	/** The names of revoked people, which belong to nobody until an invitation reissues them. */
 	readonly retired: readonly Name[];
+	/**
+	 * The keys and spellings that somebody has used and no longer owns. Absent if they are unknown, because there were
+	 * too many, or because an older release has restored the chat. They never affect how a slot is applied.
+	 */
+	readonly givenUp?: readonly string[];
 };
 
 /** The part of the replicated state that records who owns each name. See "Nicks" in docs/chat-protocol.md. */
@@ -36,8 +44,10 @@ export class NameTable {
 	readonly #retired: Map<string, Name>;
 	/** The owned and the retired names, by `spellingOf`. */
 	readonly #bySpelling = new Map<string, readonly Name[]>();
+	#givenUp: Set<string> | undefined;
 
-	constructor({owned, retired}: NameTableState) {
+	constructor({owned, retired, givenUp}: NameTableState) {
+		this.#givenUp = givenUp && new Set(givenUp);
 		this.#owned = new Map(owned);
 		this.#retired = new Map(retired.map(name => [name.key, name]));
 		for (const [person, names] of owned) for (const {key} of names) this.#owners.set(key, person);
@@ -45,7 +55,8 @@ export class NameTable {
 	}
 
 	state(): NameTableState {
-		return {owned: [...this.#owned], retired: [...this.#retired.values()]};
+		const givenUp = this.#givenUp && {givenUp: [...this.#givenUp]};
+		return {owned: [...this.#owned], retired: [...this.#retired.values()], ...givenUp};
 	}
 
 	ownerOf(key: string): string | undefined {
@@ -66,6 +77,22 @@ export class NameTable {
 		return this.#indexedWith(name).some(other => areTwins(name, other));
 	}
 
+	/** Whether this name, or another one of its owner, may ever have stood for somebody else. */
+	mayHaveChangedHands(name: Name): boolean {
+		const givenUp = this.#givenUp;
+		if (!givenUp) return true;
+		// Clients treat all nicks of a person as one conversation. Only old logs have two names of one spelling.
+		return [name, ...this.namesOf(this.ownerOf(name.key) ?? '')].some(
+			each => givenUp.has(each.key) || givenUp.has(spellingOf(each)) || this.#indexedWith(each).length > 1,
+		);
+	}
+
+	/** Records that a person has appeared under `name`, which may be only a look-alike of one that they own. */
+	onUsed(person: string, name: Name): void {
+		const spelling = spellingOf(name);
+		if (!this.namesOf(person).some(each => spellingOf(each) === spelling)) this.#giveUp(spelling);
+	}
+
 	/** Returns a person's former nicks, followed by their nick. */
 	namesOf(person: string): readonly Name[] {
 		return this.#owned.get(person) ?? [];
@@ -79,6 +106,7 @@ export class NameTable {
 		this.#owned.set(person, [...this.namesOf(person).filter(({key}) => key !== name.key), name]);
 		this.#owners.set(name.key, person);
 		this.#retired.delete(name.key);
+		if (replaced) this.onUsed(person, replaced);
 	}
 
 	/** Takes a person's names away, and keeps anyone else from claiming them. */
@@ -91,10 +119,16 @@ export class NameTable {
 	release(person: string): void {
 		for (const name of this.namesOf(person)) {
 			this.#owners.delete(name.key);
+			this.#giveUp(name.key);
+			this.#giveUp(spellingOf(name));
 			if (!this.isRetired(name.key)) this.#unindex(name);
 		}
 
 		this.#owned.delete(person);
+	}
+
+	#giveUp(keyOrSpelling: string): void {
+		if (this.#givenUp && this.#givenUp.add(keyOrSpelling).size > maxGivenUp) this.#givenUp = undefined;
 	}
 
 	#indexedWith(name: Name): readonly Name[] {

@@ -135,7 +135,11 @@ const stateSchema = v.object({
 		devices: devicesSchema,
 		denials: v.array(v.tuple([text, v.picklist(denials)])),
 		recentRenames: v.optional(v.array(text), []),
-		names: v.object({owned: v.array(v.tuple([text, v.array(name)])), retired: v.array(name)}),
+		names: v.object({
+			owned: v.array(v.tuple([text, v.array(name)])),
+			retired: v.array(name),
+			givenUp: v.exactOptional(v.array(text)),
+		}),
 		invitations: v.array(invitationSchema),
 	}),
 	rooms: roomsSchema,
