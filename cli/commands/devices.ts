@@ -5,6 +5,7 @@ import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import type {LinkedDevice} from '../../source/chat/state/device-table.ts';
+import {withoutFounding} from '../../source/chat/state/foundings.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
@@ -23,7 +24,14 @@ export function link(_: readonly string[], flags: Flags): Promise<number> {
 		const change = {type: 'link', invitation: invitationHashOf(word)} as const;
 		const failure = await withTimeout(client.administer(change, nick));
 		if (failure) throw new UserError(failure.reason);
-		printLine(encodeInvitation(client.cluster, {cluster: client.clusterId!, word, nick, isLink: true}));
+		printLine(
+			encodeInvitation(client.cluster, {
+				cluster: withoutFounding(client.clusterId!),
+				word,
+				nick,
+				isLink: true,
+			}),
+		);
 		log(
 			`this line is for your other device; whoever uses it first becomes ${nick}, and can read your private messages; it expires in 1 hour`,
 		);

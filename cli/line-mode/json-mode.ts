@@ -111,7 +111,9 @@ export class JsonMode {
 	}
 
 	#printConnection(status: ConnectionStatus): void {
-		if (status.description !== this.#connectionDescription) printConnection(status);
+		// The first status arrives while the client is being constructed.
+		const cluster = this.#script?.connection.client.clusterId;
+		if (status.description !== this.#connectionDescription) printConnection(status, cluster);
 		this.#connectionDescription = status.description;
 	}
 }

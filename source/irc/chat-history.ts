@@ -1,5 +1,6 @@
 import {findFirst, type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
 import {roomPattern} from '../chat/protocol/limits.ts';
+import type {LoggedFounding} from '../chat/state/foundings.ts';
 import {privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {UserError} from '../common/errors.ts';
@@ -75,7 +76,7 @@ export async function answerChatHistory(
 		const spans =
 			command === 'LATEST' && parameters[0] === '*'
 				? [{from: start, to: start}]
-				: await Promise.all(parameters.map(each => findReference(log, each)));
+				: await Promise.all(parameters.map(each => findReference(log, each, connection.tags.foundings)));
 		if (!spans.every(span => span !== undefined)) return invalid();
 		const isRoom = /^[#&]/.test(target);
 		const room = isRoom ? toRoomName(target) : privately;
@@ -105,8 +106,12 @@ const parseTimestamp = (text: string): number =>
  * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. Assumes
  * that times do not decrease along the log.
  */
-async function findReference({read, last}: Log, text: string): Promise<Span | undefined> {
-	const id = parseMsgid(/^msgid=(.*)/.exec(text)?.[1] ?? '');
+async function findReference(
+	{read, last}: Log,
+	text: string,
+	foundings: readonly LoggedFounding[],
+): Promise<Span | undefined> {
+	const id = parseMsgid(/^msgid=(.*)/.exec(text)?.[1] ?? '', foundings);
 	if (id) return {from: id, to: {...id, line: id.line + 1}};
 	const time = parseTimestamp(text);
 	if (Number.isNaN(time)) return undefined;

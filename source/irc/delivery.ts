@@ -9,6 +9,7 @@ import {addClient, type Device, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {formatLine} from './line.ts';
+import {formatMsgid, lineIdOf} from './line-id.ts';
 import {MentionNotices} from './mention-notices.ts';
 import {maskOf, serverName, toHistoryLines, toLines} from './messages.ts';
 import {Progress} from './progress.ts';
@@ -375,8 +376,8 @@ export class Delivery {
 	#announce(room: string, toText: (noun: string) => string, after?: number): void {
 		const [to, noun, from] =
 			room === privately ? [this.#connection.nick, 'private message', 'NICK'] : [room, 'message', room];
-		const help =
-			after === undefined ? '' : `; to read them: /quote CHATHISTORY AFTER ${from} msgid=${after} 100`;
+		const id = after !== undefined && formatMsgid(lineIdOf(after, 0, 1), this.#connection.tags.foundings);
+		const help = id ? `; to read them: /quote CHATHISTORY AFTER ${from} msgid=${id} 100` : '';
 		this.#connection.send(`NOTICE ${to} :${toText(noun)}${help}`);
 	}
 

@@ -1,5 +1,6 @@
 import {roomPattern} from '../chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
+import type {LoggedFounding} from '../chat/state/foundings.ts';
 import {isPrivate, roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeNick} from '../common/safe-text.ts';
@@ -34,7 +35,12 @@ export const hostOf = (nick: string): string => `paxos/${nick}`;
 export const maskOf = (nick: string): string => `${nick}!${maskUser}@${hostOf(nick)}`;
 
 /** The tags that a client has negotiated: `time` (IRCv3 server-time) and `msgid` (message-tags). */
-export type TagOptions = {readonly hasTime: boolean; readonly hasIds: boolean};
+export type TagOptions = {
+	readonly hasTime: boolean;
+	readonly hasIds: boolean;
+	/** The chat's foundings, which msgids name. */
+	readonly foundings: readonly LoggedFounding[];
+};
 
 /**
  * Formats a chat message as CRLF-terminated IRC lines: one per line of text, or more if a line is too long.
@@ -93,7 +99,7 @@ function formatLines(
 	{at, position}: ChatMessage,
 	commands: readonly string[],
 	mask: string,
-	{hasIds, hasTime}: TagOptions,
+	{foundings, hasIds, hasTime}: TagOptions,
 	batch?: string,
 ): string {
 	const sharedTags = [
@@ -101,7 +107,7 @@ function formatLines(
 		...(hasTime ? [`time=${new Date(at).toISOString()}`] : []),
 	];
 	const lines = commands.map((command, index) => {
-		const id = formatMsgid(lineIdOf(position, index, commands.length));
+		const id = formatMsgid(lineIdOf(position, index, commands.length), foundings);
 		const tags = hasIds ? [...sharedTags, `msgid=${id}`] : sharedTags;
 		return `${tags.length > 0 ? `@${tags.join(';')} ` : ''}:${mask} ${command}\r\n`;
 	});

@@ -25,7 +25,7 @@ test.each([
 	const linesOf = jest.fn(({position}: ChatMessage) => [`${position}a`, `${position}b`]);
 	const send = jest.fn();
 	const delivery: Pick<Delivery, 'beginHistory'> = {beginHistory: () => ({linesOf, send})};
-	const connection = {tags: {hasTime}} as IrcConnection;
+	const connection = {tags: {hasTime, foundings: []}} as unknown as IrcConnection;
 	await answerChatHistory(
 		{read, last: messages.length},
 		connection,

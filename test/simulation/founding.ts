@@ -9,6 +9,8 @@ import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.
 export const dataDirectory = '/data';
 /** The secret of every simulated cluster. */
 export const clusterSecret = Buffer.alloc(32, 1);
+/** The founding id that `createCluster` draws from the same bytes. */
+export const foundingId = clusterSecret.toString('hex', 0, 8);
 const maxFounders = 9;
 const storageIdBytes = 16;
 

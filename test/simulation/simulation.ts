@@ -2,7 +2,7 @@ import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {defaults} from '../../source/chat/cluster.ts';
 import type {EndpointLimits} from '../../source/chat/endpoint/limits.ts';
 import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
-import {createVersionRequest} from '../../source/chat/state/log-version.ts';
+import {createFoundingRequest} from '../../source/chat/state/log-version.ts';
 import type {ApplyResult} from '../../source/chat/state/replicated-state.ts';
 import type {ChatValue} from '../../source/chat/state/types.ts';
 import type {ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
@@ -11,7 +11,7 @@ import type {Settings as LibrarySettings} from '../../source/replication/setting
 import {type CoveragePoint, CoverageTracker} from './coverage.ts';
 import {type FaultProfile, noFaults} from './fault-kinds.ts';
 import {hostOf} from './faulty-links.ts';
-import {storageIdOf} from './founding.ts';
+import {foundingId, storageIdOf} from './founding.ts';
 import {InvariantChecker} from './invariant-checker.ts';
 import {ReplicaMachine} from './replica-machine.ts';
 import {decodePacket} from './running-chat-replica.ts';
@@ -122,7 +122,7 @@ export class Simulation extends World {
 		const voters = this.ids.slice(0, founders).map(id => ({id, storageId: storageIdOf(id, 0)}));
 		const next = {epoch: 0, voters};
 		this.checker = new InvariantChecker(next, checksClients);
-		this.checker.decided.set(1, encodeValue({at: 0, requests: [createVersionRequest()], next}));
+		this.checker.decided.set(1, encodeValue({at: 0, requests: [createFoundingRequest(foundingId)], next}));
 		this.machines = this.ids.map(id => new ReplicaMachine(this, id));
 		this.links.onArrival = (from, to, packet) =>
 			this.#onArrival(this.machines[from]!, this.machines[to]!, packet);

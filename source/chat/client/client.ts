@@ -5,6 +5,7 @@ import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protoc
 import {createIdentity, newWord} from '../protocol/identity.ts';
 import {maxSessionsPerConnection} from '../protocol/limits.ts';
 import {applyRedactions, isAmendment} from '../state/amendments.ts';
+import type {LoggedFounding} from '../state/foundings.ts';
 import {privately} from '../state/rooms.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
 import {hasInvitation} from '../text/invitations.ts';
@@ -175,11 +176,16 @@ export class Client {
 	}
 
 	/**
-	 * The id of the cluster that this client's positions belong to; a restored chat has a new one. It is known by
-	 * the time a replica accepts the client, and never changes.
+	 * The id of the cluster that this client's positions belong to; a restored or refounded chat has a new one. It
+	 * is known by the time a replica that is not empty accepts the client, and never changes.
 	 */
 	get clusterId(): string | undefined {
 		return this.#failover.clusterId;
+	}
+
+	/** The chat's foundings, which are known before its first message arrives. */
+	get foundings(): readonly LoggedFounding[] {
+		return this.#failover.foundings;
 	}
 
 	/**
@@ -345,7 +351,7 @@ export class Client {
 		return this.#closeError ? Promise.reject(this.#closeError) : wait();
 	}
 
-	#onConnected(connection: ReplicaConnection, {profile}: Welcome): void {
+	#onConnected(connection: ReplicaConnection, {foundings, profile}: Welcome): void {
 		if (profile) this.#profiles.onProfile(profile);
 		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		this.#requests.onConnected(connection);
@@ -353,7 +359,7 @@ export class Client {
 		this.#freshStart?.onConnected(connection, this.#failover.highestPosition);
 		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
 		this.#reads.onConnected(connection, () => this.#failover.position < seen);
-		this.outbox?.onConnected(connection.challenge!.cluster);
+		if (foundings !== null) this.outbox?.onConnected(this.clusterId!);
 		this.#requests.resendAll();
 		for (const each of [this.#presence, this.#readMarks]) each.onConnected(connection, this.#ticker.now);
 	}

@@ -2,6 +2,7 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import {type ClusterConfig, withReplicas} from '../cluster.ts';
 import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../protocol/events.ts';
 import {maxBacklogMs, minBytesPerMs} from '../protocol/slow-links.ts';
+import type {LoggedFounding} from '../state/foundings.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
@@ -95,6 +96,10 @@ export class Failover {
 
 	get clusterId(): string | undefined {
 		return this.#selector.clusterId;
+	}
+
+	get foundings(): readonly LoggedFounding[] {
+		return this.#selector.foundings;
 	}
 
 	get connection(): ReplicaConnection | null {

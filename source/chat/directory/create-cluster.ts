@@ -3,7 +3,8 @@ import type {Host, LogPoint} from '../../replication/index.ts';
 import {createStorage, logStart, randomId} from '../../replication/index.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
-import {createVersionRequest} from '../state/log-version.ts';
+import {newFoundingId} from '../state/foundings.ts';
+import {createFoundingRequest} from '../state/log-version.ts';
 import {newSecret, writeSecretFile} from './cluster-secret.ts';
 import {replicaPath} from './paths.ts';
 
@@ -12,7 +13,7 @@ type Inheritance = {readonly start?: LogPoint; readonly privateKey?: string | un
 
 /**
  * Creates a cluster's secret and the storage of its initial voters. The slot after `start` is written as
- * already decided, and records the voters and the log version.
+ * already decided, and records the voters, the log version and the `LoggedFounding`.
  */
 export async function createCluster(
 	host: Host,
@@ -22,7 +23,7 @@ export async function createCluster(
 ): Promise<void> {
 	const secret = newSecret(host);
 	const voters = ids.map(id => ({id, storageId: randomId(host)}));
-	const value = {at: 0, requests: [createVersionRequest()], next: {epoch: 0, voters}};
+	const value = {at: 0, requests: [createFoundingRequest(newFoundingId(host))], next: {epoch: 0, voters}};
 	const journal = {start, entries: [{type: 'decided', slot: start.slot + 1, value} as const]};
 	const cluster = clusterIdOf(secret);
 	await Promise.all(

@@ -9,6 +9,7 @@ import type {
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
+import type {LoggedFounding} from '../state/foundings.ts';
 import {type RedactedSlot, withoutBlanks} from '../state/redaction.ts';
 import type {ApplyResult, ReplicatedState, StateSnapshot} from '../state/replicated-state.ts';
 import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from '../state/types.ts';
@@ -231,6 +232,12 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 
 	close(): Promise<void> {
 		return this.storage.close();
+	}
+
+	/** The chat's foundings, or null until this replica has applied that of its own cluster. */
+	get foundings(): readonly LoggedFounding[] | null {
+		const {appliedSlot, foundings, replicas} = this.state;
+		return appliedSlot > Math.max(this.#restoredAt, replicas.state.restoredAt ?? 0) ? foundings : null;
 	}
 
 	/**

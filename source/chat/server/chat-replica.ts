@@ -152,7 +152,7 @@ export class ChatReplica {
 		this.replica = replica;
 		this.state = replica.machine.state;
 		this.voters = new ChatVoters(replica, log, this.uptimeMs);
-		this.commands = new OperatorCommands(replica, environment.clock);
+		this.commands = new OperatorCommands(replica, environment);
 		this.lookups = new ReferenceLookups({
 			state: this.state,
 			log: replica.machine.storage.chatLog,

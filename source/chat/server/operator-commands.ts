@@ -1,14 +1,16 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {Clock, RunningReplica} from '../../replication/index.ts';
+import type {Clock, Host, RunningReplica} from '../../replication/index.ts';
 import type {ChatMachine} from '../log/chat-machine.ts';
 import type {CommandResult, OperatorCommand} from '../protocol/events.ts';
 import type {LogTransfer} from '../protocol/messages.ts';
 import {nameKeyOf} from '../protocol/names.ts';
-import {createVersionRequest} from '../state/log-version.ts';
+import {newFoundingId} from '../state/foundings.ts';
+import {createFoundingRequest} from '../state/log-version.ts';
 import type {Request} from '../state/types.ts';
 import {listMembers} from './list-members.ts';
 
 type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;
+type CommandHost = Pick<Host, 'randomBytes'> & {readonly clock: Pick<Clock, 'now' | 'schedule'>};
 
 /** How long a restart reservation lasts. If it goes unused, the next caller can take it. */
 const reservationMs = 30_000;
@@ -18,7 +20,7 @@ const readTimeoutMs = 5000;
 /** Executes the administrative commands that bootstrap, inspect, repair and upgrade a cluster. */
 export class OperatorCommands {
 	readonly #replica: Replica;
-	readonly #clock: Pick<Clock, 'now' | 'schedule'>;
+	readonly #host: CommandHost;
 	/**
 	 * The replica that may restart. `run` identifies its process at the time, so a restart ends the
 	 * reservation.
@@ -27,9 +29,9 @@ export class OperatorCommands {
 		| {readonly id: ReplicaId; readonly run: string | undefined; readonly untilMs: number}
 		| undefined;
 
-	constructor(replica: Replica, clock: Pick<Clock, 'now' | 'schedule'>) {
+	constructor(replica: Replica, host: CommandHost) {
 		this.#replica = replica;
-		this.#clock = clock;
+		this.#host = host;
 	}
 
 	execute(command: Exclude<OperatorCommand, {kind: 'listMembers'}>): CommandResult {
@@ -51,7 +53,7 @@ export class OperatorCommands {
 		const replica = this.#replica;
 		const {promise, resolve} = Promise.withResolvers<boolean>();
 		const cancelRead = replica.read(() => resolve(true));
-		const cancelTimer = this.#clock.schedule(() => resolve(false), readTimeoutMs);
+		const cancelTimer = this.#host.clock.schedule(() => resolve(false), readTimeoutMs);
 		const isConfirmed = await promise;
 		cancelRead();
 		cancelTimer();
@@ -76,7 +78,7 @@ export class OperatorCommands {
 		const absent = core.voters.ids.filter(voter => !active.includes(voter));
 		if (absent.length > 0) return {ok: false, reason: `${namesOf(absent)} does not vote`};
 		if (active.length === 2) return {ok: false, reason: `only ${namesOf(active)} vote, and both are needed`};
-		const now = this.#clock.now();
+		const now = this.#host.clock.now();
 		const held = this.#reservation;
 		if (held && held.id !== id && now < held.untilMs && peers.senderOf(held.id)?.run === held.run)
 			return {ok: false, reason: `r${held.id} is about to restart`};
@@ -97,7 +99,7 @@ export class OperatorCommands {
 		if (core.options.id !== first) return {ok: false, reason: `only r${first} can found the cluster`};
 		const absent = others.filter(id => !livePeers.has(id));
 		if (absent.length > 0) return {ok: false, reason: `r${first} cannot reach ${namesOf(absent)}`, absent};
-		this.#replica.found([createVersionRequest()]);
+		this.#replica.found([createFoundingRequest(newFoundingId(this.#host))]);
 		return {ok: true};
 	}
 }

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import type {Configuration, Slot} from '../../consensus/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
+import {foundingIdSchema} from './foundings.ts';
 import {decodeChatMessage, encodeChatMessage, encodeVisibly} from './message-codec.ts';
 import {decodeSessionless, isLogVersion} from './requests.ts';
 import {decodeState, encodeState, type StateContent} from './state-codec.ts';
@@ -44,8 +45,8 @@ export type LogLine =
 	| (LineHead & {readonly evicted: readonly string[]})
 	/** Sets the voters for the following slots. */
 	| (LineHead & Configuration)
-	/** Raises the log version; see `LogVersion`. */
-	| (LineHead & {readonly logVersion: number})
+	/** Raises the log version; see `LogVersion`. A cluster's first such line also has the id of its `LoggedFounding`. */
+	| (LineHead & {readonly logVersion: number; readonly founding?: string})
 	/**
 	 * A full state that replaces the previous one. It starts a trimmed log, or continues a log in a restored
 	 * cluster.
@@ -138,7 +139,12 @@ function decodeLogLine(json: string): LogLine | undefined {
 	if (Array.isArray(evicted))
 		return evicted.every(client => typeof client === 'string') ? {...head, evicted} : undefined;
 	if ('voters' in line) return merge(head, decodeConfiguration(line));
-	if (isLogVersion(logVersion)) return {...head, logVersion};
+	if (isLogVersion(logVersion)) {
+		const {founding} = line;
+		if (founding === undefined) return {...head, logVersion};
+		return v.is(foundingIdSchema, founding) ? {...head, logVersion, founding} : undefined;
+	}
+
 	if (data !== undefined) {
 		const state = decodeState(data);
 		return state && {...head, state};

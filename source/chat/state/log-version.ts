@@ -25,6 +25,13 @@ export const createVersionRequest = (version = latestLogVersion): Request => ({
 	version,
 });
 
+/** Creates the request in the first slot of a new or restored cluster; see `LoggedFounding`. */
+export const createFoundingRequest = (founding: string): Request => ({
+	type: 'raiseLogVersion',
+	version: latestLogVersion,
+	founding,
+});
+
 /** The leader raises the log version once all voters speak a newer protocol. */
 export const chatVersioning: Versioning<Request> = {
 	supportedVersion: latestLogVersion,

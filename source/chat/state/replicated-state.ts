@@ -4,6 +4,7 @@ import {assert, noVoters} from '../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../replication/index.ts';
 import {logStart, nextHash, RecentHashes} from '../../replication/index.ts';
 import {ChangeOutcomes} from './change-outcomes.ts';
+import type {LoggedFounding} from './foundings.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
 import {firstLogVersion, lastingChangesLogVersion, spellingLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
@@ -35,6 +36,7 @@ const emptyState: StateContent = {
 	rooms: [],
 	replicas: noChange,
 	logVersion: firstLogVersion,
+	foundings: [],
 	redacted: [],
 	references: noReferences,
 	changes: [],
@@ -74,6 +76,7 @@ export class ReplicatedState {
 	rooms = new Rooms();
 	replicas!: ReplicaList;
 	logVersion!: LogVersion;
+	foundings!: readonly LoggedFounding[];
 	/** Maps the position of each redacted message to the nick of the administrator who redacted it. */
 	redacted!: ReadonlyMap<number, string>;
 	references!: References;
@@ -142,7 +145,9 @@ export class ReplicatedState {
 		for (const request of requests) {
 			if (request.type === 'fillSlot') continue;
 			if (request.type === 'raiseLogVersion') {
-				if (!this.isObsolete(request)) add({position: this.#position, slot, logVersion: request.version});
+				const {version: logVersion, founding} = request;
+				if (!this.isObsolete(request))
+					add({position: this.#position, slot, logVersion, ...(founding && {founding})});
 				continue;
 			}
 
@@ -224,7 +229,10 @@ export class ReplicatedState {
 	 * opened in a later slot is merely unknown to a lagging replica.
 	 */
 	isObsolete(request: Request): boolean {
-		if (request.type === 'raiseLogVersion') return request.version <= this.logVersion.version;
+		if (request.type === 'raiseLogVersion')
+			return request.founding === undefined
+				? request.version <= this.logVersion.version
+				: this.foundings.some(({id}) => id === request.founding);
 		if (request.type === 'fillSlot') return request.slot <= this.appliedSlot;
 		if (request.type !== 'message') return this.#sessionlessResult(request) !== undefined;
 		const kind = classify(request, this.#sessions.get(request.client));
@@ -252,6 +260,7 @@ export class ReplicatedState {
 			rooms: this.rooms.state(),
 			replicas: this.replicas.state,
 			logVersion: this.logVersion,
+			foundings: this.foundings,
 			redacted: [...this.redacted],
 			references: this.references.state(),
 			changes: this.#changes.state(),
@@ -322,8 +331,11 @@ export class ReplicatedState {
 			const {epoch, voters, slot} = line;
 			this.replicas.onVoters(this.configuration, {epoch, voters}, slot);
 			this.configuration = {epoch, voters};
-		} else if ('logVersion' in line) this.#setLogVersion({version: line.logVersion, slot: line.slot});
-		else if ('state' in line) {
+		} else if ('logVersion' in line) {
+			const {founding, logVersion: version, position, slot} = line;
+			if (version > this.logVersion.version) this.#setLogVersion({version, slot});
+			if (founding) this.foundings = [...this.foundings, {id: founding, after: position}];
+		} else if ('state' in line) {
 			this.#position = line.position;
 			// Keep the rooms derived from earlier messages, because a topic copied into this line could not be
 			// redacted.
@@ -425,6 +437,7 @@ export class ReplicatedState {
 		if (content.logVersion.version >= lastingChangesLogVersion) this.#revoked.clear();
 		for (const person of content.revoked) this.#revoked.add(person);
 		this.logVersion = content.logVersion;
+		this.foundings = content.foundings;
 		this.redacted = new Map(content.redacted);
 		this.references = new References(content.references);
 		this.rooms = new Rooms(rooms);

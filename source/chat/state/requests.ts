@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
+import {foundingIdSchema} from './foundings.ts';
 import {latestLogVersion} from './log-version.ts';
 import {
 	type ChatValue,
@@ -254,7 +255,11 @@ const sessionlessSchema = v.variant('type', [
 ]);
 const requestSchema = v.variant('type', [
 	sessionlessSchema,
-	v.object({type: v.literal('raiseLogVersion'), version: v.custom<number>(isLogVersion)}),
+	v.object({
+		type: v.literal('raiseLogVersion'),
+		version: v.custom<number>(isLogVersion),
+		founding: v.exactOptional(foundingIdSchema),
+	}),
 	v.object({type: v.literal('fillSlot'), slot: count}),
 ]);
 

@@ -4,6 +4,7 @@ import type {Configuration, Slot} from '../../consensus/index.ts';
 import type {LogVersion} from '../../replication/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
 import type {ChangeOutcomesState} from './change-outcomes.ts';
+import {foundingsSchema, type LoggedFounding} from './foundings.ts';
 import type {MembersState} from './members.ts';
 import {reactionSchema} from './message-codec.ts';
 import type {ReferencesState} from './references.ts';
@@ -24,6 +25,7 @@ export type StateContent = {
 	readonly rooms: readonly Room[];
 	readonly replicas: ReplicaListState;
 	readonly logVersion: LogVersion;
+	readonly foundings: readonly LoggedFounding[];
 	/** The position of each redacted message, with the nick that redacted it. */
 	readonly redacted: ReadonlyArray<readonly [position: number, by: string]>;
 	readonly references: ReferencesState;
@@ -145,6 +147,7 @@ const stateSchema = v.object({
 	rooms: roomsSchema,
 	replicas: replicasSchema,
 	logVersion: v.object({version: v.custom<number>(isLogVersion), slot: count}),
+	foundings: v.optional(foundingsSchema, []),
 	redacted: v.array(v.tuple([count, text])),
 	references: referencesSchema,
 	changes: v.optional(v.array(v.tuple([text, v.union([count, v.picklist(denials)])])), []),

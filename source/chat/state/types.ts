@@ -88,7 +88,12 @@ export type DeviceSender = {
 };
 
 /** Proposed by the leader when all voters speak a newer protocol; see `LogVersion`. */
-type RaiseLogVersionRequest = {readonly type: 'raiseLogVersion'; readonly version: number};
+type RaiseLogVersionRequest = {
+	readonly type: 'raiseLogVersion';
+	readonly version: number;
+	/** The id of the `LoggedFounding`, in a cluster's first slot. */
+	readonly founding?: string;
+};
 
 /** Takes up a slot and changes nothing. It is obsolete once `slot` has been applied; see `StaleVotes`. */
 type FillSlotRequest = {readonly type: 'fillSlot'; readonly slot: Slot};

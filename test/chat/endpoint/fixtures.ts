@@ -126,6 +126,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			confirm: () => () => {},
 			readDenial: () => undefined,
 			isUpToDate: () => true,
+			foundings: () => [],
 			sendToPeers: () => {},
 			saveReadMarks: async () => {},
 			chat: () => chat,

@@ -1,3 +1,4 @@
+import {randomBytes} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
 import {OperatorCommands} from '../../../source/chat/server/operator-commands.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -44,7 +45,7 @@ function createCommands(changes: Partial<typeof healthy> = {}) {
 			return () => {};
 		},
 	};
-	const commands = new OperatorCommands(replica as never, clock);
+	const commands = new OperatorCommands(replica as never, {clock, randomBytes});
 	return {clock, commands, foundings, runs};
 }
 
