@@ -48,7 +48,7 @@ const messageOf = (text: string) => ({
 });
 
 const mask = 'alice!chat@paxos/alice';
-const plain = {hasTime: false, hasIds: false};
+const plain = {hasTime: false, hasIds: false, foundings: []};
 
 test('a message keeps the joiners that spell its words', () => {
 	const text = 'نامه\u200cای ශ්\u200dරී';
@@ -59,7 +59,7 @@ test('a message becomes valid IRC lines, with a time tag for clients that reques
 	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(
 		':alice!chat@paxos/alice PRIVMSG #main :one\r\n:alice!chat@paxos/alice PRIVMSG #main :two\r\n',
 	);
-	expect(toLines(messageOf('hi'), {hasTime: true, hasIds: true}, mask)).toMatch(
+	expect(toLines(messageOf('hi'), {hasTime: true, hasIds: true, foundings: []}, mask)).toMatch(
 		/^@time=2026-01-02T00:00:00\.000Z;msgid=1 :alice!/,
 	);
 	expect(toLines(messageOf('* alice waves'), plain, mask)).toContain(':\u0001ACTION waves\u0001\r\n');

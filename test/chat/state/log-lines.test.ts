@@ -55,6 +55,7 @@ const state: StateContent = {
 	},
 	replicas: {slot: 0, places: [], nextId: 0},
 	logVersion: {version: 17, slot: 3},
+	foundings: [{id: '9f86d081884c7d65', after: 2}],
 	rooms: [{name: '#ops', topic: 'release', topicBy: 'ann', topicAt: 900, position: 2}],
 	redacted: [[3, 'ann']],
 	changes: [
@@ -107,6 +108,7 @@ test('each kind of line round-trips, as one line of printable characters', () =>
 		{...head, evicted: ['c', 'd']},
 		{...head, epoch: 2, voters},
 		{...head, logVersion: 17},
+		{...head, logVersion: 21, founding: '9f86d081884c7d65'},
 		{...head, state},
 		{...head, noOp: true},
 	];

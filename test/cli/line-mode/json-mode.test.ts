@@ -26,7 +26,7 @@ test('sends JSON input, and prints events and results as JSON', async () => {
 	const {code, stdout} = await directory.run(['--json', '--nick', 'robot'], input);
 	expect(code).toBe(1);
 	const of = (type: string) => eventsOf(stdout, type);
-	expect(of('connection').at(-1)).toMatchObject({state: 'online'});
+	expect(of('connection').at(-1)).toMatchObject({state: 'online', cluster: expect.any(String)});
 	expect(of('message')).toMatchObject([
 		{position: 1, nick: 'robot', text: 'one\ntwo'},
 		{position: 2, nick: 'robot', text: 'five'},

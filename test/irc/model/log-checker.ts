@@ -28,7 +28,7 @@ export function findViolations(
 	const unseen = log.filter(({text}) => !own.has(text));
 	const lines = linesOf(user);
 	const owedAfter = isKnown ? 0 : log.length - recentPositions;
-	const firstInMain = /msgid=(\d+) \S+ PRIVMSG #main/.exec(lines.join('\n'))?.[1] ?? log.length;
+	const firstInMain = /msgid=(\d+)(?:\.\w+)? \S+ PRIVMSG #main/.exec(lines.join('\n'))?.[1] ?? log.length;
 	const inMain = unseen.filter(message => roomOf(message) === '#main');
 	const inPrivate = unseen.filter(message => isPartyTo(message, user));
 	const mentions = log.filter(
