@@ -74,7 +74,6 @@ const checkedAsync =
 const handle = await open(import.meta.filename);
 Object.assign(Object.getPrototypeOf(handle), {
 	read: checked('read', handle.read),
-	readFile: checked('read', handle.readFile),
 });
 await handle.close();
 Object.assign(fs.realpathSync, {native: checked('realpath', fs.realpathSync.native)});
@@ -85,6 +84,7 @@ Object.assign(fs, {
 	lstatSync: checked('lstat', fs.lstatSync),
 	openSync: checked('open', fs.openSync),
 	readdirSync: checked('scandir', fs.readdirSync),
+	readFile: checked('read', fs.readFile),
 	readFileSync: checked('open', fs.readFileSync),
 	statSync: checked('stat', statSync),
 });

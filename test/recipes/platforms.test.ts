@@ -12,12 +12,10 @@ const textOf = (path: string): string => readFileSync(path, 'utf8');
 
 test('the systemd unit signals only the main process, which stops the replica before it exits', async () => {
 	// By default, the replica would get a signal from systemd as well; see systemd.kill(5).
-	expect(textOf('docs/operating.md').split('
-')).toContain('KillMode=mixed');
+	expect(textOf('docs/operating.md').split('\n')).toContain('KillMode=mixed');
 	const directory = await TestDirectory.create(0);
 	const service = await directory.start(['cluster', '--no-faults']).untilListening();
-	await directory.run([], 'hello
-');
+	await directory.run([], 'hello\n');
 	const lease = join(directory.path, 'data/replica-0/lease');
 	expect(existsSync(lease)).toBe(true);
 	service.process.kill('SIGTERM');
