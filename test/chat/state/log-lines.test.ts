@@ -113,7 +113,7 @@ test('each kind of line round-trips, as one line of printable characters', () =>
 		{...head, noOp: true},
 	];
 	const text = lines.map(encodeLogLine).join('');
-	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){13}$/);
+	expect(text).toMatch(/^(?:\{"position":3,"slot":4,[ -~]+\}\n){14}$/);
 	expect(decodeLogLines(text)).toEqual(lines);
 });
 
