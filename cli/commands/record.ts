@@ -10,7 +10,11 @@ import {log} from '../output.ts';
 export async function record([path = '']: readonly string[], flags: Flags): Promise<number> {
 	const context = await loadContext(flags);
 	const credentials = await credentialsOf(context);
-	const {recorder, ended} = followCluster(context, credentials, createRecording(path));
+	const file = createRecording(path);
+	const {recorder, ended} = followCluster(context, credentials, file.append);
 	log(`recording until Ctrl+C; to play ${path}: ${programName} playground, then "Recordings"`);
-	return ended.finally(() => recorder.close());
+	return ended.finally(() => {
+		recorder.close();
+		file.sync();
+	});
 }

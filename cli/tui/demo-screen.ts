@@ -10,6 +10,7 @@ import type {ScreenContent} from '../../source/screen/screen-content.ts';
 import {type Screen, ScreenController} from '../../source/screen/screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import type {ThemeChoice} from '../../source/screen/theme.ts';
+import type {RecordingFile} from '../cluster/recording-file.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';
 import {TerminalSession} from './terminal/terminal-session.tsx';
@@ -23,7 +24,7 @@ export type DemoScreenOptions = {
 	/** Aborted when the demo ends, which cancels all pauses. */
 	readonly signal: AbortSignal;
 	/** Receives each line of the recording, if one is being made. */
-	readonly record?: ((line: string) => void) | undefined;
+	readonly record?: RecordingFile | undefined;
 };
 
 /** The reading speed. A caption is shown for `lookSeconds` plus the time needed to read it. */
@@ -66,7 +67,7 @@ export class DemoScreen implements Presenter, Screen {
 		this.#controller?.close();
 		this.#recorder?.close();
 		const client = new ClientStore();
-		this.#recorder = record && new Recorder(client, monitor, record);
+		this.#recorder = record && new Recorder(client, monitor, record.append);
 		this.#controller = new ScreenController({
 			client,
 			monitor,
@@ -130,6 +131,7 @@ export class DemoScreen implements Presenter, Screen {
 		this.#controller?.close();
 		this.#recorder?.close();
 		if (this.#controller !== null) await this.#terminal.close();
+		this.#options.record?.sync();
 	}
 
 	get state(): UiState {
