@@ -9,7 +9,8 @@ test.each([
 	['a volume that is not mounted', 'unmounted', /node is a link to a missing file; mount/],
 ])('a node whose storage is behind %s does not join again', async (_name, target, message) => {
 	const {ports, nodes} = await startThree();
-	const members = () => nodes[0].node.status().members;
+	// A member's version is unknown until it has reported, which is beside the point.
+	const members = () => nodes[0].node.status().members.map(({version: _, ...member}) => member);
 	const before = members();
 	const restart = () => start(ports[2]!, {join: [addressOf(ports[0]!)]});
 	await nodes[2].node.stop();
