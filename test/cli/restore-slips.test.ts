@@ -1,5 +1,6 @@
-import {describe, jest} from '@jest/globals';
-import {documentedSteps, expectRecovery, hosts, test} from './restore-machines.ts';
+import {describe, expect, jest} from '@jest/globals';
+import {followRestore} from './restore-advice.ts';
+import {documentedSteps, expectRecovery, hosts, Machines, test} from './restore-machines.ts';
 
 jest.setTimeout(180_000);
 
@@ -14,3 +15,24 @@ for (const [index, step] of documentedSteps.entries()) {
 		test(`is done on ${elsewhere.host}`, () => expectRecovery(documentedSteps.with(index, elsewhere)));
 	});
 }
+
+describe('a restore on three machines', () => {
+	test('needs no ticket in a shared home', async () => {
+		const machines = await new Machines({isShared: true}).found();
+		expect(await machines.follow(documentedSteps)).toEqual([]);
+		await machines.expectChat(['january']);
+	});
+
+	test('works after a total loss as `backup` and `restore` describe it', async () => {
+		const machines = await new Machines().found();
+		const [, host, line] = /on (\w+), run: .*paxos-chat (.*)/.exec(
+			await machines.succeed('bee', 'backup friday'),
+		)!;
+		expect(host).toBe('bee');
+		await machines.loseEverything();
+		const advice = await machines.succeed('bee', line!.replace('friday', 'monday'));
+		const started = await followRestore(advice, (name, words) => machines.start(name, words));
+		expect(started.toSorted()).toEqual(hosts);
+		await machines.expectChat(['january']);
+	});
+});

@@ -24,7 +24,7 @@ export type Step = {readonly host: string; readonly line: string};
 
 /** Like `recipeOf`, for a block whose prompts name machines. The prompt `all` stands for each of `hosts`. */
 export const stepsOf = (document: string, words: string, hosts: readonly string[]): readonly Step[] =>
-	[...blockOf(document, words).matchAll(/^(\w+)\$ (.*?)(?: +#.*)?$/gm)].flatMap(([, prompt, line]) =>
+	[...blockOf(document, words).matchAll(/^(\w+)\$ (.*)$/gm)].flatMap(([, prompt, line]) =>
 		(prompt === 'all' ? hosts : [prompt!]).map(host => ({host, line: line!})),
 	);
 

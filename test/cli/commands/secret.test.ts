@@ -70,7 +70,7 @@ describe('paxos-chat secret after a trial on one machine', () => {
 		const {stderr} = await moveTo(operator.home, hosts);
 		const [, command] = /^to keep this chat, .* run: (.*)$/m.exec(stderr)!;
 		await operator.paste(command!);
-		await operator.paste(command!, 'fails');
+		await operator.paste(command!);
 		expect(await operator.paste('paxos-chat secret')).toBe('');
 		expect(await chatOnMachines(operator.home)).toEqual(success(/^#2 \S+ moved$/m));
 	});
