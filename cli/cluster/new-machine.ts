@@ -10,6 +10,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {withMonitor} from './cluster-access.ts';
+import {clusterFlags} from './cluster-flags.ts';
 import type {Context} from './context.ts';
 
 const pollMs = 500;
@@ -28,7 +29,7 @@ export function untilAdded(context: Context, ids: readonly ReplicaId[]): Promise
 			);
 		if (!monitor.refusal && replicas.every(({state}) => state === 'down'))
 			log(
-				`no replica answers; if the cluster has moved, copy DATA/replicas from one of its new machines to ${knownReplicasPath(context.flags.data)}, and restart this command`,
+				`no replica answers; if the cluster has moved, get a ticket on one of its new machines, and run this instead: ${programName} enroll --id ${findMissing() ?? ids[0]}${clusterFlags(context.flags)}`,
 			);
 		for (let id = findMissing(); id !== undefined; id = findMissing()) {
 			const {nextId} = monitor.known;

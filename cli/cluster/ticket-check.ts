@@ -6,6 +6,8 @@ import {parseConfig} from '../../source/chat/config.ts';
 import type {Holdings, MachinePaths} from '../../source/chat/directory/enrollment.ts';
 import {type Ticket, ticketFromFiles} from '../../source/chat/directory/ticket.ts';
 import {Monitor} from '../../source/chat/monitor/monitor.ts';
+import type {ReplicaReport} from '../../source/chat/monitor/monitor-report.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {isVoter, type Status} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
@@ -30,12 +32,14 @@ async function ask(ticket: Ticket): Promise<ClusterAnswer> {
 	const credentials = {...newCredentials(), secret: ticket.secret};
 	const monitor = new Monitor({cluster: clusterOf(ticket), credentials});
 	try {
-		const live = (await monitor.once()).replicas.filter(({state}) => state !== 'down');
+		const {replicas} = await monitor.once();
 		const {known, refusal, store} = monitor;
+		const isOther = ({id}: ReplicaReport) => monitor.isOfOtherCluster(id, clusterIdOf(ticket.secret));
+		const live = replicas.filter(each => each.state !== 'down' && !isOther(each));
 		return {
 			ticket: known.slot > (ticket.replicas?.slot ?? 0) ? {...ticket, replicas: known} : ticket,
 			statuses: live.flatMap(({id}) => store.replica(id)?.status ?? []),
-			isRefused: refusal !== undefined,
+			isRefused: live.length === 0 && (refusal !== undefined || replicas.some(isOther)),
 		};
 	} finally {
 		monitor.close();

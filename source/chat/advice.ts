@@ -42,7 +42,7 @@ export function explainPeerProblem({kind, text, replica}: HandshakeError): strin
 	switch (kind) {
 		// The cluster id is derived from the secret, so a different id means a different secret.
 		case 'cluster':
-			return 'has a different secret: where it is wrong, stop the replica, move DATA aside, and copy the right one to DATA/secret';
+			return 'has a different secret: where it is wrong, stop the replica, and run `paxos-chat enroll` with a ticket from the right cluster';
 		case 'proof':
 			return `${text}: copy DATA/secret from one replica to all the others`;
 		case 'rules':

@@ -22,12 +22,15 @@ const network = createNamespaces(machines.map(name => `${name}.example.org`));
 /** The parent of the machines' home directories. */
 const root = temporaryDirectory();
 
+const overSsh = (host: string, line: string): string =>
+	`(cd ../${host} && ${network!.commandPrefix(machines.indexOf(host)).join(' ')} ${line})`;
+
 /**
  * Starts a shell command on a machine. Both `ip` and the shell exec the program, so signals reach it
  * directly.
  */
 function start(machine: string, line: string) {
-	const command = `exec ${line.replace(/ssh (\w+) '(.*?)'/, '(cd ../$1 && $2)')}`;
+	const command = `exec ${line.replace(/ssh (\w+) (.*)/, (_, host, remote) => overSsh(host, remote))}`;
 	const [program = '', ...args] = [...network!.commandPrefix(machines.indexOf(machine)), 'sh', '-c', command];
 	const home = join(root, machine);
 	const path = [join(root, 'bin'), dirname(process.execPath), process.env.PATH].join(delimiter);

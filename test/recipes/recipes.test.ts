@@ -196,8 +196,6 @@ describe('the recipes for a host', () => {
 	});
 
 	for (const [document, words, target] of [
-		['docs/operating.md', 'ssh bee', 'cat'],
-		['docs/operating.md', 'ssh dog', 'dog'],
 		['docs/assignment-machines.md', 'ssh $to', 'laptop/assignment-machines'],
 		['docs/operating.md', 'sudo mv', 'service'],
 	] as const)
@@ -206,9 +204,7 @@ describe('the recipes for a host', () => {
 				ssh: 'mkdir -p $1/data $1/assignment-machines && cd $1 && shift && exec sh -c "$*"',
 				sudo: 'case $1 in mkdir | mv | test) exec "$@"; esac',
 			});
-			const recipe = recipeOf(document, words)
-				.replaceAll('/var/lib/paxos-chat', 'service')
-				.replace('paxos-chat cluster 3', '');
+			const recipe = recipeOf(document, words).replaceAll('/var/lib/paxos-chat', 'service');
 			const setUp = async () => {
 				writeFileSync(join(operator.home, 'cluster.json'), textOf('examples/docker/cluster.json'));
 				await operator.paste(`rm -rf data; paxos-chat secret\n${recipe}\ntrue`);
@@ -216,22 +212,6 @@ describe('the recipes for a host', () => {
 			};
 			const first = await setUp();
 			expect(await setUp()).toEqual(first);
-		});
-
-	for (const host of ['bee', 'cat', 'dog'])
-		test(`say that the secret was not copied to ${host}, and fail`, async () => {
-			const operator = new Operator({ssh: 'mkdir -p $1 && cd $1 && shift && exec sh -c "$*"'});
-			const lines = recipeOf('docs/operating.md', `ssh ${host}`).split('\n');
-			const copy = lines.find(line => line.includes(`ssh ${host}`))!;
-			const refusal = new RegExp(`^NOT copied to ${host}: .*\\n$`);
-			await operator.run('mkdir data && touch cluster.json data/secret');
-			// Three pastes in each round give both outcomes to both shells.
-			for (let round = 0; round < 2; round++) {
-				await operator.run(`rm -rf ${host}`);
-				expect(await operator.paste(copy)).toBe('');
-				expect(await operator.paste(copy, 'fails')).toMatch(refusal);
-				expect(await operator.paste(copy, 'fails')).toMatch(refusal);
-			}
 		});
 });
 

@@ -8,7 +8,7 @@ import {applyRedactions, isAmendment} from '../state/amendments.ts';
 import type {LoggedFounding} from '../state/foundings.ts';
 import {privately} from '../state/rooms.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../state/types.ts';
-import {hasInvitation} from '../text/invitations.ts';
+import {credentialRefusal} from '../text/invitations.ts';
 import {announcePresence, announceReadMarks} from './announcement.ts';
 import {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
@@ -472,6 +472,6 @@ export class Client {
 
 const withoutInvitations = ({realName, ...person}: Presence): Presence => ({
 	...person,
-	away: person.away && hasInvitation(person.away) ? '' : person.away,
-	...(realName !== undefined && !hasInvitation(realName) && {realName}),
+	away: person.away && credentialRefusal(person.away) ? '' : person.away,
+	...(realName !== undefined && !credentialRefusal(realName) && {realName}),
 });

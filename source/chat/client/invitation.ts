@@ -52,6 +52,10 @@ export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invit
 
 /** Decodes an untrusted invitation line. Throws a UserError, which never quotes the line because it is secret. */
 export function decodeInvitation(line: string): DecodedInvitation {
+	if (line.startsWith('paxos-chat-SECRET-'))
+		throw new UsageError(
+			"this is a ticket, which holds the cluster's secret: give it to `paxos-chat enroll` only, and join with a line from `paxos-chat invite`",
+		);
 	if (/^paxos-chat-\d+-/.test(line) && !line.startsWith(prefix))
 		throw new UsageError('this invitation is from another version of paxos-chat: install that version');
 	const text = line.startsWith(prefix) ? unpack(line.slice(prefix.length)) : undefined;

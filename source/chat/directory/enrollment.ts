@@ -112,8 +112,10 @@ export async function enrollMachine(
 		if (!isDeepStrictEqual(await findHoldings(paths, ticket.secret), holdings))
 			throw new UserError(`another command has changed ${data} meanwhile: try again`);
 		await writeAtomically(intentPath(data), String(id ?? ''), systemDisk);
-		const replaces =
-			foreign.length > 0 || secret === 'other' || replacedKeys.length > 0 || isSettingAside(data);
+		const needsCopy =
+			(secret === 'other' || replacedKeys.length > 0) &&
+			!(interrupted && (await hasCopies(paths, replacedKeys)));
+		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
 		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
@@ -127,10 +129,26 @@ export async function enrollMachine(
 
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
-		const names =
-			replaces || interrupted ? (await readdir(data)).filter(name => name.startsWith('former-')) : [];
-		return {formerDirectories: names.sort().map(name => join(data, name)), replacedKeys};
+		return {formerDirectories: replaces || interrupted ? await listFormer(data) : [], replacedKeys};
 	});
+}
+
+const listFormer = async (data: string): Promise<readonly string[]> =>
+	(await readdir(data))
+		.filter(name => name.startsWith('former-'))
+		.sort()
+		.map(name => join(data, name));
+
+/** Whether the latest former directory already has the secret, and cluster.json if that is about to lose keys. */
+async function hasCopies(paths: MachinePaths, replacedKeys: readonly string[]): Promise<boolean> {
+	const former = (await listFormer(paths.data)).at(-1);
+	if (former === undefined) return false;
+	const isCopied = async (path: string, name: string) =>
+		(await readMountedFile(path)) === (await readMountedFile(join(former, name)));
+	return (
+		(await isCopied(secretPath(paths), 'secret')) &&
+		(replacedKeys.length === 0 || isCopied(paths.config, 'cluster.json'))
+	);
 }
 
 async function writeLists(data: string, {replicas, origin}: Ticket): Promise<void> {

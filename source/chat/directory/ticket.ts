@@ -23,7 +23,7 @@ export type Ticket = SecretFile & {
 	readonly origin?: string | undefined;
 };
 
-/** Identifies a ticket, and gives its format version. `hasTicket` recognizes it in a message. */
+/** Identifies a ticket, and gives its format version. `credentialRefusal` recognizes it in a message. */
 const prefix = 'paxos-chat-SECRET-1-';
 const anyPrefix = /paxos-chat-SECRET-\d+-/g;
 const maxBytes = 2 * 1024 * 1024;

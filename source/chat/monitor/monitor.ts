@@ -144,6 +144,12 @@ export class Monitor {
 		return [...this.#replicaMonitors.values()].find(({refusal}) => refusal)?.refusal;
 	}
 
+	/** Whether the server at a replica's address has shown another certificate, or another id than `clusterId`. */
+	isOfOtherCluster(id: ReplicaId, clusterId: string): boolean {
+		const reported = this.#clusterIds.get(id) ?? clusterId;
+		return reported !== clusterId || this.#replicaMonitors.get(id)?.hasOtherCertificate === true;
+	}
+
 	/** The cluster configuration, updated with the current replica list. */
 	get cluster(): ClusterConfig {
 		return this.#cluster;
@@ -339,6 +345,8 @@ class ReplicaMonitor {
 	list: KnownReplicas | undefined;
 	/** Set if the last attempt reached the replica, but access was denied. */
 	refusal: ConnectionFailure | undefined;
+	/** Whether the last failed attempt met another certificate. */
+	hasOtherCertificate = false;
 	readonly address: ReplicaAddress;
 	readonly #credentials: Credentials;
 	readonly #store: MonitorStore;
@@ -436,6 +444,7 @@ class ReplicaMonitor {
 			onServerEvent: event => this.#onServerEvent(event),
 			onClosed: failure => {
 				this.refusal = isRefusal(failure) || failure.kind === 'otherSecret' ? failure : undefined;
+				this.hasOtherCertificate = failure.kind === 'otherCertificate';
 				this.#onClosed(failure);
 			},
 		});

@@ -1,4 +1,4 @@
-/** Recognizes invitations in a member's text, so that they do not reach the readers of a room. */
+/** Recognizes invitations and tickets in a member's text, so that they do not reach its readers. */
 
 /** Random base64url data. The capital letter tells it from a hash, or from the name of a file or a host. */
 const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLength},}`;
@@ -6,29 +6,65 @@ const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLen
 /** Matches a line from `invite` or `link`, even if it was wrapped at a hyphen, and an invitation's IRC password. */
 const invitation = new RegExp(`paxos-\\s*chat-\\s*\\d+-\\s*${data(40)}|invitation-[a-z2-7]{32}(?![a-z\\d])`);
 const leadingData = new RegExp(`^${data(20)}`);
-const unfinishedInvitation = /paxos-chat-\d+-[\w-]*$/;
+/** Matches a line from `ticket`, even if it was wrapped at a hyphen. */
+const ticket = new RegExp(`paxos-\\s*chat-\\s*SECRET-\\s*\\d+-\\s*${data(20)}`);
 
 /** Whether a text contains an invitation, which anybody who reads it can use. */
 export const hasInvitation = (text: string): boolean => invitation.test(text);
 
-/** Why a text with an invitation is refused outside a private conversation. */
-export const invitationRefusal =
-	'the text contains an invitation, which any reader could use: remove it, or send it in a private message';
+/** A kind of line that must not be published. */
+type Credential = {
+	readonly pattern: RegExp;
+	/** How such a line starts. */
+	readonly prefix: string;
+	/** Matches a text whose end may be continued in the next message. */
+	readonly unfinished: RegExp;
+	readonly refusal: string;
+	readonly isAllowedInPrivate: boolean;
+};
+
+const credentials: readonly Credential[] = [
+	{
+		pattern: ticket,
+		prefix: 'paxos-chat-SECRET-1-',
+		unfinished: /paxos-chat-SECRET-\d+-[\w-]*$/,
+		refusal:
+			"the text contains a ticket, which holds the cluster's secret: give it to `paxos-chat enroll` only",
+		// The log and its backups would keep a secret that never expires.
+		isAllowedInPrivate: false,
+	},
+	{
+		pattern: invitation,
+		prefix: 'paxos-chat-1-',
+		unfinished: /paxos-chat-\d+-[\w-]*$/,
+		refusal:
+			'the text contains an invitation, which any reader could use: remove it, or send it in a private message',
+		isAllowedInPrivate: true,
+	},
+];
+
+/** Returns why a text must not be published if it contains an invitation or a ticket, and otherwise undefined. */
+export const credentialRefusal = (text: string): string | undefined =>
+	credentials.find(({pattern}) => pattern.test(text))?.refusal;
 
 /**
- * Finds invitations in a writer's consecutive messages. IRC clients, mail programs and the chat's own screen split
- * long texts, and the secret is in the last part, which has no prefix.
+ * Finds invitations and tickets in a writer's consecutive messages. IRC clients, mail programs and the chat's own screen
+ * split long texts, and the secret may be in a later part, which has no prefix.
  */
-export class InvitationFinder {
+export class CredentialFinder {
 	#previous = '';
 
-	/** Whether the next message contains an invitation, or continues one. */
-	check(text: string): boolean {
+	/** Returns why the next message is refused if it contains such a line or continues one, and otherwise undefined. */
+	check(text: string, isPrivate: boolean): string | undefined {
 		const trimmed = text.trim();
 		const start = leadingData.exec(trimmed)?.[0];
-		const continues = start !== undefined && unfinishedInvitation.test(this.#previous + start);
-		// A part from the middle leaves the invitation unfinished.
-		this.#previous = continues && start === trimmed ? 'paxos-chat-1-' : trimmed;
-		return continues || hasInvitation(text);
+		const refused = credentials.filter(({isAllowedInPrivate}) => !(isPrivate && isAllowedInPrivate));
+		const continued =
+			start === undefined
+				? undefined
+				: credentials.find(({unfinished}) => unfinished.test(this.#previous + start));
+		// A part from the middle leaves the line unfinished.
+		this.#previous = continued && start === trimmed ? continued.prefix : trimmed;
+		return refused.find(each => each === continued || each.pattern.test(text))?.refusal;
 	}
 }

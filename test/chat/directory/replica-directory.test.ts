@@ -357,7 +357,7 @@ describe('founding a cluster', () => {
 		expect(
 			await refusal(() => ensureFounded({data: join(parent, 'other')}, {replicas: elsewhere}), 2),
 		).toMatch(
-			/^no secret: copy it from another machine of the cluster to \S+\/secret; if none has it, run `.* restore BACKUP` .* or `.* secret` for a new, empty chat$/,
+			/^there is no \S+\/secret: run `.* enroll --id ID` with a ticket .*; if none has the secret, run `.* restore BACKUP` .* or `.* secret` for a new, empty chat$/,
 		);
 		expect(existsSync(join(parent, 'other'))).toBe(false);
 	});
