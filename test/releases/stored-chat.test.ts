@@ -5,10 +5,12 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {restoreBackup} from '../../source/chat/backup/restore.ts';
 import {verifyStorage} from '../../source/chat/backup/verify.ts';
 import {defaults} from '../../source/chat/cluster.ts';
-import {readSecretFile} from '../../source/chat/directory/cluster-secret.ts';
+import {readSecret, readSecretFile} from '../../source/chat/directory/cluster-secret.ts';
 import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
+import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {listMembers} from '../../source/chat/server/list-members.ts';
 import {decodeLogLines} from '../../source/chat/state/log-lines.ts';
+import {latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import {privately} from '../../source/chat/state/rooms.ts';
 import {decodeState} from '../../source/chat/state/state-codec.ts';
@@ -91,6 +93,17 @@ describe.each(storedSets())('the crashed data directory of %s', set => {
 		await expectWholeChat(chat);
 		await chat.stop();
 		expect(await verifyStorage(chat.path('data'))).toMatchObject({ok: true});
+	});
+
+	test('keeps its `clusterId` and its msgids when the log version is raised', async () => {
+		const chat = await StoredChat.copy(set);
+		await chat.start();
+		const isRaised = () => chatLogIn(chat.path('data')).includes(`"logVersion":${latestLogVersion}`);
+		await pollUntil(isRaised, 'the new log version');
+		const {client} = await chat.connect('alice');
+		await client.untilProfile();
+		const secret = await readSecret({data: chat.path('data')});
+		expect([client.clusterId, client.foundings]).toEqual([clusterIdOf(secret!), []]);
 	});
 
 	test('can be restored with all members and devices', async () => {
