@@ -1,4 +1,4 @@
-import {readdirSync} from 'node:fs';
+import {globSync, readdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
@@ -13,7 +13,8 @@ test('enroll can be killed at each file operation, and is then completed by the 
 	await founder.start('0');
 	const input = await founder.must('ticket');
 	const secret = (await readSecret({data: join(founder.path, 'data')}))!;
-	const oldFiles = ['secret', 'replica-1/meta', 'replica-1/chat.jsonl', 'replica-1/journal'];
+	const oldFiles = globSync('{secret,replica-1/{meta,chat.jsonl,journal/*}}', {cwd: join(bee.path, 'data')});
+	expect(oldFiles.length).toBeGreaterThan(3);
 
 	async function expectEnrolled({path}: Machine): Promise<void> {
 		const paths = {data: join(path, 'data'), config: join(path, 'cluster.json')};
