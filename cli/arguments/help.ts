@@ -12,7 +12,7 @@ export function mainHelp(): string {
 		['paxos-chat: a replicated chat on Multi-Paxos, with a cluster monitor'],
 		['Usage: paxos-chat [COMMAND] [FLAGS]', ...twoColumns(featuredExamples)],
 		...Array.from(groups, ([group, lines]) => [group, ...lines]),
-		[`The chat survives f failures with 2f+1 replicas. To choose f, ${howToSetF}.`],
+		[`2f+1 replicas survive f failures. To choose f, ${howToSetF}.`],
 		[
 			'`paxos-chat COMMAND --help` shows the flags and examples of a command; `paxos-chat chat --help` also lists the exit codes.',
 		],

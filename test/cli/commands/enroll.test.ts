@@ -131,7 +131,7 @@ test(
 		await founder.start('0');
 		await cat.leavesAlone('enroll', ticket, 1, /r2 of another cluster is running/);
 		await bee.leavesAlone('enroll --client', ticket, 2, /omit --client/);
-		await bee.leavesAlone('enroll --id 2', ticket, 2, /has been r1/);
+		await bee.leavesAlone('enroll --id 2', ticket, 1, /has been r1/);
 
 		const config = JSON.parse(bee.read('cluster.json'));
 		config.replicas[1].bind = 'localhost';

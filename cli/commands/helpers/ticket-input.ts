@@ -1,8 +1,8 @@
 import {createInterface} from 'node:readline';
-import {decodeTicket, type Ticket} from '../../source/chat/directory/ticket.ts';
-import {messageOf} from '../../source/common/errors.ts';
-import {readLines} from '../line-mode/input-lines.ts';
-import {log} from '../output.ts';
+import {decodeTicket, type Ticket} from '../../../source/chat/directory/ticket.ts';
+import {messageOf} from '../../../source/common/errors.ts';
+import {readLines} from '../../line-mode/input-lines.ts';
+import {log} from '../../output.ts';
 
 const maxLength = 65_536;
 
@@ -31,7 +31,8 @@ async function readPiped(): Promise<string> {
  */
 async function readPasted(): Promise<string> {
 	const terminal = createInterface({input: process.stdin, terminal: true, historySize: 0});
-	terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT'));
+	// In raw mode, Ctrl+C arrives as a key.
+	terminal.on('SIGINT', () => process.emit('SIGINT'));
 	log('paste the ticket, which is not shown, then press Enter:');
 	let text = '';
 	try {
