@@ -124,6 +124,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			lastPosition: () => log.messages.length,
 			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),
 			confirm: () => () => {},
+			clusterTime: () => 1000,
 			readDenial: () => undefined,
 			isUpToDate: () => true,
 			foundings: () => [],
