@@ -19,7 +19,7 @@ const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, str
 	released: 'it may be switched off, and its directory deleted',
 	otherVersion:
 		'use that version, or move the data aside to start a new chat; to convert log version 18, build commit 1c264ca5 and run its `restore`',
-	otherCluster: 'restore the matching secret next to it, or choose another --data',
+	otherCluster: `restore the matching secret next to it, or choose another --data; if the chat was restored elsewhere, run \`${programName} enroll\` with its ticket`,
 	otherReplica: 'choose another --data',
 });
 
@@ -37,14 +37,17 @@ export function explainDialProblem(problem: string): string {
 	return problem === notEncrypted ? `${problem}: ${advice}` : problem;
 }
 
+const wrongSecretAdvice =
+	'where it is wrong, stop the replica, and run `paxos-chat enroll` with a ticket from the right cluster';
+
 /** Explains why a peer connection failed and how to fix it. The text is meant to follow the peer's name. */
 export function explainPeerProblem({kind, text, replica}: HandshakeError): string {
 	switch (kind) {
 		// The cluster id is derived from the secret, so a different id means a different secret.
 		case 'cluster':
-			return 'has a different secret: where it is wrong, stop the replica, and run `paxos-chat enroll` with a ticket from the right cluster';
+			return `has a different secret: ${wrongSecretAdvice}`;
 		case 'proof':
-			return `${text}: copy DATA/secret from one replica to all the others`;
+			return `${text}: ${wrongSecretAdvice}`;
 		case 'rules':
 			return 'is configured for a different number of sessions: use the same cluster.json everywhere';
 		case 'address':

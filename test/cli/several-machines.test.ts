@@ -186,7 +186,7 @@ test('a non-member is told that access is denied, and a member keeps custom addr
 	expect(await run('eve', 'monitor --once')).toMatchObject(
 		failure(
 			exitCodes.failure,
-			'stop them on every machine, which discards all their messages since the backup',
+			'enroll` with a ticket from one of their machines; to finish a restore instead, stop them on every machine, which discards all their messages since the backup',
 		),
 	);
 	const path = pathOn('bob', 'paxos-chat/chats/ant/cluster.json');

@@ -3,11 +3,11 @@
  * deleted, and after a crash the same call completes the work.
  */
 
-import {readdir, rm} from 'node:fs/promises';
-import {join} from 'node:path';
+import {access, constants, readdir, rm} from 'node:fs/promises';
+import {dirname, join, resolve} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {UserError} from '../../common/errors.ts';
-import {attempt} from '../../common/system-errors.ts';
+import {attempt, codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {
 	createStorage,
@@ -20,10 +20,10 @@ import {
 	writeAtomically,
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {certificateEntry} from '../config.ts';
+import {certificateEntry, parseConfig} from '../config.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
-import {writeConfig} from './certificate.ts';
+import {findServerKey, writeConfig} from './certificate.ts';
 import {
 	type ClusterSecret,
 	readSecret,
@@ -86,6 +86,13 @@ export function keepsConfig({own, foreign, secret, config, interrupted}: Holding
 	return isMember && config !== undefined && certificateIn(config) === certificateIn(ticket.config);
 }
 
+/** Whether the secret file can stay: it is private, and has the ticket's secret and the key of its certificate. */
+export async function keepsSecret(paths: MachinePaths, {secret, config}: Ticket): Promise<boolean> {
+	if (!(await readSecret(paths).catch(() => undefined))?.equals(secret)) return false;
+	const {certificate} = parseConfig(config, 'the ticket').replicas[0]!;
+	return certificate === undefined || Boolean(await findServerKey(certificate, paths).catch(() => undefined));
+}
+
 export type Enrollment = {
 	/** The directories that hold former files, if this enrollment may have put any there. */
 	readonly formerDirectories: readonly string[];
@@ -107,21 +114,22 @@ export async function enrollMachine(
 	const {own, foreign, secret, config: before, interrupted} = holdings;
 	const config = keepsConfig(holdings, ticket) ? before! : withOwnBind(ticket.config, before, id);
 	const replacedKeys = before === undefined ? [] : changedKeys(before, config);
+	const writesSecret = !(await keepsSecret(paths, ticket));
+	const replacesKey = writesSecret && (await readSecret(paths).catch(() => undefined)) !== undefined;
+	if (writesSecret) await refuseReadOnlySecret(paths);
 	await createDataDirectory(data);
 	return withLock(data, async () => {
 		if (!isDeepStrictEqual(await findHoldings(paths, ticket.secret), holdings))
 			throw new UserError(`another command has changed ${data} meanwhile: try again`);
 		await writeAtomically(intentPath(data), String(id ?? ''), systemDisk);
 		const needsCopy =
-			(secret === 'other' || replacedKeys.length > 0) &&
+			(secret === 'other' || replacesKey || replacedKeys.length > 0) &&
 			!(interrupted && (await hasCopies(paths, replacedKeys)));
 		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
 		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
-		// A secret that others can read is written again.
-		if (secret !== 'same' || !(await readSecret(paths).catch(() => undefined)))
-			await writeSecretFile(paths, ticket);
+		if (writesSecret) await writeSecretFile(paths, ticket);
 		if (id !== undefined && own.length === 0) {
 			const identity = {cluster: clusterIdOf(ticket.secret), id, storageId: randomId(systemHost)};
 			await createStorage(systemDisk, chatValues, replicaPath(data, id), identity);
@@ -130,6 +138,16 @@ export async function enrollMachine(
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
 		return {formerDirectories: replaces || interrupted ? await listFormer(data) : [], replacedKeys};
+	});
+}
+
+/** Rejects with a UserError if a separate secret file cannot be replaced, as is usual for a mounted one. */
+async function refuseReadOnlySecret({data, secretFile}: MachinePaths): Promise<void> {
+	if (secretFile === undefined || resolve(dirname(secretFile)) === resolve(data)) return;
+	await access(dirname(secretFile), constants.W_OK).catch((error: unknown) => {
+		throw new UserError(
+			`${secretFile} cannot be written (${codeOf(error)}): put the cluster's secret there from another of its machines, and try again; nothing was changed`,
+		);
 	});
 }
 

@@ -15,7 +15,7 @@ import {
 } from '../../replication/index.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
-import {type ClusterSecret, readSecret, secretPath} from './cluster-secret.ts';
+import {type ClusterSecret, enrollAdvice, readSecret, secretPath} from './cluster-secret.ts';
 import type {ReplicaPaths} from './paths.ts';
 import {markerPath, migrateChatLog, newChatLogPath, replicaIds, replicaPath, replicaPaths} from './paths.ts';
 
@@ -171,7 +171,7 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 	const secret = await readSecret(location, disk);
 	if (!secret)
 		throw new UsageError(
-			`there is no ${secretPath(location)}: specify the replicas' directory with --data and their cluster.json with --config, or copy the cluster secret there first`,
+			`there is no ${secretPath(location)}: specify the replicas' directory with --data and their cluster.json with --config, or ${enrollAdvice}`,
 		);
 	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};
 	return {secret, expected};

@@ -106,7 +106,7 @@ describe('advice in storage errors', () => {
 			if (how === 'gone') rmSync(pathOf('secret'));
 			else writeFileSync(pathOf('secret'), 'no secret\n');
 			const {refusal} = await start();
-			expect(refusal).toMatch(/copy it again from another machine|copy the cluster secret there first/);
+			expect(refusal).toMatch(/enroll` with a ticket/);
 			// `replaceStorage` needs the secret too.
 			await expect(replaceStorage({dataDirectory, id: 0})).rejects.toThrow(UserError);
 			expect(readdirSync(dataDirectory).filter(name => name.includes('lost'))).toEqual([]);

@@ -206,14 +206,16 @@ describe('openReplicaDirectory', () => {
 		renameSync(join(dataDirectory, 'replica-0'), join(dataDirectory, 'replica-1'));
 
 		unlinkSync(join(dataDirectory, 'secret'));
-		expect(await refusal(() => openWithSecret(1), 2)).toContain('copy the cluster secret there first');
+		expect(await refusal(() => openWithSecret(1), 2)).toContain('enroll` with a ticket');
 		// No new secret is created, because the other replicas would refuse it.
 		await expect(found(dataDirectory, [0])).rejects.toThrow(
 			/secret is missing, but replicas here were started with it: .* restore DATA --replace` with your usual --data and --config$/,
 		);
 		await ensureSecret(join(parent, 'elsewhere'));
 		renameSync(join(parent, 'elsewhere', 'secret'), join(dataDirectory, 'secret'));
-		expect(await refusal(() => open(1), 2)).toContain('replica-1 belongs to another cluster');
+		expect(await refusal(() => open(1), 2)).toMatch(
+			/replica-1 belongs to another cluster.*enroll` with its ticket/,
+		);
 	});
 
 	test('refuses storage with a damaged or missing meta file', async () => {

@@ -76,7 +76,50 @@ describe('enroll on a new machine', () => {
 		},
 		timeoutMs,
 	);
+
+	test(
+		'changes nothing if it cannot write the --secret-file, and accepts one that is in place',
+		async () => {
+			const [ant, bee] = [await createFounder(), new Machine()];
+			const ticket = await ant.must('ticket');
+			const line = 'enroll --id 1 --secret-file mounted/key';
+			await bee.leavesAlone(
+				line,
+				ticket,
+				1,
+				/mounted\/key cannot be written.*put the cluster's secret there/,
+			);
+			cpSync(join(ant.path, 'data/secret'), join(bee.path, 'mounted/key'));
+			expect(await bee.must(line, ticket)).toContain('now r1');
+		},
+		timeoutMs,
+	);
 });
+
+test(
+	'the errors for wrong files advise a ticket, which repairs them',
+	async () => {
+		const [ant, stranger, bee] = [await createFounder(), await createFounder(), new Machine()];
+		const ticket = await (await createSuccessor(ant)).must('ticket');
+		await bee.must('enroll --id 1', ticket);
+		const files = () => bee.files('{cluster.json,data/secret,data/replica-1/meta}');
+		const healthy = files();
+		const secret = bee.read('data/secret');
+		for (const [path, text] of [
+			['data/secret', secret.replace(/KEY-----\n.{8}/, 'KEY-----\n')],
+			['data/secret', secret.slice(0, 65)],
+			['data/secret', 'no secret'],
+			['data/secret', stranger.read('data/secret')],
+			['cluster.json', stranger.read('cluster.json')],
+		] as const) {
+			writeFileSync(join(bee.path, path), text);
+			expect((await bee.run('replica 1')).stderr).toMatch(/enroll` with a ticket/);
+			await bee.must('enroll', ticket);
+			expect(files()).toEqual(healthy);
+		}
+	},
+	timeoutMs,
+);
 
 test(
 	'a running cluster gains a client, repairs a machine, and keeps its ticket out of the chat',

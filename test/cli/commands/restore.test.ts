@@ -80,6 +80,14 @@ describe('restore --replace', () => {
 	});
 });
 
+test('restore gives the other machines its own --data and --secret-file', async () => {
+	const replicas = ['ant', 'bee', 'cat'].map((host, id) => ({id, host, port: 7100}));
+	writeFileSync(pathOf('three.json'), JSON.stringify({f: 1, replicas}));
+	const flags = '--config three.json --data new --secret-file key';
+	const {stdout} = await run(`restore data --as-configured ${flags}`);
+	expect(stdout).toMatch(new RegExp(`^on bee, .* enroll --id 1 ${flags} && .* cluster 1 ${flags}$`, 'm'));
+});
+
 describe('restore --since', () => {
 	test('keeps the messages from a local time on', async () => {
 		await untilNextSecond();
