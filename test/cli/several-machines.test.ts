@@ -127,7 +127,7 @@ test('behind NAT, an id or existing storage determines which replica a machine r
 
 test('a new machine that reaches no replica says how to find a cluster that has moved', async () => {
 	await createSecret();
-	await start('bee', 'cluster 3').waitForLog(/no replica answers; .* to data\/replicas/);
+	await start('bee', 'cluster 3').waitForLog(/no replica answers; .* enroll --id 3$/m);
 });
 
 test('a wrong address is refused, and a forced one can be cancelled', async () => {
