@@ -4,6 +4,9 @@ jest.unstable_mockModule('node:os', () => ({
 	homedir: () => {
 		throw new Error('uv_os_homedir returned ENOENT');
 	},
+	userInfo: () => {
+		throw new Error('uv_os_get_passwd returned ENOENT');
+	},
 }));
 const {userDirectory} = await import('../../source/common/user-directory.ts');
 

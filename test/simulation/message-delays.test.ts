@@ -31,7 +31,11 @@ async function slowestWrite(replicas: number, sites: readonly ReplicaId[], pause
 	const delay = [oneWay, oneWay] as const;
 	const faults = {...noFaults, messageDelay: delay, controlDelay: delay, writeDelay: [sync, sync] as const};
 	const simulation = new Simulation(1, replicas, faults, toCoreOptions(defaultSettings)).start();
-	const clients = sites.map((site, index) => new SimulatedClient(simulation, `client${index}`, [site]));
+	// The question about a name's owner is no part of a write, and is asked once, of the local replica.
+	const options = {readsCorrespondents: false};
+	const clients = sites.map(
+		(site, index) => new SimulatedClient(simulation, `client${index}`, [site], options),
+	);
 	await simulation.advance(20 * roundTrip);
 	for (const client of clients) client.openSession();
 	await simulation.advance(5 * roundTrip);

@@ -77,9 +77,16 @@ export class SimulatedClient {
 	/** The positions of this client's acknowledged messages that are not amendments. */
 	readonly #positions: number[] = [];
 	readonly #simulation: Simulation;
+	readonly #readsCorrespondents: boolean;
 
-	constructor(simulation: Simulation, name: string, replicas: readonly ReplicaId[]) {
+	constructor(
+		simulation: Simulation,
+		name: string,
+		replicas: readonly ReplicaId[],
+		{readsCorrespondents = true} = {},
+	) {
 		this.#simulation = simulation;
+		this.#readsCorrespondents = readsCorrespondents;
 		this.name = name;
 		this.#replicas = replicas;
 		this.host = simulation.clientNetwork.addHost(name);
@@ -185,7 +192,7 @@ export class SimulatedClient {
 			credentials,
 			environment: this.host.environment,
 			via: random.pick(this.#replicas),
-			readsCorrespondents: true,
+			readsCorrespondents: this.#readsCorrespondents,
 		});
 	}
 
