@@ -23,6 +23,21 @@ describe('a restore on three machines', () => {
 		await machines.expectChat(['january']);
 	});
 
+	test('loses no message if it starts from the data of a machine that lags', async () => {
+		const machines = await new Machines().found();
+		const on = (host: string, ...lines: string[]) => lines.map(line => ({host, line}));
+		const stopAll = hosts.flatMap(host => on(host, 'stop --if-running'));
+		const restoreOn = (host: string) => on(host, 'restore data --replace', 'cluster', 'ticket');
+		await machines.follow(on('ant', 'stop'));
+		await machines.succeed('bee', '--plain', 'july\n');
+		expect(await machines.follow([...stopAll, ...restoreOn('ant'), ...on('bee', 'enroll')])).toEqual([
+			expect.stringMatching(/^bee: .*messages up to #3, but the restored chat only up to #2/),
+		]);
+		const others = ['ant', 'cat'].flatMap(host => on(host, 'enroll', 'cluster'));
+		expect(await machines.follow([...stopAll, ...restoreOn('bee'), ...others])).toEqual([]);
+		await machines.expectChat(['january', 'june', 'july']);
+	});
+
 	test('works after a total loss as `backup` and `restore` describe it', async () => {
 		const machines = await new Machines().found();
 		const [, host, line] = /on (\w+), run: .*paxos-chat (.*)/.exec(

@@ -1,9 +1,10 @@
+import {existsSync} from 'node:fs';
 import {replaceCluster} from '../../../source/chat/backup/replace-cluster.ts';
 import {type RestoredChat, type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
 import {knownReplicasPath, withKnownReplicas} from '../../../source/chat/directory/known-replicas.ts';
-import {replicaIds} from '../../../source/chat/directory/paths.ts';
-import {originPath} from '../../../source/chat/directory/set-aside.ts';
+import {decodeOrigin, encodeOrigin, originPath} from '../../../source/chat/directory/origin.ts';
+import {markerPath, replicaIds} from '../../../source/chat/directory/paths.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
@@ -37,7 +38,11 @@ export async function restoreInPlace(
 						`${[`${source} is damaged`, ...found.gaps].join('; ')}; nothing was changed: use another copy, or add --force to restore what is left`,
 						exitCodes.storageLost,
 					);
-				await writeAtomically(originPath(staging), found.hash, systemDisk);
+				// No replica has run in a backup, whose restore is meant to lose the later messages.
+				const ids = await replicaIds(systemDisk, source).catch(() => []);
+				const mayLag = !found.hasMajority && ids.some(id => existsSync(markerPath(source, id)));
+				const origin = encodeOrigin({hash: found.hash, lastPosition: mayLag ? found.messages : undefined});
+				await writeAtomically(originPath(staging), origin, systemDisk);
 				await options.onCopied?.(found, staging);
 			},
 		}),
@@ -48,7 +53,8 @@ export async function restoreInPlace(
 }
 
 const isRestoredFrom = async (hash: string, data: string): Promise<boolean> =>
-	(await replicaIds(systemDisk, data)).length > 0 && (await readMountedFile(originPath(data))) === hash;
+	(await replicaIds(systemDisk, data)).length > 0 &&
+	decodeOrigin(await readMountedFile(originPath(data))).hash === hash;
 
 /** Rejects with a UserError if a replica answers at one of the addresses, since it may still accept messages. */
 async function refuseLiveChat({replicas}: ClusterConfig): Promise<void> {

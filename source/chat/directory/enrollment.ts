@@ -33,8 +33,9 @@ import {
 } from './cluster-secret.ts';
 import {createDataDirectory} from './founding.ts';
 import {encodeKnownReplicas, knownReplicasPath} from './known-replicas.ts';
+import {originPath} from './origin.ts';
 import {replicaIds, replicaPath} from './paths.ts';
-import {isSettingAside, originPath, setAside} from './set-aside.ts';
+import {isSettingAside, setAside} from './set-aside.ts';
 import type {Ticket} from './ticket.ts';
 
 /** The places of a machine's secret, data directory and cluster.json. */

@@ -13,7 +13,7 @@ import type {KnownReplicas} from '../protocol/events.ts';
 import {hasInvitation} from '../text/invitations.ts';
 import {readSecretFile, type SecretFile, type SecretLocation} from './cluster-secret.ts';
 import {knownReplicasPath, readKnownReplicas} from './known-replicas.ts';
-import {originPath} from './set-aside.ts';
+import {originPath} from './origin.ts';
 
 export type Ticket = SecretFile & {
 	/** The text of cluster.json. */
