@@ -1,3 +1,4 @@
+import {UsageError} from '../../source/common/errors.ts';
 import {log} from '../output.ts';
 
 /** A line of input: its text, or why it is invalid and how it starts. */
@@ -49,6 +50,25 @@ export async function* readLines(
 	}
 
 	if (bytes > 0) yield finish();
+}
+
+/** The size limit of the input that holds an invitation or a ticket. */
+export const maxTokenInputBytes = 65_536;
+
+/** Passes on the first `maxTokenInputBytes` of a stream, and throws a UserError if more is requested and follows. */
+export async function* limitTokenInput(
+	stream: AsyncIterable<Uint8Array>,
+	what: 'invitation' | 'ticket',
+): AsyncGenerator<Uint8Array> {
+	let room = maxTokenInputBytes;
+	for await (const chunk of stream) {
+		yield chunk.subarray(0, room);
+		room -= chunk.length;
+		if (room < 0)
+			throw new UsageError(`the first ${maxTokenInputBytes} bytes of the input hold no ${what}`, {
+				advice: `give only the line of the ${what}`,
+			});
+	}
 }
 
 function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {

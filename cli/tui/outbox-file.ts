@@ -10,9 +10,9 @@ import {
 	validItems,
 } from '../../source/chat/protocol/schema-parts.ts';
 import {clientTargetSchema} from '../../source/chat/state/requests.ts';
-import {keepAside, refuseNewerFormat} from '../../source/common/device-file.ts';
+import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
-import {readToEnd, withRegularFile} from '../../source/common/regular-file.ts';
+import {readRegularFile} from '../../source/common/regular-file.ts';
 import {unlessMissing} from '../../source/common/system-errors.ts';
 import {createUserDirectory, writeUserFile} from '../../source/common/user-file.ts';
 import {lockDirectory, type Unlock, withLock} from '../../source/replication/index.ts';
@@ -101,7 +101,7 @@ async function claimFile(
 }
 
 async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
-	const bytes = (await unlessMissing(withRegularFile(path, 'read', readToEnd))) ?? Buffer.from('[]');
+	const bytes = (await unlessMissing(readRegularFile(path, maxDeviceFileBytes)))?.bytes ?? Buffer.from('[]');
 	const text = bytes.toString();
 	refuseNewerFormat(path, text);
 	const items = decodeList(text);

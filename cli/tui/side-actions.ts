@@ -1,9 +1,9 @@
 import {spawn} from 'node:child_process';
 import {once} from 'node:events';
-import {readFileSync} from 'node:fs';
 import {mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
+import {readBoundedFileSync} from '../../source/common/bounded-file.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
@@ -29,6 +29,8 @@ export async function saveFile(path: string, text: string): Promise<UiEvent> {
 	}
 }
 
+const maxEditedBytes = 1_048_576;
+
 /** Edits a draft in the user's editor, which uses this terminal. Resolves when the editor has exited. */
 export async function openInEditor({conversation, text}: Effect & {type: 'edit'}): Promise<UiEvent> {
 	const editor = process.env.VISUAL || process.env.EDITOR || defaultEditor;
@@ -43,7 +45,7 @@ export async function openInEditor({conversation, text}: Effect & {type: 'edit'}
 		const child = spawn(`${trap}${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
 		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		const edited = readFileSync(path, 'utf8');
+		const edited = readBoundedFileSync(path, maxEditedBytes).toString();
 		if (edited !== text) return {type: 'edited', conversation, text: edited};
 		return outcome(true, 'the draft is unchanged; an editor that is still open needs a flag like --wait');
 	} catch (error) {

@@ -1,6 +1,6 @@
-import {readFileSync} from 'node:fs';
 import * as v from 'valibot';
-import {keepAside, refuseNewerFormat} from '../../source/common/device-file.ts';
+import {FileTooLongError} from '../../source/common/bounded-file.ts';
+import {keepAside, readDeviceFile, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {attempt, codeOf} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
@@ -32,7 +32,7 @@ export class StateFile<Content> {
 	constructor(path: string, schemas: Schemas<Content>) {
 		this.#path = path;
 		this.#schemas = schemas;
-		refuseNewerFormat(path, attempt(() => readFileSync(path, 'utf8')) ?? '');
+		refuseNewerFormat(path, attempt(() => readDeviceFile(path).toString()) ?? '');
 	}
 
 	/** Whether the last read has found the file damaged. */
@@ -44,7 +44,7 @@ export class StateFile<Content> {
 	read(): Content | undefined {
 		this.#isDamaged = false;
 		try {
-			const bytes = readFileSync(this.#path);
+			const bytes = readDeviceFile(this.#path);
 			this.#text = bytes.toString();
 			refuseNewerFormat(this.#path, this.#text);
 			this.#mayWrite = true;
@@ -87,7 +87,7 @@ export class StateFile<Content> {
 
 	#report(verb: string, error: unknown): void {
 		const problem =
-			error instanceof TooNewError
+			error instanceof TooNewError || error instanceof FileTooLongError
 				? error.problem
 				: `cannot ${verb} ${this.#path} (${codeOf(error) ?? messageOf(error)})`;
 		this.#problem.resolve(`changes may be lost when you quit: ${problem}`);

@@ -1,11 +1,17 @@
 /** Keeps a device's files, such as its drafts, from being misread or overwritten by a release that cannot read them. */
 import {createHash} from 'node:crypto';
 import {join, parse} from 'node:path';
+import {readBoundedFileSync} from './bounded-file.ts';
 import {TooNewError} from './errors.ts';
 import {writeUserFile} from './user-file.ts';
 
 /** The format of all these files. It has no marker, but every later one must begin with `{"format":N`. */
 const latestFormat = 1;
+
+export const maxDeviceFileBytes = 64 * 1_048_576;
+
+/** Reads one of a device's files. Throws a FileTooLongError or the system's error. */
+export const readDeviceFile = (path: string): Buffer => readBoundedFileSync(path, maxDeviceFileBytes);
 
 /** Throws a TooNewError if the text of the file at `path` is in the format of a newer release. */
 export function refuseNewerFormat(path: string, text: string): void {

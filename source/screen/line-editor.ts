@@ -1,4 +1,4 @@
-import {graphemesOf, widthOf} from './text-rows.ts';
+import {endOfGrapheme, graphemesOf, widthOf} from './text-rows.ts';
 
 /** The immutable state of the input line; every edit returns a new value. */
 export type Line = {
@@ -37,6 +37,8 @@ const maxUndo = 200;
 const maxKillRing = 20;
 /** In UTF-16 code units. A draft that exceeds the size of a message is sent in parts. */
 export const maxDraftLength = 20_000;
+/** How much of a paste is kept. It exceeds a draft, because control characters and final newlines are dropped. */
+export const maxPasteLength = 10 * maxDraftLength;
 
 /** Normalizes newlines, and strips a byte order mark and all control characters except newline and tab. */
 export const sanitizeInput = (text: string): string =>
@@ -206,8 +208,8 @@ const stepRight = (text: string, cursor: number): number =>
 const wordLeft = (text: string, cursor: number): number =>
 	text
 		.slice(0, cursor)
-		.replace(/[^\p{L}\p{N}_]+$/u, '')
-		.replace(/[\p{L}\p{N}_\p{M}]+$/u, '').length;
+		.replace(/(?<![^\p{L}\p{N}_])[^\p{L}\p{N}_]+$/u, '')
+		.replace(/(?<![\p{L}\p{N}_\p{M}])[\p{L}\p{N}_\p{M}]+$/u, '').length;
 const wordRight = (text: string, cursor: number): number => {
 	const rest = text.slice(cursor);
 	return cursor + (/^[^\p{L}\p{N}_]*[\p{L}\p{N}_\p{M}]*/u.exec(rest)?.[0].length ?? 0);
@@ -216,11 +218,5 @@ const wordRight = (text: string, cursor: number): number => {
 /** Rounds an index up to the next grapheme boundary. */
 function snapToGrapheme(text: string, cursor: number): number {
 	const row = text.lastIndexOf('\n', cursor - 1) + 1;
-	let at = row;
-	for (const grapheme of graphemesOf(text.slice(row, endOfRow(text, row)))) {
-		if (at >= cursor) break;
-		at += grapheme.length;
-	}
-
-	return Math.max(at, Math.min(cursor, row));
+	return cursor <= row ? row : row + endOfGrapheme(text.slice(row, endOfRow(text, row)), cursor - row - 1);
 }

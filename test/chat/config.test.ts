@@ -178,3 +178,19 @@ test('rulesHash depends only on settings that affect the replicated state', () =
 	// Another value would split a cluster during its upgrade.
 	expect(rules({})).toBe('13473bdc697500e2d4c05781bd210349');
 });
+
+test.each([
+	['[', ']'],
+	['{"a":', '}'],
+])('quotes only the start of a value that is deeply nested in %s', (open, close) => {
+	const nested = `${open.repeat(30_000)}1${close.repeat(30_000)}`;
+	expect(errorOf(`{"f":${nested}}`)).toBe(
+		`cluster.json: f: must be a whole number from 0 to 50, got ${nested.slice(0, 60)}…`,
+	);
+});
+
+test('quotes only the start of a long key', () => {
+	expect(errorOf(JSON.stringify({...validFile, ['k'.repeat(100_000)]: 1}))).toBe(
+		`cluster.json: ${'k'.repeat(60)}…: unknown key`,
+	);
+});

@@ -1,10 +1,8 @@
 import {createInterface} from 'node:readline';
 import {decodeTicket, type Ticket} from '../../../source/chat/directory/ticket.ts';
 import {messageOf} from '../../../source/common/errors.ts';
-import {readLines} from '../../line-mode/input-lines.ts';
+import {limitTokenInput, maxTokenInputBytes, readLines} from '../../line-mode/input-lines.ts';
 import {log} from '../../output.ts';
-
-const maxLength = 65_536;
 
 /**
  * Reads a ticket from standard input, because command-line arguments are visible to other users. Resolves with
@@ -17,9 +15,9 @@ export async function readTicket(): Promise<Ticket | undefined> {
 
 async function readPiped(): Promise<string> {
 	let text = '';
-	for await (const line of readLines(process.stdin, maxLength)) {
-		text += 'text' in line ? `${line.text}\n` : '?';
-		if (text.length > maxLength || findProblem(text) === undefined) break;
+	for await (const line of readLines(limitTokenInput(process.stdin, 'ticket'), maxTokenInputBytes)) {
+		text += 'text' in line ? line.text.trim() : '?';
+		if (findProblem(text) === undefined) break;
 	}
 
 	return text;
@@ -38,7 +36,7 @@ async function readPasted(): Promise<string> {
 	try {
 		for await (const line of terminal) {
 			const isFirst = text === '';
-			text += line;
+			text = (text.length > maxTokenInputBytes ? '' : text) + line;
 			const problem = findProblem(text);
 			if (problem === undefined || line === '') break;
 			// The rest of a wrapped ticket must not be left to the shell, which would save it in its history.

@@ -1,4 +1,5 @@
 import {dirname} from 'node:path';
+import {maxSettingsBytes} from '../../common/bounded-file.ts';
 import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 
@@ -18,8 +19,11 @@ export type Disk = FileOperations &
 		renameUnlessTaken(from: string, to: string): Promise<boolean>;
 		/** Reads `length` bytes of a file at `position`, or fewer at its end. */
 		readRange(path: string, position: number, length: number): Promise<Buffer>;
-		/** Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. */
-		readPrivateFile(path: string): Promise<{text: string; isPrivate: boolean} | undefined>;
+		/**
+		 * Reads a text file; undefined if it does not exist. `isPrivate`: other users cannot access it. Rejects with a
+		 * UserError if it is longer than `maxBytes`.
+		 */
+		readPrivateFile(path: string, maxBytes?: number): Promise<{text: string; isPrivate: boolean} | undefined>;
 		/** Returns the free space, in bytes, of the file system that holds this path. */
 		freeBytes(path: string): Promise<number>;
 		/** Returns how many more files that file system can hold; Infinity if it has no such limit. */
@@ -176,12 +180,12 @@ export async function writeDurably(path: string, content: FileContent, files: Fi
 	}
 }
 
-/** Reads a key file; undefined if there is none. Rejects with a UserError if other users can read it. */
+/** Reads a key file; undefined if there is none. Rejects with a UserError if it is too long, or others can read it. */
 export async function readKey(
 	path: string,
 	disk: Pick<Disk, 'readPrivateFile'>,
 ): Promise<string | undefined> {
-	const file = await disk.readPrivateFile(path);
+	const file = await disk.readPrivateFile(path, maxSettingsBytes);
 	if (file?.isPrivate === false)
 		throw new UsageError(
 			`${path} can be read by other users: chmod 600 it, or move it to another disk if that has no effect`,

@@ -1,5 +1,5 @@
 import type {Key} from '../key-names.ts';
-import {backspaceTarget, sanitizeInput} from '../line-editor.ts';
+import {backspaceTarget, maxDraftLength, maxPasteLength, sanitizeInput} from '../line-editor.ts';
 import type {KeyboardEvent} from '../state.ts';
 import {widthOf} from '../text-rows.ts';
 
@@ -22,6 +22,8 @@ type Edit = {readonly echo: string; readonly line?: TypedLine};
 /** Stands in the draft for a key that has no function, so that the person can see and erase it. */
 const strayKey = '\u001b';
 
+const truncationNotice = `\nthe text was truncated: a draft holds ${maxDraftLength} characters\n`;
+
 const echoOf = (text: string): string =>
 	text.replaceAll('\n', '⏎').replaceAll('\t', ' ').replaceAll(strayKey, '^[');
 
@@ -34,6 +36,8 @@ export class Draft {
 	#text = '';
 	#begunAtMs = 0;
 	#isPasted = false;
+	/** Whether the last input did not fit, which is reported only once. */
+	#isTruncated = false;
 
 	/** The line as it would be entered now, or undefined if nothing is typed. */
 	get line(): TypedLine | undefined {
@@ -54,7 +58,8 @@ export class Draft {
 	edit(event: KeyboardEvent, nowMs: number): Edit {
 		if (this.#text === '') this.#begunAtMs = nowMs;
 		if (this.#text.trim() === '') this.#isPasted = event.type === 'paste';
-		return event.type === 'paste' ? this.#append(sanitizeInput(event.text)) : this.#press(event.key, nowMs);
+		if (event.type !== 'paste') return this.#press(event.key, nowMs);
+		return this.#append(sanitizeInput(event.text), event.text.length >= maxPasteLength);
 	}
 
 	clear(): void {
@@ -88,9 +93,12 @@ export class Draft {
 		}
 	}
 
-	#append(text: string): Edit {
-		this.#text += text;
-		return {echo: echoOf(text)};
+	#append(text: string, isCut = false): Edit {
+		const kept = text.slice(0, maxDraftLength - this.#text.length).toWellFormed();
+		const wasTruncated = this.#isTruncated && kept === '';
+		this.#text += kept;
+		this.#isTruncated = isCut || kept.length < text.length;
+		return {echo: echoOf(kept) + (this.#isTruncated && !wasTruncated ? truncationNotice : '')};
 	}
 
 	#eraseFrom(index: number): Edit {

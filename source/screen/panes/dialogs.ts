@@ -15,7 +15,7 @@ import {
 	widthOf,
 	wrapText,
 } from '../text-rows.ts';
-import {textOfEvents} from '../update/held-input.ts';
+import {maxHeldEvents, textOfEvents} from '../update/held-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';
@@ -52,7 +52,8 @@ export function heldPane({events, choice}: HeldInput, input: ScreenInput): PaneC
 		.map(line =>
 			truncate(`${glyphs.gutter} ${safeLine(line)}`, Math.min(maxQuestionWidth, input.columns - 6)),
 		);
-	const lines = [...quoted, 'Typed lines are entered one by one. A paste goes into the draft.'];
+	const cut = events.length < maxHeldEvents ? [] : ['There was too much input, so the rest was dropped.'];
+	const lines = [...quoted, ...cut, 'Typed lines are entered one by one. A paste goes into the draft.'];
 	const buttons: Question['buttons'] = [
 		['typed', choice === 'typed'],
 		['pasted', choice === 'pasted'],

@@ -4,9 +4,13 @@
  * user is asked. Until the answer, all further input is held too, in order.
  */
 import type {ScreenInput} from '../cluster-view.ts';
+import {maxDraftLength} from '../line-editor.ts';
 import type {HeldInput, InMode, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
 import type {KeyTable} from './key-table.ts';
 import {withEffects, withToast} from './results.ts';
+
+/** Input beyond this many keys and runs of text is dropped. As a paste, it would not fit into a draft. */
+export const maxHeldEvents = maxDraftLength;
 
 const pastedKeys: Readonly<Record<string, string>> = {enter: '\n', 'ctrl+j': '\n', tab: '\t'};
 
@@ -38,7 +42,12 @@ export function hold(
 	choice: HeldInput['choice'] = null,
 ): UpdateResult {
 	const {previous, events} = state.mode.type === 'held' ? state.mode : {previous: state.mode, events: []};
-	const mode = {type: 'held', previous, events: [...events, ...added], choice} as const;
+	const mode = {
+		type: 'held',
+		previous,
+		events: [...events, ...added].slice(0, maxHeldEvents),
+		choice,
+	} as const;
 	return withEffects({...state, toast: null, mode});
 }
 

@@ -1,4 +1,5 @@
 import type {ScreenInput} from '../cluster-view.ts';
+import {maxDraftLength} from '../line-editor.ts';
 import {filterOf, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
 import {
 	type InMode,
@@ -34,7 +35,7 @@ export function openSearch(state: UiState, query: string, selected: number | nul
 export function editQuery(state: UiState, edit: (query: string) => string): UpdateResult {
 	const {mode} = state;
 	if (!('query' in mode)) return withEffects(state);
-	const query = edit(mode.query);
+	const query = edit(mode.query).slice(0, maxDraftLength);
 	return mode.type === 'search'
 		? openSearch(state, query)
 		: withEffects({...state, mode: {...mode, query, index: 0}});

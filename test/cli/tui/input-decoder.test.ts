@@ -1,5 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {InputDecoder} from '../../../cli/tui/terminal/input-decoder.ts';
+import {maxPasteLength} from '../../../source/screen/line-editor.ts';
 import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 
 const esc = '\u001b';
@@ -194,5 +195,22 @@ describe('InputDecoder', () => {
 	test('keeps a paste open while the link stalls, until its end or Ctrl+C', () => {
 		expect(decoded(`${csi}200~a\r`, null, `/quit\r${csi}201~`)).toBe('<paste a\r/quit\r>');
 		expect(decoded(`${csi}200~a`, null, '\u0003', 'b')).toBe('<paste a>b');
+	});
+});
+
+describe('oversized input', () => {
+	test('keeps only the start of a paste, and finds an end that is split between reads', () => {
+		const reads = Array.from({length: 2500}, (_, index) => String(index).padEnd(4096, '.'));
+		const result = decoded(`${csi}200~`, ...reads, `${csi}20`, '1~x');
+		expect(result.length).toBe(maxPasteLength + '<paste >x'.length);
+		expect(result).toBe(`<paste ${reads.join('').slice(0, maxPasteLength)}>x`);
+	});
+
+	test.each([
+		[`${esc}]1`, 'a', `${esc}\\`],
+		[csi, '1', 'z'],
+	])('skips an endless sequence that starts with %j', (start, filler, end) => {
+		const reads = Array.from({length: 100}, () => filler.repeat(4096));
+		expect(decoded(start, ...reads, ...end, 'x')).toBe('x');
 	});
 });
