@@ -25,7 +25,8 @@ export class BenchCluster extends TestDirectory {
 		if (writeLog) {
 			const path = join(bench.path, 'chat.jsonl');
 			writeLog(path);
-			await bench.run(['restore', path]);
+			const {code, stderr} = await bench.start(['restore', path], program).exited;
+			if (code !== 0) throw new Error(stderr);
 			rmSync(path);
 		}
 

@@ -1,6 +1,6 @@
 import {type ChildProcess, fork, spawn, spawnSync} from 'node:child_process';
 import {once} from 'node:events';
-import {mkdtempSync, rmSync} from 'node:fs';
+import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {ownCertificate} from '../source/chat/directory/certificate.ts';
@@ -12,7 +12,7 @@ import type {Load, RunRequest, RunResult} from './timed-run.ts';
 /** The keys of cluster.json in which the measured clusters differ. */
 export type ClusterShape = {readonly f: number; readonly tls?: true};
 
-/** A running system to be measured: its replicas, a load process and, except for etcd, a subscriber on a follower. */
+/** A running system to be measured: its replicas, a load process and, except for etcd and NATS, a subscriber on a follower. */
 export type Contender = {
 	readonly name: string;
 	/** The processes of the replicas. */
@@ -114,36 +114,73 @@ export async function launchFloor({f, tls}: ClusterShape): Promise<Contender> {
 export const findEtcd = (): string | undefined =>
 	/etcd Version: (\S+)/.exec(spawnSync('etcd', ['--version'], {encoding: 'utf8'}).stdout ?? '')?.[1];
 
-/** Starts three etcd members with their default settings, on the same disk as a `BenchCluster`. */
+/** Starts three etcd members with their default settings. */
 export async function launchEtcd(version: string): Promise<Contender> {
 	const urls = (await freePorts(6)).map(port => `http://127.0.0.1:${port}`);
 	const [clientUrls, peerUrls] = [urls.slice(0, 3), urls.slice(3)];
-	const directory = mkdtempSync(join(tmpdir(), 'paxos-chat-etcd-'));
-	const children = new Children();
-	const members = clientUrls.map((clientUrl, index) => {
-		const args = [
-			`--name=m${index}`,
-			`--data-dir=${join(directory, `m${index}`)}`,
-			`--listen-client-urls=${clientUrl}`,
-			`--advertise-client-urls=${clientUrl}`,
-			`--listen-peer-urls=${peerUrls[index]}`,
-			`--initial-advertise-peer-urls=${peerUrls[index]}`,
-			`--initial-cluster=${peerUrls.map((url, member) => `m${member}=${url}`).join()}`,
-		];
-		return children.add('etcd', spawn('etcd', args, {stdio: 'ignore'}));
+	return launchServers(`etcd ${version}`, 'etcd-load-process.ts', clientUrls, (index, directory) => [
+		'etcd',
+		`--name=m${index}`,
+		`--data-dir=${directory}`,
+		`--listen-client-urls=${clientUrls[index]}`,
+		`--advertise-client-urls=${clientUrls[index]}`,
+		`--listen-peer-urls=${peerUrls[index]}`,
+		`--initial-advertise-peer-urls=${peerUrls[index]}`,
+		`--initial-cluster=${peerUrls.map((url, member) => `m${member}=${url}`).join()}`,
+	]);
+}
+
+/** Returns the version of the `nats-server` on the PATH, if it is 2.10 or later. Older ones cannot sync each write. */
+export function findNats(): string | undefined {
+	const output = spawnSync('nats-server', ['--version'], {encoding: 'utf8'}).stdout ?? '';
+	const [version, major, minor] = /(\d+)\.(\d+)\.\S+/.exec(output) ?? [];
+	return Number(major) > 2 || (Number(major) === 2 && Number(minor) >= 10) ? version : undefined;
+}
+
+/** Starts three NATS servers with JetStream, which sync each write. */
+export async function launchNats(version: string): Promise<Contender> {
+	const ports = (await freePorts(6)).map(String);
+	const [clientPorts, peerPorts] = [ports.slice(0, 3), ports.slice(3)];
+	const routes = peerPorts.map(port => `nats://127.0.0.1:${port}`);
+	return launchServers(`NATS ${version}`, 'nats-load-process.ts', clientPorts, (index, directory) => {
+		const config = {
+			server_name: `s${index}`,
+			listen: `127.0.0.1:${clientPorts[index]}`,
+			jetstream: {store_dir: directory, sync_interval: 'always'},
+			cluster: {name: 'bench', listen: `127.0.0.1:${peerPorts[index]}`, routes},
+		};
+		writeFileSync(`${directory}.json`, JSON.stringify(config));
+		return ['nats-server', '--config', `${directory}.json`];
 	});
-	const exited = Promise.all(members.map(member => once(member, 'exit')));
+}
+
+/**
+ * Starts one server of another product for each address, on the same disk as a `BenchCluster`, and a load process
+ * whose arguments are the addresses.
+ */
+async function launchServers(
+	name: string,
+	loadScript: string,
+	addresses: readonly string[],
+	commandOf: (index: number, directory: string) => readonly [program: string, ...args: string[]],
+): Promise<Contender> {
+	const directory = mkdtempSync(join(tmpdir(), 'paxos-chat-peer-'));
+	const children = new Children();
+	const servers = addresses.map((_, index) => {
+		const [program, ...args] = commandOf(index, join(directory, String(index)));
+		return children.add(program, spawn(program, args, {stdio: 'ignore'}));
+	});
+	const exited = Promise.all(servers.map(server => once(server, 'exit')));
 	const stop = async () => {
-		// A leader that is asked to stop would first wait to hand over to the other members.
-		for (const member of members) member.kill('SIGKILL');
+		// A leader that is asked to stop would first wait to hand over to the other servers.
+		for (const server of servers) server.kill('SIGKILL');
 		children.kill();
 		await exited;
 		rmSync(directory, {recursive: true});
 	};
 	try {
-		const pids = members.map(({pid}) => pid!);
-		const run = await children.startLoad(pids, 'etcd-load-process.ts', ...clientUrls);
-		return {name: `etcd ${version}`, pids, run, stop};
+		const pids = servers.map(({pid}) => pid!);
+		return {name, pids, run: await children.startLoad(pids, loadScript, ...addresses), stop};
 	} catch (error) {
 		await stop();
 		throw error;

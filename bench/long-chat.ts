@@ -1,14 +1,10 @@
-import {appendFileSync} from 'node:fs';
 import {Client} from '../source/chat/client/client.ts';
-import {defaults} from '../source/chat/cluster.ts';
-import {nameKeyOf} from '../source/chat/protocol/names.ts';
-import {createVersionRequest} from '../source/chat/state/log-version.ts';
-import {ReplicatedState} from '../source/chat/state/replicated-state.ts';
 import {targetOf} from '../source/chat/state/rooms.ts';
-import type {Original, Reference, Request, Target} from '../source/chat/state/types.ts';
+import type {Original, Reference, Target} from '../source/chat/state/types.ts';
 import {runLoad} from '../source/load/load-generator.ts';
 import {BenchCluster} from './cluster.ts';
 import {readCredentials} from './credentials.ts';
+import {LogWriter} from './log-writer.ts';
 
 /**
  * Benchmark of a long chat, three million messages by default. Measures the time from startup to the first
@@ -50,34 +46,9 @@ function amendmentAt(position: number): Reference | undefined {
 
 /** Writes a chat log with one message of 20 words per slot. */
 function writeLog(path: string): void {
-	const chat = new ReplicatedState(defaults);
-	const sessions = Array.from({length: people}, (_, index) => ({
-		client: index.toString(16).padStart(32, '0'),
-		nick: `person${index}`,
-	}));
-	const sequences = sessions.map(() => 0);
-	let lines = '';
-	const apply = (request: Request): number => {
-		const slot = chat.appliedSlot + 1;
-		const {logText} = chat.apply(slot, {at: slot, requests: [request]});
-		lines += logText;
-		return Buffer.byteLength(logText);
-	};
-	apply(createVersionRequest());
-	const firstSession = chat.appliedSlot + 1;
-	for (const {client, nick} of sessions) {
-		const opener = {
-			claimsName: true,
-			device: client,
-			nameKey: nameKeyOf(nick),
-			standing: 'open' as const,
-			invitation: null,
-		};
-		apply({type: 'openSession', client, nick, nonce: client, opener});
-	}
-
+	const log = new LogWriter(path, people);
 	const originalAt = (position: number): Original => {
-		const {client, nick} = sessions[position % people]!;
+		const {client, nick} = log.authors[position % people]!;
 		return {author: client, nick, room: rooms[position % rooms.length]!, readers: null};
 	};
 	for (let position = 1; position <= messages; position++) {
@@ -87,20 +58,14 @@ function writeLog(path: string): void {
 		const reference = part.isAmended ? amendmentAt(position) : undefined;
 		const index = (reference?.kind === 'edit' ? reference.position : position) % people;
 		const target: Target | undefined = reference ? {reference} : targetOf(rooms[position % rooms.length]!);
-		part.bytes += apply({
-			type: 'message',
-			...sessions[index]!,
-			session: firstSession + index,
-			sequence: ++sequences[index]!,
+		part.bytes += log.add(log.authors[index]!, {
 			text: position === 1 ? firstText : reference?.kind === 'react' ? '' : text,
 			...(target && {target}),
 			...(reference && {original: originalAt(reference.position)}),
 		});
-		if (chat.position !== position) throw new Error(`message ${position} was declined`);
-		if (lines.length < 1_000_000 && position < messages) continue;
-		appendFileSync(path, lines);
-		lines = '';
 	}
+
+	log.flush();
 }
 
 const bench = await BenchCluster.launch({}, {writeLog});

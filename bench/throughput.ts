@@ -13,16 +13,19 @@ import {
 	type ClusterShape,
 	type Contender,
 	findEtcd,
+	findNats,
 	launchCheckout,
 	launchEtcd,
 	launchFloor,
+	launchNats,
 } from './contenders.ts';
 import {peakMemoryOf} from './process-usage.ts';
+import {showProgress} from './progress.ts';
 import {mean, quantile} from './statistics.ts';
 import type {Load, RunResult} from './timed-run.ts';
 
 /**
- * Throughput benchmark of this checkout, the floor and etcd, in alternating runs. README.md in this folder
+ * Throughput benchmark of this checkout, the floor, etcd and NATS, in alternating runs. README.md in this folder
  * explains the flags and the columns.
  */
 const {values: flags} = parseArgs({
@@ -40,6 +43,7 @@ const rounds = positiveInteger('rounds');
 const runSeconds = positiveInteger('seconds');
 const warmUpRounds = positiveInteger('warm-up');
 const etcdVersion = findEtcd();
+const natsVersion = findNats();
 const idleMinutes = 6;
 
 const plain: ClusterShape = {f: 1};
@@ -123,6 +127,7 @@ async function measureCluster(shape: ClusterShape, rows: readonly string[]): Pro
 		contenders.push(await launchCheckout('.', shape));
 		contenders.push(await launchFloor(shape));
 		if (etcdVersion && shape === plain) contenders.push(await launchEtcd(etcdVersion));
+		if (natsVersion && shape === plain) contenders.push(await launchNats(natsVersion));
 		for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
 		for (const row of rows) await measureLoad(row, contenders);
 	} finally {
@@ -172,14 +177,6 @@ function printRow(name = '', ...cells: Array<string | number>) {
 	process.stdout.write(`${name.padEnd(20)}${cells.map(cell => String(cell).padStart(10)).join('')}\n`);
 }
 
-/** Shows progress on standard error: in place on a terminal, and otherwise line by line. */
-function showProgress(text: string): void {
-	if (process.stderr.isTTY) {
-		process.stderr.clearLine(0);
-		process.stderr.write(`${text}\r`);
-	} else if (text !== '') process.stderr.write(`${text}\n`);
-}
-
 function refuse(reason: string): never {
 	process.stderr.write(`${reason}\n`);
 	process.exit(2);
@@ -196,6 +193,7 @@ for (const checkout of flags.against)
 	if (!existsSync(resolve(checkout, 'dist'))) refuse(`${checkout} is not built: run \`npm ci\` there`);
 printRow(`${cpus().length} cores, Node ${process.versions.node}, ${cpus()[0]?.model ?? ''}`);
 if (!etcdVersion) printRow('To compare with etcd, put it on the PATH; on Debian: apt install etcd-server');
+if (!natsVersion) printRow('To compare with NATS JetStream, put nats-server 2.10 or later on the PATH.');
 if (!flags.full)
 	printRow('This takes about three minutes. Its short warm-ups read low: npm run bench -- --full takes 50.');
 await measureThroughput();

@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict';
+import {join} from 'node:path';
+import {setTimeout as sleep} from 'node:timers/promises';
+import type {TestTerminal} from '../../test/support/terminal.ts';
+import type {Baseline} from './baselines.ts';
+import type {Cost, Dialogue, Stage} from './stage.ts';
+import {languages} from './team-chat.ts';
+import {usageDuring, usageOf} from './usage.ts';
+
+/** One feature through one interface. Its CPU time is compared with the sum of its baselines. */
+export type Row = readonly [
+	name: string,
+	baselines: readonly Baseline[],
+	measure: (stage: Stage) => Promise<Cost>,
+];
+
+const asUser = ['--nick', 'bench'];
+const {rareWord} = languages.Polish;
+
+async function measureJob(stage: Stage, library: string, job: string, argument: unknown = ''): Promise<Cost> {
+	const script = join(import.meta.dirname, `${library}-process.ts`);
+	const program = stage.start([stage.checkout, job, String(argument)], script);
+	await program.expect(/^ready$/);
+	return stage.measureDuring(program, () => {
+		program.send('');
+		return program.expect(/^done$/);
+	});
+}
+
+/** Measures requests to `paxos-chat --json`, each of which must get this answer. */
+async function measureJson(stage: Stage, requests: readonly object[], answer: RegExp): Promise<Cost> {
+	const program = stage.start(['--json', ...asUser]);
+	await program.expect(/"state":"online"/);
+	return stage.measureDuring(program, async () => {
+		program.send(...requests.map(request => JSON.stringify(request)));
+		for (const _ of requests) assert.match(await program.expect(/^{"type":"(?:result|history)"/), answer);
+	});
+}
+
+async function joinIrc(irc: Dialogue): Promise<void> {
+	irc.send('CAP REQ :echo-message batch draft/chathistory', 'NICK bench', 'USER bench 0 * :bench', 'CAP END');
+	await irc.expect(/ 001 /);
+	irc.send('JOIN #main');
+	await irc.expect(/ 366 /);
+}
+
+/** Measures IRC commands, each of which gets one line that matches `answer`. */
+async function measureIrc(stage: Stage, commands: readonly string[], answer: RegExp): Promise<Cost> {
+	const irc = await stage.startGateway();
+	await joinIrc(irc);
+	return stage.measureDuring(irc, () => {
+		irc.send(...commands);
+		return irc.expect(answer, commands.length);
+	});
+}
+
+/** Opens the TUI, and waits for the end of its search for mentions, which shows only in the replicas' CPU use. */
+async function openScreen(stage: Stage): Promise<TestTerminal> {
+	const screen = stage.openScreen(asUser);
+	await screen.waitUntil(/up 3\/3/);
+	const pids = await stage.cluster.pids();
+	while ((await usageDuring(pids, () => sleep(300))).cpuMs > 45);
+	return screen;
+}
+
+/** Measures inputs to the TUI, each until the screen matches its pattern, or without one, until it changes. */
+async function measureScreen(
+	stage: Stage,
+	steps: ReadonlyArray<readonly [input: string, shown?: RegExp]>,
+): Promise<Cost> {
+	const screen = await openScreen(stage);
+	return stage.measureDuring(screen, async () => {
+		for (const [input, shown] of steps) {
+			const before = screen.text;
+			screen.write(input);
+			await screen.waitUntil(shown ?? (text => text !== before));
+		}
+	});
+}
+
+/** All rows, in the order in which they run. Those that add messages come last, so the others read the same log. */
+export const rows: readonly Row[] = [
+	['command --help', ['start'], stage => stage.measureCommand(['--help'])],
+	['command members', ['start'], stage => stage.measureCommand(['members'])],
+	['command monitor --once', ['start'], stage => stage.measureCommand(['monitor', '--once'])],
+	['command export', ['start', 'parse'], stage => stage.measureCommand(['export'])],
+	['command verify', ['start', 'hash', 'hash', 'hash'], stage => stage.measureCommand(['verify'])],
+	['command backup', ['start', 'parse'], stage => stage.measureCommand(['backup', stage.newDirectory()])],
+	[
+		'command restore',
+		['start', 'parse'],
+		stage => stage.measureCommand(['restore', stage.workload.log, '--data', stage.newDirectory()]),
+	],
+	['json search', ['grep'], stage => measureJson(stage, [{read: {text: rareWord}}], /"position":1,/)],
+	[
+		'json read a small room',
+		['grep'],
+		stage => measureJson(stage, [{read: {room: '#room0', limit: 200}}], /"room":"#room0"/),
+	],
+	[
+		'tui open',
+		['start', 'grep'],
+		stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid])),
+	],
+	['tui search', ['grep'], stage => measureScreen(stage, [[`/search ${rareWord}`], ['\r', /\b1 message\b/]])],
+	['tui 20 pages up', ['start'], stage => measureScreen(stage, Array(20).fill(['\u001b[5~']))],
+	[
+		'tui 20 keys',
+		['start'],
+		stage =>
+			measureScreen(
+				stage,
+				[...'zażółćgęśląjaźńψυχρό'].map((key, at, keys) => [key, new RegExp(keys.slice(0, at + 1).join(''))]),
+			),
+	],
+	[
+		'irc join',
+		['start'],
+		async stage => {
+			const irc = await stage.startGateway();
+			return stage.measureDuring(irc, () => joinIrc(irc));
+		},
+	],
+	['irc list', ['start'], stage => measureIrc(stage, ['LIST'], / 323 /)],
+	[
+		'irc history',
+		['grep'],
+		stage =>
+			measureIrc(stage, ['CHATHISTORY BEFORE #main timestamp=2026-01-01T00:30:00.000Z 100'], /BATCH -/),
+	],
+	...Object.entries(languages).map(
+		([language, {rareWord}]): Row => [
+			`client search in ${language}`,
+			['grep'],
+			stage => measureJob(stage, 'client', 'search', rareWord),
+		],
+	),
+	['client follow from 0', ['parse'], stage => measureJob(stage, 'client', 'follow')],
+	['node backup', ['parse'], stage => measureJob(stage, 'node', 'backup', stage.workload.size.history)],
+	['node restart', ['parse'], stage => measureJob(stage, 'node', 'restart', stage.workload.size.history)],
+	['node submit', ['append'], stage => measureJob(stage, 'node', 'submit', stage.workload.size.sent)],
+	['client submit', ['append'], stage => measureJob(stage, 'client', 'submit', stage.workload.size.sent)],
+	[
+		'client 5 people arrive',
+		['start'],
+		stage => measureJob(stage, 'client', 'arrive', stage.workload.size.people),
+	],
+	['pipe one line', ['start'], stage => stage.measureCommand(asUser, ['hello'])],
+	['pipe many lines', ['start', 'append'], stage => stage.measureCommand(asUser, stage.workload.texts)],
+	[
+		'json send',
+		['append'],
+		stage =>
+			measureJson(
+				stage,
+				stage.workload.texts.map(text => ({text})),
+				/"status":"ok"/,
+			),
+	],
+	[
+		'irc send',
+		['append'],
+		stage =>
+			measureIrc(
+				stage,
+				// An IRC line holds 512 bytes.
+				stage.workload.texts.map(text => `PRIVMSG #main :${text.slice(0, 120).toWellFormed()}`),
+				/ PRIVMSG #main /,
+			),
+	],
+	[
+		'tui receive',
+		['append'],
+		async stage => {
+			const screen = await openScreen(stage);
+			const last = `the end, for ${screen.pid}`;
+			return stage.measureDuring(screen, async () => {
+				await stage.measureCommand(asUser, [...stage.workload.texts, last]);
+				await screen.waitUntil(text => text.includes(last));
+			});
+		},
+	],
+	[
+		'command --batch',
+		['start', 'append'],
+		stage => stage.measureCommand(['--batch', String(stage.workload.size.sent), '--clients', '8']),
+	],
+	['command invite', ['start'], stage => stage.measureCommand(['invite', `g${Date.now()}`])],
+];

@@ -1,0 +1,127 @@
+import {once} from 'node:events';
+import {linkSync, mkdtempSync} from 'node:fs';
+import {connect} from 'node:net';
+import {join, resolve} from 'node:path';
+import {createInterface} from 'node:readline';
+import type {Readable, Writable} from 'node:stream';
+import {TestTerminal} from '../../test/support/terminal.ts';
+import {BenchCluster} from '../cluster.ts';
+import type {Size} from './team-chat.ts';
+import {type Usage, usageDuring, usageOfCommand} from './usage.ts';
+
+/** What a feature costs the program that the user runs, and the chat's three replicas. */
+export type Cost = {readonly program: Usage; readonly replicas: Usage};
+
+/** A running program that reads and writes lines. */
+export type Dialogue = {
+	readonly pid: number;
+	send(...lines: readonly string[]): void;
+	/** Reads until `count` lines have matched, and resolves with the last. Rejects if the output ends first. */
+	expect(pattern: RegExp, count?: number): Promise<string>;
+};
+
+/** What all checkouts are given at one size: a chat.jsonl, and the texts of new messages. */
+export type Workload = {readonly size: Size; readonly log: string; readonly texts: readonly string[]};
+
+/** One checkout's running chat, with the means to use each of its interfaces and to measure the cost. */
+export class Stage {
+	readonly checkout: string;
+	readonly workload: Workload;
+	readonly cluster: BenchCluster;
+	readonly #program: string;
+	readonly #cleanups: Array<() => unknown> = [];
+
+	private constructor(checkout: string, workload: Workload, cluster: BenchCluster) {
+		this.checkout = resolve(checkout);
+		this.workload = workload;
+		this.cluster = cluster;
+		this.#program = resolve(checkout, 'cli/bin.js');
+	}
+
+	static async launch(checkout: string, workload: Workload): Promise<Stage> {
+		const writeLog = (path: string) => linkSync(workload.log, path);
+		const cluster = await BenchCluster.launch({open: true, writeBytesPerSecond: 0}, {checkout, writeLog});
+		return new Stage(checkout, workload, cluster);
+	}
+
+	/** Returns a new, empty directory, which is removed with the cluster. */
+	newDirectory(): string {
+		return mkdtempSync(join(this.cluster.path, 'row-'));
+	}
+
+	/** Adds the replicas' share to what `work` reports for the program. */
+	async measure(work: () => Promise<Usage>): Promise<Cost> {
+		let program!: Usage;
+		const replicas = await usageDuring(await this.cluster.pids(), async () => {
+			program = await work();
+		});
+		return {program, replicas};
+	}
+
+	/** Measures a command from its start to its exit. */
+	measureCommand(args: readonly string[], input: readonly string[] = []): Promise<Cost> {
+		const lines = input.map(line => `${line}\n`).join('');
+		return this.measure(() =>
+			usageOfCommand([process.execPath, this.#program, ...args], this.cluster.path, lines),
+		);
+	}
+
+	/** Measures a program that is already running. */
+	measureDuring({pid}: {readonly pid: number}, work: () => Promise<unknown>): Promise<Cost> {
+		return this.measure(() => usageDuring([pid], work));
+	}
+
+	/** Starts the command line, or another script, until `endPrograms`. */
+	start(args: readonly string[], script = this.#program): Dialogue {
+		const running = this.#start(args, script);
+		const {pid, stdin, stdout} = running.process;
+		return dialogueOf(pid!, stdin!, stdout!, () => running.stderr);
+	}
+
+	/** Starts an IRC gateway until `endPrograms`, and connects to it. */
+	async startGateway(): Promise<Dialogue> {
+		const gateway = this.#start(['irc', '--listen', '127.0.0.1:0'], this.#program);
+		const portPattern = /port (\d+)/;
+		await gateway.waitForLog(portPattern);
+		const socket = connect(Number(portPattern.exec(gateway.stderr)![1]), '127.0.0.1');
+		this.#cleanups.push(() => socket.destroy());
+		await once(socket, 'connect');
+		return dialogueOf(gateway.process.pid!, socket, socket, () => gateway.stderr);
+	}
+
+	/** Opens the TUI until `endPrograms`, without any state from an earlier run. */
+	openScreen(args: readonly string[]): TestTerminal {
+		const screen = new TestTerminal(args, {
+			cwd: this.cluster.path,
+			program: [process.execPath, this.#program],
+			environment: {XDG_STATE_HOME: this.newDirectory(), NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE!},
+		});
+		this.#cleanups.push(() => screen.dispose());
+		return screen;
+	}
+
+	async endPrograms(): Promise<void> {
+		for (const cleanup of this.#cleanups.splice(0).reverse()) await cleanup();
+	}
+
+	#start(args: readonly string[], script: string) {
+		const running = this.cluster.start(args, script);
+		this.#cleanups.push(() => running.stop('SIGTERM'));
+		return running;
+	}
+}
+
+function dialogueOf(pid: number, input: Writable, output: Readable, errors: () => string): Dialogue {
+	const lines = createInterface(output)[Symbol.asyncIterator]();
+	return {
+		pid,
+		send: (...sent) => void input.write(sent.map(line => `${line}\n`).join('')),
+		async expect(pattern, count = 1) {
+			for (let left = count; ; ) {
+				const {done, value} = await lines.next();
+				if (done) throw new Error(`the output has ended before ${pattern}: ${errors()}`);
+				if (pattern.test(value) && --left === 0) return value;
+			}
+		},
+	};
+}
