@@ -138,6 +138,51 @@ describe('a client on a slow link', () => {
 		expect(seen.positions).toEqual([1, 52]);
 	});
 
+	test('keeps up at 64 kbit/s with 150 people and 200 rooms that keep changing, and after a failover', async () => {
+		const {amy, join, timeUntil, wait} = await startChat(0);
+		const setTopic = (room: number, text: string) =>
+			amy.say(text.padEnd(100, '.'), 1, {room: `#room${room}`, isTopic: true});
+		const announce = (first: number) =>
+			amy.client.setPresence(
+				upTo(150).map(index => ({
+					nick: `person${first + index}`,
+					rooms: upTo(20).map(room => `#room${first + index + room}`),
+					away: null,
+				})),
+			);
+		for (const room of upTo(200)) await setTopic(room, 'topic');
+		announce(0);
+		await wait(10_000);
+		const {client, host, say, seen} = join('bob', 64, 'now');
+		const hasLists = (first: number) => {
+			const {people, rooms} = client.store.getSnapshot();
+			const nicks = people?.map(({nick}) => nick).sort();
+			const topic = rooms.find(({name}) => name === `#room${first}`)?.topic;
+			return (
+				`${nicks}` ===
+					`${upTo(150)
+						.map(index => `person${first + index}`)
+						.sort()}` &&
+				rooms.filter(({topic}) => topic !== '').length === 200 &&
+				(first === 0 || topic!.startsWith('news'))
+			);
+		};
+		await timeUntil(() => hasLists(0));
+		for (const round of upTo(20)) {
+			announce(round);
+			await setTopic(round, 'news');
+			await wait(1000);
+			expect(await say('hello')).toBeLessThan(1000);
+		}
+
+		expect(await timeUntil(() => hasLists(20))).toBeLessThan(2000);
+		expect(seen.dials).toBe(1);
+		host.cut([0]);
+		announce(21);
+		await setTopic(21, 'news');
+		await timeUntil(() => seen.dials > 1 && hasLists(21));
+	});
+
 	test('waits for a result behind a large event', async () => {
 		const {join, sendLargeEvent} = await startChat(0);
 		const {say, seen} = join('bob', 64);

@@ -1,8 +1,8 @@
 import type {KnownReplicas, ReplicaEvent, ServiceState, Status} from '../protocol/events.ts';
-import {changesBetween} from '../protocol/status-changes.ts';
 import {noChange} from '../state/replica-list.ts';
 import type {ReplicatedState} from '../state/replicated-state.ts';
-import type {Rooms} from '../state/rooms.ts';
+import type {Room, Rooms} from '../state/rooms.ts';
+import {ChangeSender} from './change-sender.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
 import type {EndpointLimits} from './limits.ts';
@@ -31,15 +31,16 @@ export class Publisher {
 	/** The service state that was last sent, and the current one. */
 	#sentState: ServiceState | undefined;
 	#state: ServiceState | undefined;
-	/** The status that each monitor was last sent. */
-	readonly #sentStatuses = new WeakMap<ClientConnection, Status>();
-	#sentRooms: Rooms | undefined;
-	#sentVersion = 0;
+	readonly #statusSender: ChangeSender<'status'>;
+	readonly #roomSender: ChangeSender<'rooms'>;
+	#listed: {readonly rooms: Rooms; readonly version: number; readonly list: readonly Room[]} | undefined;
 	#pausedUntil = 0;
 	#sentRedactions: number | undefined;
 
 	constructor(options: PublisherOptions) {
 		this.#options = options;
+		this.#statusSender = new ChangeSender('status', options.network);
+		this.#roomSender = new ChangeSender('rooms', options.network);
 	}
 
 	get hasMonitors(): boolean {
@@ -52,12 +53,12 @@ export class Publisher {
 		if (this.#replicas.places.length > 0) socket.emit('replicas', this.#replicas);
 		if (role === 'client') {
 			socket.join('clients');
-			const {redacted, rooms} = this.#options.chat();
-			socket.emit('rooms', rooms.state());
+			const {redacted} = this.#options.chat();
+			this.#roomSender.greet(connection, this.#roomList());
 			if (redacted.size > 0) socket.emit('redacted', [...redacted].slice(-latestRedactions));
 		} else if (role === 'monitor') {
 			socket.join('monitors');
-			this.#sendStatusTo([connection], this.#options.status());
+			this.#statusSender.greet(connection, copyOf(this.#options.status()));
 			if (this.#recentEvents.length > 0) socket.emit('events', this.#recentEvents);
 		}
 	}
@@ -86,21 +87,7 @@ export class Publisher {
 	/** Sends a status to the monitors. Slow monitors are skipped, since the next status supersedes this one. */
 	sendStatus(status: Status): void {
 		const monitors = [...this.#options.connections].filter(each => each.role === 'monitor' && !each.isSlow);
-		this.#sendStatusTo(monitors, status);
-	}
-
-	/** Sends only what has changed, because the whole statuses of three idle replicas take 100 kbit/s. */
-	#sendStatusTo(monitors: readonly ClientConnection[], current: Status): void {
-		const {network} = this.#options;
-		// Copy the status, because its counters keep changing.
-		const status = structuredClone(current);
-		for (const [sent, group] of Map.groupBy(monitors, monitor => this.#sentStatuses.get(monitor))) {
-			const ids = group.map(({socket}) => socket.id);
-			const changes = sent && changesBetween(sent, status);
-			if (changes) network.publish(ids, 'statusChanges', changes);
-			else network.publish(ids, 'status', status);
-			for (const monitor of group) this.#sentStatuses.set(monitor, status);
-		}
+		this.#statusSender.send(monitors, copyOf(status));
 	}
 
 	/** Sends replica events to all monitors except slow ones. */
@@ -112,20 +99,23 @@ export class Publisher {
 
 	/**
 	 * Sends the service state to monitors if the log has grown, and room changes to clients. Call periodically,
-	 * with the number of connected clients and the time in milliseconds on a monotonic clock.
+	 * with the time in milliseconds on a monotonic clock.
 	 */
-	sendChanges(clients: number, now: number): void {
+	sendChanges(now: number): void {
 		if (this.#state && hasLogGrown(this.#sentState, this.#state))
 			this.#sendServiceState(this.#state, ['monitors']);
+		if (now < this.#pausedUntil) return;
+		const {connections, limits} = this.#options;
+		const clients = [...connections].filter(({role}) => role === 'client');
+		this.#pausedUntil = now + this.#roomSender.send(clients, this.#roomList()) / limits.listCharactersPerMs;
+	}
+
+	/** Returns the same list until a room or a topic changes, so that all clients can be sent the same changes. */
+	#roomList(): readonly Room[] {
 		const {rooms} = this.#options.chat();
-		const isSent = rooms === this.#sentRooms && rooms.version === this.#sentVersion;
-		if (isSent || now < this.#pausedUntil) return;
-		const list = rooms.state();
-		this.#options.network.publish(['clients'], 'rooms', list);
-		this.#pausedUntil =
-			now + (JSON.stringify(list).length * clients) / this.#options.limits.listCharactersPerMs;
-		this.#sentRooms = rooms;
-		this.#sentVersion = rooms.version;
+		if (this.#listed?.rooms !== rooms || this.#listed.version !== rooms.version)
+			this.#listed = {rooms, version: rooms.version, list: rooms.state()};
+		return this.#listed.list;
 	}
 
 	#sendServiceState(state: ServiceState, rooms: string[]): void {
@@ -144,6 +134,9 @@ export class Publisher {
 		return slow;
 	}
 }
+
+/** Copies a status as a monitor receives it, because its counters keep changing. */
+const copyOf = (status: Status): Status => JSON.parse(JSON.stringify(status));
 
 /** Whether the service state has changed in a way that clients must learn about immediately. */
 const hasServiceStateChanged = (lastSent: ServiceState | undefined, state: ServiceState): boolean =>

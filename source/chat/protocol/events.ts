@@ -3,6 +3,7 @@ import type {Slot} from '../../consensus/index.ts';
 import type {PeerHello, peersPath} from '../../replication/index.ts';
 import {latestLogVersion} from '../state/log-version.ts';
 import type {ChatMessage, RequestResult} from '../state/types.ts';
+import type {ChangeEvent} from './changes.ts';
 import type {Schema} from './schema-parts.ts';
 import type {clientEvents, deviceReadMarks, memberList, peerPeople, serverEvents} from './schemas.ts';
 
@@ -40,7 +41,7 @@ export type Without<T, Key extends string> = T extends unknown ? Omit<T, Key> : 
 type FromClient = Payloads<typeof clientEvents>;
 type FromServer = Payloads<typeof serverEvents>;
 export type ClientToServer = Listeners<Omit<FromClient, 'hello'> & {hello: Hello}>;
-export type ServerToClient = Listeners<FromServer>;
+export type ServerToClient = Listeners<FromServer & Record<ChangeEvent, unknown>>;
 
 export type Challenge = FromServer['challenge'];
 export type Hello = FromClient['hello'] | PeerHello;

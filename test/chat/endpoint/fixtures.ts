@@ -11,6 +11,7 @@ import {
 import {createReplicaHttpServer} from '../../../source/chat/endpoint/sockets/http-server.ts';
 import {SocketClientNetwork} from '../../../source/chat/endpoint/sockets/socket-client-network.ts';
 import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
+import {ChangeReceiver} from '../../../source/chat/protocol/changes.ts';
 import {decodeMessagePage, decodeResults} from '../../../source/chat/protocol/client-codec.ts';
 import type {
 	Challenge,
@@ -192,7 +193,9 @@ export class TestClient {
 		closeAfterTest(this);
 		this.closed = new Promise(resolve => this.socket.on('disconnect', resolve));
 		this.failed = new Promise(resolve => this.socket.on('connect_error', resolve));
-		this.socket.onAny((event: string, data: unknown) => {
+		const changes = new ChangeReceiver();
+		this.socket.onAny((name: string, payload: unknown) => {
+			const [event, data] = changes.receive(name, payload);
 			const value = this.#decode(event, data);
 			const waiting = this.#waiting.get(event);
 			this.#waiting.delete(event);

@@ -19,6 +19,7 @@ async function startWithBob() {
 	const client = await connectClient(port, credentials);
 	client.socket.emit('subscribe', {after: 0});
 	await client.next('messages');
+	await client.next('roster');
 	const events: string[] = [];
 	client.socket.on('profile', ({nick}) => events.push(`profile ${nick}`));
 	client.socket.on('messages', () => events.push('messages'));

@@ -3,59 +3,68 @@ import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
 import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ProfilePublisher} from '../../../source/chat/endpoint/profile-publisher.ts';
-import type {RenamedPeople} from '../../../source/chat/protocol/events.ts';
+import {ChangeReceiver} from '../../../source/chat/protocol/changes.ts';
+import {protocolVersion, type RenamedPeople} from '../../../source/chat/protocol/events.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {personOf} from '../../support/person-of.ts';
 
 const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 
+const clientOf = (emit: (event: string, data: unknown) => void) =>
+	({role: 'client', version: protocolVersion, socket: {id: 'id', emit}}) as unknown as ClientConnection;
+
 /** Creates a publisher that has greeted one client. `lists` collects the renamed people of each broadcast. */
 function startPublisher() {
 	const members = new Members();
 	const lists: Array<ReadonlyArray<string | null>> = [];
+	const changes = new ChangeReceiver();
+	const clients = [clientOf((event, data) => changes.receive(event, data))];
 	const publisher = new ProfilePublisher({
 		limits: defaultEndpointLimits,
 		network: {
-			publish: (_rooms, _event, roster) => lists.push((roster as RenamedPeople).people.map(({nick}) => nick)),
+			publish(_ids, event, data) {
+				const [, roster] = changes.receive(event, data);
+				lists.push((roster as RenamedPeople).people.map(({nick}) => nick));
+			},
 		},
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});
 	const rename = (nick: string) => members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
 	rename('bob');
-	publisher.greet({socket: {emit() {}}} as unknown as ClientConnection);
-	return {lists, members, publisher, rename};
+	publisher.greet(clients[0]!);
+	return {clients, lists, members, publisher, rename};
 }
 
 test('the roster is sent again after a rename that was undone, but not for a new stranger', () => {
-	const {lists, members, publisher, rename} = startPublisher();
+	const {clients, lists, members, publisher, rename} = startPublisher();
 	rename('robert');
-	publisher.publishRoster(1, 0);
+	publisher.publishRoster(clients, 0);
 	members.open({...opener, device: personOf('ann'), nameKey: 'ann'}, 'ann', 0);
-	publisher.publishRoster(1, 1000);
+	publisher.publishRoster(clients, 1000);
 	expect(lists).toEqual([['robert']]);
 	rename('bob');
 	rename('robert');
-	publisher.publishRoster(1, 2000);
+	publisher.publishRoster(clients, 2000);
 	expect(lists).toEqual([['robert'], ['robert']]);
 });
 
 test('a change of the roster is sent although a new client has been greeted with it', () => {
-	const {lists, publisher, rename} = startPublisher();
+	const {clients, lists, publisher, rename} = startPublisher();
 	rename('robert');
-	publisher.greet({socket: {emit() {}}} as unknown as ClientConnection);
-	publisher.publishRoster(2, 0);
+	clients.push(clientOf(() => {}));
+	publisher.greet(clients[1]!);
+	publisher.publishRoster(clients, 0);
 	expect(lists).toEqual([['robert']]);
 });
 
 test('a list of renamed people that is held back is not rebuilt for every message', () => {
-	const {lists, members, publisher, rename} = startPublisher();
-	const clients = 10_000;
+	const {clients, lists, members, publisher, rename} = startPublisher();
 	rename('robert');
 	expect(publisher.publishRoster(clients, 0)).toBe(true);
 	const build = jest.spyOn(members, 'renamedPeople');
 	rename('rob');
-	for (let count = 0; count < 10; count++) expect(publisher.publishRoster(clients, 1)).toBe(false);
+	for (let count = 0; count < 10; count++) expect(publisher.publishRoster(clients, 0)).toBe(false);
 	expect(build).not.toHaveBeenCalled();
 	rename('bert');
 	expect(publisher.publishRoster(clients, 60_000)).toBe(true);
@@ -115,6 +124,6 @@ test('a new client learns who has changed their nick', () => {
 	const {publisher, rename} = startPublisher();
 	rename('robert');
 	const emit = jest.fn();
-	publisher.greet({socket: {emit}} as unknown as ClientConnection);
+	publisher.greet(clientOf(emit));
 	expect(emit.mock.calls).toMatchObject([['roster', {people: [{nick: 'robert', formerNicks: ['bob']}]}]]);
 });
