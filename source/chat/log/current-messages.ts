@@ -31,7 +31,9 @@ export async function readCurrentMessages(
 		isWanted(message) ? chat.references.editsOf(message.position) : undefined,
 	);
 	const lastEdits = editLists.flatMap(edits => edits?.at(-1) ?? []);
+	// Most edits follow their message closely, so the page itself has them.
 	const texts = new Map<number, string>();
+	if (lastEdits.length > 0) for (const {position, text} of range.messages) texts.set(position, text);
 	let editReads = 0;
 	const messages: ChatMessage[] = [];
 	let bytes = 0;

@@ -38,6 +38,14 @@ describe('reading messages whose edits are far apart', () => {
 		expect(read).toHaveBeenCalledTimes(3);
 	});
 
+	test('edits that are in the page itself need no further read, and do not end it', async () => {
+		const {read, readMessages} = createScatteredEdits();
+		const {end, messages} = await readMessages(0, 10_000, Number.POSITIVE_INFINITY, () => true);
+		expect(end).toBe(10_000);
+		expect(messages.slice(18, 21).map(({text}) => text)).toEqual(['9500', '10000', '21']);
+		expect(read).toHaveBeenCalledTimes(1);
+	});
+
 	test('the edits of unwanted messages are not read', async () => {
 		const {read, readMessages} = createScatteredEdits();
 		expect(await readMessages(0, 20, 100_000, () => false)).toMatchObject({end: 20});
