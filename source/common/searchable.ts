@@ -1,8 +1,8 @@
 /**
  * Printable ASCII, and the usual letters of Latin-1, Cyrillic, Hebrew, Arabic, Japanese, Chinese and Korean.
  */
-export const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
-export const simplePunctuation = '«»–—‘’“”、。';
+const simpleLetters = '!-~À-Þà-ÿЀ-ҁҊ-ӿ\\u05d0-\\u05ea\\u0621-\\u064aぁ-ゖァ-ー一-鿿가-힣';
+const simplePunctuation = '«»–—‘’“”、。';
 /**
  * The characters that `foldCase` only lowercases, and that never combine with each other, as the content of
  * a character class.

@@ -10,10 +10,11 @@ import {estimateBytes} from '../protocol/slow-links.ts';
 import {decodeLogLines} from '../state/log-lines.ts';
 import {
 	createEditTest,
-	createPattern,
+	createPrefilter,
 	createTest,
 	decodeCandidates,
 	type MessageTest,
+	type Prefilter,
 	type ResolvedFilter,
 } from '../state/message-filter.ts';
 import {type ReadableLines, readableLines} from '../state/readable-lines.ts';
@@ -65,7 +66,7 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 
 /**
  * Answers clients' `read` requests by scanning the log one section at a time. Only the messages that may
- * match are verified and decoded. Every step is a turn of the scheduler, so the reads of one connection
+ * match are decoded. Every step is a turn of the scheduler, so the reads of one connection
  * advance side by side, and yield to other clients.
  *
  * Other people's private messages are removed before anything is matched. Otherwise, the time that a search
@@ -243,9 +244,9 @@ type InTurn = <Result>(work: () => Result) => Promise<Result>;
 /** The positions of a message, and of its latest edit, which is in a later section. */
 type DistantEdit = {readonly position: number; readonly edit: number};
 
-/** Finds the messages that may pass a filter, as written or as edited, without verifying their lines. */
+/** Finds the messages that may pass a filter, as written or as edited. */
 class CandidateFinder {
-	readonly #pattern: RegExp | undefined;
+	readonly #prefilter: Prefilter | undefined;
 	readonly #passes: MessageTest;
 	readonly #editPasses: MessageTest;
 	readonly #searchesText: boolean;
@@ -260,7 +261,7 @@ class CandidateFinder {
 		lastEditOf: LogHandlers['lastEditOf'],
 		inTurn: InTurn,
 	) {
-		this.#pattern = createPattern(filter);
+		this.#prefilter = createPrefilter(filter);
 		this.#passes = createTest(filter);
 		this.#editPasses = createEditTest(filter);
 		this.#searchesText = Boolean(filter.text);
@@ -289,8 +290,8 @@ class CandidateFinder {
 		// The first section of a trimmed log may span millions of positions that it does not hold.
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
 		const first = Math.max(after + 1, section.end - maxMessages);
-		const lines = this.#pattern && decodeCandidates(bytes.toString(), this.#pattern);
-		// Without a pattern, or with a damaged line, no message can be ruled out.
+		const lines = this.#prefilter && decodeCandidates(bytes, this.#prefilter);
+		// Without a prefilter, or with a damaged line, no message can be ruled out.
 		if (!lines)
 			return {
 				candidates: Array.from({length: end - first + 1}, (_, index) => first + index),
@@ -347,7 +348,7 @@ class SectionBuffer {
 	}
 }
 
-/** Decodes the message at `position` without verifying it. Returns undefined if it is missing or damaged. */
+/** Decodes the message at `position`. Returns undefined if it is missing or damaged. */
 function messageIn({bytes}: ReadableLines, position: number): ChatMessage | undefined {
 	// A message is the first line with its position. No text can imitate this, because quotes are escaped.
 	const start = bytes.indexOf(`{"position":${position},"slot":`);

@@ -121,7 +121,11 @@ export async function* readSlots(
 ): AsyncGenerator<readonly LogSlot[], void, undefined> {
 	const walk = new LogWalk(from, redacted);
 	yield* walkFile(walk, file, to.bytes);
-	const {damagedAt, end} = walk;
+	checkWalk(path, walk, from, to);
+}
+
+/** Throws a UserError that locates the damage, unless a finished walk has led from one log point to the other. */
+export function checkWalk(path: string, {damagedAt, end}: LogWalk, from: LogPoint, to: LogPoint): void {
 	if (damagedAt !== undefined) throw chatLogDamaged(path, `at byte ${damagedAt}: malformed line`);
 	if (end.bytes < to.bytes) throw chatLogDamaged(path, `after byte ${end.bytes}, where its last line ends`);
 	if (end.hash !== to.hash)

@@ -292,6 +292,39 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 	await log.close();
 });
 
+test.each([
+	['before', false],
+	['after', true],
+])('a bit that flips %s the first search fails every search of its section', async (_name, isSearched) => {
+	const all = slotsOf(Array.from({length: 300}, (_, index) => 'z'.repeat(1000 + index)));
+	const log = await logOf(all);
+	const intact = readFileSync(path);
+	for (const position of [1, 150, 300]) {
+		if (isSearched) await log.readSection(position);
+		const damaged = Buffer.from(intact);
+		damaged[all[position]!.end.bytes - 100]! ^= 1;
+		writeFileSync(path, damaged);
+		await expect(log.readSection(position)).rejects.toThrow('chat.jsonl is damaged between bytes');
+		await expect(log.readSection(position)).rejects.toThrow('chat.jsonl is damaged between bytes');
+		writeFileSync(path, intact);
+	}
+
+	await log.close();
+});
+
+test('a search does not mistake an erased text or a new message for damage', async () => {
+	const all = slotsOf(['first', 'second']);
+	const log = await logOf(all.slice(0, -1));
+	const search = async () => (await log.readSection(1)).bytes.toString();
+	expect(await search()).toContain('first');
+	await append(log, all.at(-1)!);
+	expect(await search()).toContain('second');
+	await log.redact([1]);
+	await log.overwriteTexts(all.at(-1)!.end.bytes);
+	expect(await search()).not.toContain('first');
+	await log.close();
+});
+
 describe('ChatLog on a failing disk', () => {
 	const [first, second] = slotsOf(['ü'.repeat(99)]) as [Slots[number], Slots[number]];
 

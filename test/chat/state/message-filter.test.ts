@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import {encodeLogLine} from '../../../source/chat/state/log-lines.ts';
 import {encodeChatMessage} from '../../../source/chat/state/message-codec.ts';
 import {
-	createPattern,
+	createPrefilter,
 	createTest,
 	decodeCandidates,
 	type ResolvedFilter,
@@ -33,7 +33,10 @@ function find(filter: ResolvedFilter, ...messages: readonly ChatMessage[]) {
 		encodeLogLine({position: 7, slot: 10, endSession: client}),
 	];
 	const passes = createTest(filter);
-	return [decodeCandidates(lines.join(''), createPattern(filter)!)!.some(passes), messages.some(passes)];
+	return [
+		decodeCandidates(Buffer.from(lines.join('')), createPrefilter(filter)!)!.some(passes),
+		messages.some(passes),
+	];
 }
 
 test('searching the raw bytes agrees with searching decoded messages', () => {
@@ -119,18 +122,64 @@ test.each([
 	expect(find(filter, messageOf(text))).toEqual([isFound, isFound]);
 });
 
-test('the prefilter finds every character by its searchable form', () => {
-	const missed = [];
-	const isCandidate = createPattern({text: 'no such words'})!;
-	for (let code = 0x21; code < 0x1fc00; code = code === 0x33ff ? 0x1f000 : code + 1) {
-		const character = String.fromCodePoint(code);
-		const line = encodeChatMessage(messageOf(character));
-		// Only simple characters are compared with the query; the others always make a candidate.
-		if (line.search(isCandidate) !== -1) continue;
-		if (!createPattern({text: character})!.test(line)) missed.push(character);
-	}
+/** The assigned characters, without most of the ideographs and Hangul syllables. */
+const characters = Array.from({length: 0x2fa1e}, (_, code) => String.fromCodePoint(code)).filter(
+	(character, code) =>
+		!/[\p{Cn}\p{Co}]/u.test(character) &&
+		(code % 50 === 0 || !/[\p{Unified_Ideograph}가-힣]/u.test(character)),
+);
 
-	expect(missed).toEqual([]);
+const candidatesOf = (query: string, ...texts: readonly string[]) =>
+	decodeCandidates(
+		Buffer.from(texts.map(text => encodeChatMessage(messageOf(text))).join('')),
+		createPrefilter({text: query})!,
+	)!.map(({text}) => text);
+
+test('the prefilter finds every character by its searchable form', () => {
+	const isMissed = (text: string) => candidatesOf(searchable(text), text).length === 0;
+	expect(characters.map(character => `a${character}b`).filter(isMissed)).toEqual([]);
+});
+
+test('the prefilter never hides a text from a search for a part of it', () => {
+	const among = (pattern: RegExp) => {
+		const some = characters.filter(character => pattern.test(character));
+		return fc.nat(some.length - 1).map(index => some[index]!);
+	};
+	const character = fc.oneof(
+		...[
+			/./su,
+			/[ -~]/,
+			/\p{M}/u,
+			/[\u0300-\u0345]/,
+			/\p{Changes_When_NFKC_Casefolded}/u,
+			/\p{Script=Greek}/u,
+			/\p{Script=Hangul}/u,
+			/[\u0900-\u0fff]/,
+			/[\s\u00ad\u200b-\u200d\ud83d\udc4d]/u,
+		].map(among),
+	);
+	const form = fc.constantFrom<(text: string) => string>(
+		text => text,
+		text => text.normalize('NFD'),
+		text => text.toUpperCase(),
+	);
+	const texts = fc.tuple(fc.array(character, {maxLength: 40, size: 'max'}), form);
+	let matches = 0;
+	fc.assert(
+		fc.property(texts, fc.nat(20), fc.integer({min: 1, max: 50}), ([parts, spell], start, length) => {
+			const text = spell(parts.join(''));
+			const query = searchable(text).slice(start, start + length);
+			if (query === '' || !createTest({text: query})(messageOf(text))) return;
+			matches++;
+			expect(candidatesOf(query, text)).toEqual([text]);
+		}),
+		{numRuns: 5000, seed: 1},
+	);
+	expect(matches).toBeGreaterThan(2500);
+});
+
+test('lone surrogates around an invisible character are found as the character that they form', () => {
+	expect(find({text: '👍'}, messageOf('\ud83d\u200b\udc4d'))).toEqual([true, true]);
 });
 
 test('simple characters are normalized as all others are', () => {
@@ -140,18 +189,26 @@ test('simple characters are normalized as all others are', () => {
 	expect(searchable(simple) === searchable(`${simple}\u200b`)).toBe(true);
 });
 
-test('a line in a common script is decoded only if it contains the words', () => {
-	const texts = [
-		'Иду обедать — скоро',
-		'déjà vu 🎉👍🤔',
-		'昼ご飯に行きます。',
-		'점심 먹으러 가요',
-		'שלום',
-		'مرحبا',
-	];
-	const lines = texts.map(text => encodeChatMessage(messageOf(text))).join('');
-	expect(decodeCandidates(lines, createPattern({text: 'зебра'})!)).toEqual([]);
-	expect(decodeCandidates(lines, createPattern({text: 'СКОРО иду'})!)).toHaveLength(1);
+test('in every script, a line is decoded only if it contains the words', () => {
+	const samples = [
+		['СКОРО иду', 'Иду обедать — скоро'],
+		['deja 👍', 'déjà vu 🎉👍🤔 ❤️'],
+		['GĘŚLĄ', 'zażółć "gęślą" jaźń'],
+		['strasse', 'Die Straße\nist groß'],
+		['ΟΔΟΣ', 'η οδός είναι κλειστή'],
+		['viet', 'Tiếng Việt rất đẹp'],
+		['ご飯', '昼ご飯に行きます。'],
+		['午饭', '我们去吃午饭，好吗？'],
+		['점심', '점심 먹으러 가요 ㅋㅋ'],
+		['שָׁלוֹם', 'שָׁלוֹם לכולם'],
+		['بكم', 'مَرْحَبًا بكم'],
+		['दुनिया', 'नमस्ते दुनिया'],
+		['வணக்கம்', 'வணக்கம் உலகம்'],
+		['น้ำ', 'ขอน้ำหน่อย'],
+	] as const;
+	const texts = samples.map(([, text]) => text);
+	expect(candidatesOf('zebra', ...texts)).toEqual([]);
+	for (const [query, text] of samples) expect(candidatesOf(query, ...texts)).toEqual([text]);
 });
 
 test.each([
@@ -174,6 +231,6 @@ test('load-test messages are found only in their own room', () => {
 test('a damaged or truncated line is reported, so that a verified read reveals the damage', () => {
 	const line = encodeChatMessage(messageOf('hello'));
 	for (const lines of [line.slice(0, -1), line.replace('"at":', '"at"-')])
-		expect(decodeCandidates(lines, createPattern({text: 'hello'})!)).toBeUndefined();
-	expect(decodeCandidates(line, createPattern({text: 'hello'})!)).toHaveLength(1);
+		expect(decodeCandidates(Buffer.from(lines), createPrefilter({text: 'hello'})!)).toBeUndefined();
+	expect(decodeCandidates(Buffer.from(line), createPrefilter({text: 'hello'})!)).toHaveLength(1);
 });
