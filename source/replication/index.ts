@@ -33,7 +33,12 @@ export {decodeEntry} from './journal/entry-codec.ts';
 export {JournalLengths, olderCopyError} from './journal/journal-lengths.ts';
 export {type LogPoint, logStart} from './journal/log-point.ts';
 export {journalPaths} from './journal/open-journal.ts';
-export {type RecoveredJournal, readJournal, readRunningJournal} from './journal/recovery.ts';
+export {
+	type RecoveredJournal,
+	readJournal,
+	readJournalStart,
+	readRunningJournal,
+} from './journal/recovery.ts';
 
 export type {Durations} from './latency/histogram.ts';
 export type {SlowSync} from './latency/sync-timer.ts';

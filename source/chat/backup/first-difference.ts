@@ -1,4 +1,4 @@
-import {logStart} from '../../replication/index.ts';
+import {type LogPoint, logStart} from '../../replication/index.ts';
 import {walkPath} from '../log/log-file.ts';
 import {type LogSlot, LogWalk} from '../state/log-walk.ts';
 import {withoutTexts} from '../state/redaction.ts';
@@ -9,12 +9,17 @@ type LogExtent = {readonly path: string; readonly bytes: number};
 /**
  * Compares two logs slot by slot, and resolves with the position of the first message in the first slot that differs.
  * Either log may end early, even within a slot, because a replica that starts rewrites the end of its log.
+ * `from` is a point up to which the logs are known to agree.
  */
-export async function firstDifference(first: LogExtent, second: LogExtent): Promise<number | undefined> {
-	const one = new SlotReader(first);
-	const other = new SlotReader(second);
+export async function firstDifference(
+	first: LogExtent,
+	second: LogExtent,
+	from: LogPoint = logStart,
+): Promise<number | undefined> {
+	const one = new SlotReader(first, from);
+	const other = new SlotReader(second, from);
 	try {
-		for (let start = logStart; ; ) {
+		for (let start = from; ; ) {
 			const slot = await one.next();
 			const twin = await other.next();
 			if (!slot || !twin) return undefined;
@@ -36,12 +41,13 @@ export async function firstDifference(first: LogExtent, second: LogExtent): Prom
 
 /** Reads a log one slot at a time. The lines of a slot are valid until the next one is read. */
 class SlotReader {
-	readonly walk = new LogWalk(logStart);
+	readonly walk: LogWalk;
 	readonly #batches: ReturnType<typeof walkPath>;
 	/** The rest of the current batch, in reverse order. */
 	#unread: LogSlot[] = [];
 
-	constructor({path, bytes}: LogExtent) {
+	constructor({path, bytes}: LogExtent, from: LogPoint) {
+		this.walk = new LogWalk(from);
 		this.#batches = walkPath(this.walk, path, bytes);
 	}
 

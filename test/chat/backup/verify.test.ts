@@ -13,6 +13,7 @@ import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {verifyStorage} from '../../../source/chat/backup/verify.ts';
 import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
+import {appendRedactions} from '../../../source/chat/log/redactions.ts';
 import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
 import type {ChatValue, Request} from '../../../source/chat/state/types.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
@@ -21,7 +22,13 @@ import {headerBytes} from '../../../source/replication/journal/record.ts';
 import {recoverJournal} from '../../../source/replication/journal/recovery.ts';
 import {writeVerdict} from '../../../source/replication/replica/verdicts.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
-import {createSampleReplica, ensureSecret, openJournalLengths, sampleValue} from '../log/sample-replica.ts';
+import {
+	createSampleReplica,
+	ensureSecret,
+	openJournalLengths,
+	sampleValue,
+	startStorage,
+} from '../log/sample-replica.ts';
 
 let dataDirectory: string;
 beforeEach(async () => {
@@ -133,6 +140,66 @@ describe('verifyStorage with diverged replicas', () => {
 		const report = await verifyStorage(dataDirectory);
 		expect(report.divergence).toEqual({position: 5, replicas: [0, 2]});
 		expect(report.replicas[2]?.problems).toEqual([expect.stringContaining('hash mismatch')]);
+	});
+});
+
+describe('verifyStorage with logs that start alike', () => {
+	test('detects a flipped bit anywhere in any of them, and blames only that replica', async () => {
+		const samples = [
+			await createReplica(0, 14, 11),
+			await createReplica(1, 13, 6),
+			await createReplica(2, 12, 11),
+		];
+		for (const [id, {chatLog}] of samples.entries()) {
+			const intact = readFileSync(chatLog);
+			for (let at = 0; at < intact.length; at += 311) {
+				const flipped = Buffer.from(intact);
+				flipped[at]! ^= 1;
+				writeFileSync(chatLog, flipped);
+				const {replicas} = await verifyStorage(dataDirectory);
+				expect(replicas.filter(({ok}) => !ok).map(each => each.id)).toEqual([id]);
+			}
+			writeFileSync(chatLog, intact);
+		}
+	});
+
+	test('accepts a text that only some have erased, but not the loss of its record', async () => {
+		const samples = [
+			await createReplica(0, 20, 12),
+			await createReplica(1, 20, 12),
+			await createReplica(2, 20, 12),
+		];
+		for (const id of [1, 2])
+			await startStorage(dataDirectory, id, async ({chat, chatLog}) => {
+				await appendRedactions(join(samples[id]!.path, 'redactions'), await chatLog.redact([3]), systemDisk);
+				await chatLog.overwriteTexts(chat.end.bytes);
+			});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({
+			ok: true,
+			replicas: samples.map(({chatLog}) => ({
+				log: {sha256: createHash('sha256').update(readFileSync(chatLog)).digest('hex')},
+			})),
+		});
+		rmSync(join(samples[2]!.path, 'redactions'));
+		const {replicas} = await verifyStorage(dataDirectory);
+		expect(replicas.map(({problems}) => problems)).toEqual([
+			[],
+			[],
+			[expect.stringContaining('hash mismatch')],
+		]);
+	});
+
+	test.each([2, 9, 17, 29])('finds a divergence at position %i, whatever the checkpoints', async position => {
+		const decide = (slot: number): ChatValue =>
+			JSON.parse(JSON.stringify(sampleValue(slot)).replace(`message ${position} `, 'message X '));
+		await createReplica(0, 30, 18);
+		await createReplica(1, 25, 3);
+		await createSampleReplica(dataDirectory, 2, 25, [10], false, {decide});
+		expect(await verifyStorage(dataDirectory)).toMatchObject({
+			// The first message of the slot is reported.
+			divergence: {position: position === 2 ? 1 : position, replicas: [0, 2]},
+			replicas: [{ok: true}, {ok: true}, {ok: true}],
+		});
 	});
 });
 
