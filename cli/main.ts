@@ -30,6 +30,9 @@ function exit(code: number): void {
 	process.exit((shutdownSignal.aborted && (shutdownSignal.reason as number)) || code || process.exitCode);
 }
 
+// socket.io uses `ws`, but also reads this global, which would load all of Node's `fetch` at every start.
+Reflect.deleteProperty(globalThis, 'WebSocket');
+
 const exitWithError = (error: unknown) => exit(logError(error));
 process.on('uncaughtException', exitWithError);
 process.on('unhandledRejection', exitWithError);

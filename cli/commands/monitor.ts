@@ -12,13 +12,12 @@ import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {type Context, loadContext} from '../cluster/context.ts';
 import {exitWithoutReader, isTerminal, printJson, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
-import {openTui} from '../tui/open-tui.ts';
 import {formatTable} from './helpers/table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;
 	const context = await loadContext(flags, {isTui});
-	if (isTui) return openTui(context, {initialView: 'monitor'});
+	if (isTui) return (await import('../tui/open-tui.ts')).openTui(context, {initialView: 'monitor'});
 	return withMonitor(context, client => (flags.once ? printOnce : printRepeatedly)(client, context));
 }
 

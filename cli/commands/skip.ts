@@ -32,11 +32,12 @@ export async function skip([slotText]: readonly string[], flags: Flags): Promise
 export async function requireLeader(monitor: Monitor, context: Context): Promise<ReplicaId> {
 	const {flags} = context;
 	let leader: ReplicaId | undefined;
-	const obstacle = await pollUntilClear(flags, () => {
+	const findObstacle = () => {
 		requireAnswer(monitor, context);
 		leader = monitor.leader?.id;
 		return leader === undefined ? `no leader was elected within ${timeoutMsOf(flags) / 1000} s` : undefined;
-	});
+	};
+	const obstacle = await pollUntilClear(flags, findObstacle, {intervalMs: 10});
 	if (leader !== undefined) return leader;
 	const wasReached = monitor.store.getSnapshot().replicas.some(({status}) => status !== null);
 	throw clusterError(obstacle!, wasReached, context);

@@ -45,7 +45,7 @@ export const nameSource = (maxLength: number): string => `(?=.{1,${maxLength}}$)
 export function nameRule(maxLength: number, name: string): string {
 	const rule = `1 to ${maxLength} letters, digits, _ or -`;
 	// Nobody means such a name, and scanning it would take time.
-	if (name.length > 8 * maxLength) return rule;
+	if (name === '' || name.length > 8 * maxLength) return rule;
 	for (const [character, valid] of name.matchAll(unitOrOther))
 		if (valid === undefined) return `${rule}, without ${describeCharacter(character)}`;
 	const isLongerByMarks = name.length > maxLength && name.replace(/\p{M}/gu, '').length <= maxLength;

@@ -1,5 +1,5 @@
 import {once} from 'node:events';
-import {type RequestOptions, request} from 'node:http';
+import type {RequestOptions} from 'node:http';
 import type {Socket} from 'node:net';
 import {urlToHttpOptions} from 'node:url';
 import {getProxyForUrl} from 'proxy-from-env';
@@ -9,6 +9,7 @@ import {attempt, codeOf} from '../system-errors.ts';
 import {type Address, formatAddress} from './address.ts';
 import {type ConnectControl, connectDirectly, firstToConnect, startTls} from './connect.ts';
 import type {ConnectStep} from './connect-steps.ts';
+import {request} from './http-client.cjs';
 
 /** The proxy's head start over a direct connection. */
 const directDelayMs = 500;
