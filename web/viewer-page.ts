@@ -15,6 +15,8 @@ const address = addressedMode() === 'live' ? document.documentElement.dataset.ev
 const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
 /** After this many lines, a live viewer discards its history and reconnects, which bounds its memory. */
 const maxLines = 10_000;
+/** A browser cannot hold a much longer string. */
+const maxFileBytes = 500_000_000;
 const retryMs = 3000;
 /** A live viewer redraws whenever a line arrives, so its frames only advance the clock. */
 const frameMs = address ? 500 : 50;
@@ -189,6 +191,8 @@ function askForFile(note = 'Choose a file written by paxos-chat record, or drop 
 
 async function play(file: File | undefined): Promise<void> {
 	if (!file) return;
+	if (file.size > maxFileBytes)
+		return askForFile(`${file.name} exceeds 500 MB. To play its beginning, copy it with head -c 500000000.`);
 	const texts = (await file.text()).split('\n');
 	// The last element is empty, or a partial line if the recorder was killed.
 	texts.pop();

@@ -1,4 +1,4 @@
-import {readFileSync} from 'node:fs';
+import {readFileSync, truncateSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import type {Page} from 'playwright-core';
@@ -8,6 +8,7 @@ import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../sourc
 import {messageAt, placesOf} from '../chat/client/fixtures.ts';
 import {TestDirectory, waitUntil} from '../cli/test-process.ts';
 import {rangeOf} from '../support/message-range.ts';
+import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {
 	accessibilityFindings,
@@ -31,12 +32,13 @@ async function start(config: object = {}) {
 	return {directory, web, address: web.stdout.trim()};
 }
 
-async function chooseFile(page: Page, name: string, content: string): Promise<void> {
+/** Chooses a file with this name and content, or the file at this path. */
+async function chooseFile(page: Page, name: string, content?: string): Promise<void> {
 	const [chooser] = await Promise.all([
 		page.waitForEvent('filechooser'),
 		page.getByRole('button', {name: 'Choose a file'}).click(),
 	]);
-	await chooser.setFiles({name, mimeType: '', buffer: Buffer.from(content)});
+	await chooser.setFiles(content === undefined ? name : {name, mimeType: '', buffer: Buffer.from(content)});
 }
 
 const readLines = (directory: TestDirectory, name: string) =>
@@ -133,6 +135,11 @@ testInBrowser(
 		const choose = (name: string, texts: readonly string[]) => chooseFile(page, name, texts.join('\n'));
 		await choose('photo.jpeg', ['\u0000\u0001', '']);
 		await page.getByText('photo.jpeg is not a recording').waitFor();
+		const huge = join(temporaryDirectory(), 'huge');
+		writeFileSync(huge, lines.join('\n'));
+		truncateSync(huge, 500_000_001);
+		await chooseFile(page, huge);
+		await page.getByText('huge exceeds 500 MB').waitFor();
 		await choose('damaged', [lines[0]!, lines[1]!.slice(1), '']);
 		await page.getByText('Line 2 of damaged is damaged').waitFor();
 		await waitForScreen(page, '<b>first</b>');

@@ -1,7 +1,7 @@
 import {createInterface} from 'node:readline';
 import {decodeTicket, type Ticket} from '../../../source/chat/directory/ticket.ts';
 import {messageOf} from '../../../source/common/errors.ts';
-import {limitTokenInput, maxTokenInputBytes, readLines} from '../../line-mode/input-lines.ts';
+import {limitTokenInput, maxTokenInputBytes} from '../../line-mode/input-lines.ts';
 import {log} from '../../output.ts';
 
 /**
@@ -15,8 +15,8 @@ export async function readTicket(): Promise<Ticket | undefined> {
 
 async function readPiped(): Promise<string> {
 	let text = '';
-	for await (const line of readLines(limitTokenInput(process.stdin, 'ticket'), maxTokenInputBytes)) {
-		text += 'text' in line ? line.text.trim() : '?';
+	for await (const chunk of limitTokenInput(process.stdin, 'ticket')) {
+		text += Buffer.from(chunk).toString();
 		if (findProblem(text) === undefined) break;
 	}
 
