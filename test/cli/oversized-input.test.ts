@@ -1,4 +1,4 @@
-import {mkdirSync, statSync, truncateSync, writeFileSync} from 'node:fs';
+import {existsSync, mkdirSync, statSync, truncateSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {crc32, deflateRawSync} from 'node:zlib';
 import {describe, expect, test} from '@jest/globals';
@@ -71,4 +71,18 @@ test('decodeInvitation refuses deeply nested content', () => {
 	checksum.writeUInt32BE(crc32(body));
 	const line = `paxos-chat-1-${Buffer.concat([body, checksum]).toString('base64url')}`;
 	expect(() => decodeInvitation(line)).toThrow(`this invitation: must be an object, got ${'['.repeat(60)}…`);
+});
+
+test('restore refuses a file that is no chat log, and creates nothing', async () => {
+	const directory = await TestDirectory.create(0);
+	createHuge(directory.path, 'video');
+	writeFileSync(join(directory.path, 'note'), 'one line without an end');
+	for (const name of ['video', 'note'])
+		expect(await directory.run(['restore', name])).toEqual(
+			failure(
+				2,
+				`${name} does not begin like a chat.jsonl: specify a backup, the DATA directory of a cluster, or a chat.jsonl`,
+			),
+		);
+	expect(existsSync(join(directory.path, 'data/secret'))).toBe(false);
 });

@@ -96,7 +96,8 @@ function join(first: Buffer, second: Buffer, memory: Buffer = Buffer.alloc(0)): 
 	return memory.subarray(0, length);
 }
 
-const positionKey = Buffer.from('{"position":');
+/** The start of every line. */
+export const positionKey = Buffer.from('{"position":');
 const slotKey = Buffer.from(',"slot":');
 const comma = 44;
 const statePattern = /^\{"position":\d+,"slot":\d+,"state":/;
