@@ -11,8 +11,8 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	'source/common': [],
 	'source/consensus': [],
 	'source/replication': ['common', 'consensus'],
-	'source/node': ['common', 'consensus', 'replication/index.ts'],
-	'source/chat': ['common', 'consensus', 'replication/index.ts'],
+	'source/node': ['common', 'consensus', 'replication/index.ts', 'replication/runtime.ts'],
+	'source/chat': ['common', 'consensus', 'replication/index.ts', 'replication/runtime.ts'],
 	'source/irc': [
 		'common',
 		'chat/client',
@@ -112,11 +112,12 @@ describe('imports', () => {
 		expect([...parts].sort()).toEqual(Object.keys(allowedImports).sort());
 	});
 
-	test.each(['source/consensus/', 'source/replication/'])('of %s go through its index', library => {
+	test.each(['source/consensus/', 'source/replication/'])('of %s go through its entry points', library => {
 		const inner = [...program, ...within('web')]
 			.filter(path => !path.startsWith(library))
 			.flatMap(path => importsOf(path).map(name => `${path} -> ${name}`))
-			.filter(arrow => arrow.includes(`-> ${library}`) && !arrow.endsWith(`${library}index.ts`));
+			.filter(arrow => arrow.includes(`-> ${library}`))
+			.filter(arrow => !['index.ts', 'runtime.ts'].some(name => arrow.endsWith(library + name)));
 		expect(inner).toEqual([]);
 	});
 
@@ -338,6 +339,7 @@ describe('the screen', () => {
 		'source/common/name-characters.ts',
 		'source/common/program-name.ts',
 		'source/common/join-with-and.ts',
+		'source/common/lazy.ts',
 		'source/common/remember-last.ts',
 		'source/common/safe-text.ts',
 		'source/common/searchable.ts',

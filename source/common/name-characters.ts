@@ -3,6 +3,8 @@
  * be written without them. Names are checked on receipt and never while a slot is applied, so these rules may grow.
  */
 
+import {lazy} from './lazy.ts';
+
 const scriptsWithMarks = [
 	'Bengali',
 	'Devanagari',
@@ -30,7 +32,7 @@ const markedLetters = scriptsWithMarks.map(script => `[\\p{L}&&${script}]${markO
 const repeatedMark = '.\\p{M}{0,3}(?<mark>\\p{M})\\p{M}{0,3}\\k<mark>';
 /** One character with its marks, which are up to four different ones of its own script. */
 const unit = `(?:(?!${repeatedMark})(?:${markedLetters.join('|')})|${plain})`;
-const unitOrOther = new RegExp(`(${unit})|.`, 'gsv');
+const unitOrOther = lazy(() => new RegExp(`(${unit})|.`, 'gsv'));
 
 /** A class of all characters that can occur in a name, for patterns with the flag `v`. */
 export const nameCharacter = `[${plain}${markOf(scriptsWithMarks.join(''))}]`;
@@ -38,15 +40,24 @@ export const nameCharacter = `[${plain}${markOf(scriptsWithMarks.join(''))}]`;
 /** The length limit of a nick, in code points. */
 export const maxNickLength = 16;
 
-/** Returns the source of a pattern for the rest of a text, if that is a name of up to `maxLength` code points. */
-export const nameSource = (maxLength: number): string => `(?=.{1,${maxLength}}$)${unit}+$`;
+export type Pattern = Pick<RegExp, 'test'>;
 
-/** Describes `nameSource` for error messages, including the first character of `name` that breaks the rule. */
+/**
+ * Returns a pattern for `start`, followed by a name of up to `maxLength` code points. A name in ASCII is accepted
+ * without the full pattern, which takes milliseconds to build. `asciiStart` is `start` for such a name.
+ */
+export function namePattern(maxLength: number, start: string, asciiStart = start): Pattern {
+	const ascii = new RegExp(`^${asciiStart}[\\w-]{1,${maxLength}}$`);
+	const full = lazy(() => new RegExp(`^${start}(?=.{1,${maxLength}}$)${unit}+$`, 'v'));
+	return {test: text => ascii.test(text) || full().test(text)};
+}
+
+/** Describes `namePattern` for error messages, including the first character of `name` that breaks the rule. */
 export function nameRule(maxLength: number, name: string): string {
 	const rule = `1 to ${maxLength} letters, digits, _ or -`;
 	// Nobody means such a name, and scanning it would take time.
 	if (name === '' || name.length > 8 * maxLength) return rule;
-	for (const [character, valid] of name.matchAll(unitOrOther))
+	for (const [character, valid] of name.matchAll(unitOrOther()))
 		if (valid === undefined) return `${rule}, without ${describeCharacter(character)}`;
 	const isLongerByMarks = name.length > maxLength && name.replace(/\p{M}/gu, '').length <= maxLength;
 	return isLongerByMarks ? `${rule}, counting marks` : rule;
@@ -64,4 +75,4 @@ function describeCharacter(character: string): string {
 
 /** Replaces each character that cannot stand at its place in a name. */
 export const replaceInvalid = (text: string, replacement: string): string =>
-	text.replace(unitOrOther, (_, kept?: string) => kept ?? replacement);
+	/^[\w-]*$/.test(text) ? text : text.replace(unitOrOther(), (_, kept?: string) => kept ?? replacement);

@@ -1,3 +1,4 @@
+import {lazy} from './lazy.ts';
 import {maxNickLength, replaceInvalid} from './name-characters.ts';
 
 declare const safe: unique symbol;
@@ -35,6 +36,7 @@ export function safeLine(text: string, options: SafeTextOptions = {}): SafeText 
  * because the UI uses `--` for system lines.
  */
 export function safeNick(nick: string): SafeText {
+	if (nick.length <= maxNickLength && /^[A-Za-z0-9][\w-]*$/.test(nick)) return nick as SafeText;
 	// The label of a load session keeps its brackets.
 	if (/^\[[^[\]]+\]$/.test(nick)) return `[${safeNick(nick.slice(1, -1))}]` as SafeText;
 	const visible = sanitize(nick.replace(/\p{Default_Ignorable_Code_Point}/gu, '?'), {});
@@ -56,8 +58,10 @@ export const escapeLine = (text: string): string => escapeUnprintable(text).repl
 export const toSafeJson = (value: unknown): string => escapeUnless(emojiOrUnprintable, JSON.stringify(value));
 
 /** Escapes the matches of `pattern`, except those of its first group. */
-const escapeUnless = (pattern: RegExp, text: string): string =>
-	text.replace(pattern, (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
+const escapeUnless = (pattern: () => RegExp, text: string): string =>
+	printableAscii.test(text)
+		? text
+		: text.replace(pattern(), (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
 
 const escapeCodeUnit = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
 
@@ -81,7 +85,7 @@ const escapeSequences = new RegExp(
 const newlines = /\r\n|[\u0085\u2028\u2029]/g;
 const controlCharacters = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 /** Private-use and unassigned characters: terminals disagree about their width. */
-const unassignedCharacters = /[\p{Co}\p{Cn}]/gu;
+const unassignedCharacters = lazy(() => /[\p{Co}\p{Cn}]/gu);
 
 /** Matches keycaps and sequences of up to four joined emoji, the only places where variation selectors are kept. */
 const emoji =
@@ -114,13 +118,13 @@ const joinable = `(?=\\p{L})${inJoiningScript}(?:${joiner}?(?=\\p{M})${inJoining
 /** Matches emoji, and one of `joiners` directly after a letter of those scripts or after one of its marks. */
 const emojiOr = (joiners: string) => `${emoji}|${joiners}(?<=${joinable}.)`;
 
-const keptOnScreenOrInvisible = new RegExp(`(${emojiOr('\\u200c')})|${invisible}`, 'gu');
-const keptOrInvisible = new RegExp(`(${emojiOr(joiner)})|${invisible}`, 'gu');
-const keptOrUnprintable = new RegExp(`(${emojiOr(joiner)})|${unprintable}`, 'gu');
-const emojiOrUnprintable = new RegExp(`(${emoji})|${unprintable}`, 'gu');
+const keptOnScreenOrInvisible = lazy(() => new RegExp(`(${emojiOr('\\u200c')})|${invisible}`, 'gu'));
+const keptOrInvisible = lazy(() => new RegExp(`(${emojiOr(joiner)})|${invisible}`, 'gu'));
+const keptOrUnprintable = lazy(() => new RegExp(`(${emojiOr(joiner)})|${unprintable}`, 'gu'));
+const emojiOrUnprintable = lazy(() => new RegExp(`(${emoji})|${unprintable}`, 'gu'));
 /** Stacked combining marks ("Zalgo" text) that would spill over neighbouring lines or the window frame. */
-const excessMarks = new RegExp(`((?:\\p{M}${joiner}?){4})(?:\\p{M}${joiner}?)+`, 'gu');
-const marksWithoutBase = /^\p{M}+/gmu;
+const excessMarks = lazy(() => new RegExp(`((?:\\p{M}${joiner}?){4})(?:\\p{M}${joiner}?)+`, 'gu'));
+const marksWithoutBase = lazy(() => /^\p{M}+/gmu);
 
 function sanitize(text: string, {keepsTabs = false, keepsJoiners = false}: SafeTextOptions): string {
 	return (
@@ -130,12 +134,12 @@ function sanitize(text: string, {keepsTabs = false, keepsJoiners = false}: SafeT
 			.replace(newlines, '\n')
 			.replaceAll('\t', keepsTabs ? '\t' : '    ')
 			.replace(controlCharacters, control => controlPicture(control.charCodeAt(0)))
-			.replace(unassignedCharacters, '\ufffd')
-			.replace(keepsJoiners ? keptOrInvisible : keptOnScreenOrInvisible, (_, kept?: string) => kept ?? '')
+			.replace(unassignedCharacters(), '\ufffd')
+			.replace(keepsJoiners ? keptOrInvisible() : keptOnScreenOrInvisible(), (_, kept?: string) => kept ?? '')
 			// Normalize after stripping, which may have made separated characters adjacent.
 			.normalize('NFC')
-			.replace(marksWithoutBase, '')
-			.replace(excessMarks, '$1')
+			.replace(marksWithoutBase(), '')
+			.replace(excessMarks(), '$1')
 	);
 }
 

@@ -3,14 +3,8 @@ import type {Logger} from '../common/logger.ts';
 import type {Decision, JournalEntry, Slot} from '../consensus/index.ts';
 import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
-import {
-	journalPaths,
-	randomId,
-	readJournal,
-	readReplicaIdentity,
-	readVerdict,
-	replayAndCompare,
-} from '../replication/index.ts';
+import {journalPaths, randomId, readJournal, readReplicaIdentity, readVerdict} from '../replication/index.ts';
+import {replayAndCompare} from '../replication/runtime.ts';
 import {isBackupFile, readBackupFile} from './backup-file.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
 import {diverged, refusal, replayDiffers, toSourceError} from './node-errors.ts';

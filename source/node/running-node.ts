@@ -10,7 +10,7 @@ import type {
 	ReplicaSetup,
 	RunningReplica,
 } from '../replication/index.ts';
-import {startReplica} from '../replication/index.ts';
+import {startReplica} from '../replication/runtime.ts';
 import {onAbort} from './abort.ts';
 import {BackupWriter, type CapturedState} from './backup-writer.ts';
 import {typesOf} from './by-type.ts';

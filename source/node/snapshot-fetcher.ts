@@ -2,7 +2,7 @@ import {hash} from 'node:crypto';
 import type {Logger} from '../common/logger.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import type {TransferChannel} from '../replication/index.ts';
-import {TransferSource} from '../replication/index.ts';
+import {TransferSource} from '../replication/runtime.ts';
 
 /**
  * Requests the snapshot of `slot`, starting at `fromByte`. If that snapshot is gone, the peer sends its

@@ -1,6 +1,6 @@
 /**
  * The replication library: runs any `StateMachine` on the consensus core, with a journal, peers and
- * checkpoints. Applications import only this file. See README.md beside it.
+ * checkpoints. Applications import only this file and `runtime.ts`. See README.md beside it.
  */
 
 export {checksummedChunks, decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
@@ -43,15 +43,12 @@ export {
 export type {Durations} from './latency/histogram.ts';
 export type {SlowSync} from './latency/sync-timer.ts';
 export type {HandshakeError} from './peers/handshake.ts';
-export {TransferSource} from './peers/transfer-source.ts';
 export type {Divergence} from './replica/divergence-detector.ts';
 export {releases} from './replica/hand-over.ts';
 export {chainStart, nextHash} from './replica/hash-chain.ts';
 export {RecentHashes} from './replica/recent-hashes.ts';
-export {replayAndCompare} from './replica/replay-check.ts';
 export type {LockedDirectory, Protocol, ReplicaSetup} from './replica/replica-setup.ts';
-export {type ReplicaLatency, RunningReplica} from './replica/running-replica.ts';
-export {startReplica} from './replica/start-replica.ts';
+export type {ReplicaLatency, RunningReplica} from './replica/running-replica.ts';
 export {readVerdict, verdictPath} from './replica/verdicts.ts';
 export type {Versioning} from './replica/version-policy.ts';
 export {defaultSettings, type Settings} from './settings.ts';

@@ -16,7 +16,7 @@ const recorder = `
 		require('node:fs').writeFileSync('loaded', [...loaded, ...process.moduleLoadList].join('\\n'));
 	});`;
 
-test('short commands load neither the TUI, nor the widths of characters, nor fetch', async () => {
+test('short commands load neither the TUI, nor a replica, nor tables of characters, nor fetch', async () => {
 	const chat = await TestDirectory.create(0);
 	writeFileSync(join(chat.path, 'recorder.cjs'), recorder);
 	await chat.start(['cluster']).untilListening();
@@ -29,7 +29,9 @@ test('short commands load neither the TUI, nor the widths of characters, nor fet
 		});
 		const loaded = readFileSync(join(chat.path, 'loaded'), 'utf8').split('\n');
 		expect(loaded).toContainEqual(expect.stringContaining('/socket.io-client/'));
-		const needless = loaded.filter(name => /\/dist\/cli\/tui\/|\/string-width\/|\/undici$/.test(name));
+		const needless = loaded.filter(name =>
+			/\/dist\/cli\/tui\/|\/running-replica\.js|\/string-width\/|\/unhomoglyph\/|\/undici$/.test(name),
+		);
 		expect([args, code, needless]).toEqual([args, 0, []]);
 	}
 });

@@ -1,8 +1,8 @@
-import {maxNickLength, nameRule, nameSource} from '../../common/name-characters.ts';
+import {maxNickLength, namePattern, nameRule} from '../../common/name-characters.ts';
 
 /** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
-export const nickPattern = new RegExp(`^(?=.*[\\p{L}\\p{N}])${nameSource(maxNickLength)}`, 'v');
+export const nickPattern = namePattern(maxNickLength, '(?=.*[\\p{L}\\p{N}])', '(?=.*[A-Za-z0-9])');
 /** Describes `nickPattern` for the error message about a nick. */
 export const nickRule = (nick = ''): string => nameRule(maxNickLength, nick);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
@@ -10,7 +10,7 @@ export const maxSearchLength = 100;
 /** The maximum length of an away message, in UTF-16 code units. */
 export const maxAwayLength = 200;
 const maxRoomLength = 31;
-export const roomPattern = new RegExp(`^#${nameSource(maxRoomLength)}`, 'v');
+export const roomPattern = namePattern(maxRoomLength, '#');
 /** Describes what follows the `#` in `roomPattern`, for the error message about a room. */
 export const roomRule = (room: string): string => nameRule(maxRoomLength, room.replace(/^#/, ''));
 /**

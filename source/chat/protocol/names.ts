@@ -1,5 +1,9 @@
-import unhomoglyph from 'unhomoglyph';
+import {lazy} from '../../common/lazy.ts';
 import {maxNameKeyLength} from '../state/requests.ts';
+import {loadUnhomoglyph} from '../text/packages.cjs';
+
+const confusables = lazy(loadUnhomoglyph);
+const unhomoglyph = (text: string): string => confusables()(text);
 
 /**
  * Returns a key that is equal for names that look alike (the skeleton of Unicode TR39). The receiving replica

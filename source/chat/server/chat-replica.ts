@@ -2,7 +2,7 @@ import type {Logger} from '../../common/logger.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Disk, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';
-import {startReplica} from '../../replication/index.ts';
+import {startReplica} from '../../replication/runtime.ts';
 import {explainPeerProblem} from '../advice.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {rulesHash} from '../cluster.ts';

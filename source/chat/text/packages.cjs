@@ -1,6 +1,6 @@
 /**
- * Lazily loads the packages that format and measure text, which saves 50 ms at startup. Rendering is synchronous, so
- * `import()` cannot be used. This file is CommonJS because bundlers follow only a real `require`.
+ * Lazily loads the packages that format, measure and compare text, which saves 50 ms at startup. Their callers are synchronous,
+ * so `import()` cannot be used. This file is CommonJS because bundlers follow only a real `require`.
  */
 
 /** @returns {typeof import('marked').Lexer} */
@@ -14,3 +14,6 @@ exports.loadEmoji = () => require('gemoji').nameToEmoji;
 
 /** @returns {typeof import('string-width').default} */
 exports.loadStringWidth = () => require('string-width').default;
+
+/** @returns {(text: string) => string} Replaces each character by the one that it can be confused with. */
+exports.loadUnhomoglyph = () => require('unhomoglyph');
