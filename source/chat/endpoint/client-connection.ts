@@ -5,6 +5,7 @@ import {chooseVersion} from '../protocol/versions.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Admission, Visitor} from './admission.ts';
+import {AnnouncedPeople} from './announced-people.ts';
 import type {ClientSocket, ConnectionUsage} from './client-network.ts';
 
 /** Answers questions about a connection's additional people from the current replicated state. */
@@ -42,6 +43,7 @@ export class ClientConnection implements ConnectionUsage {
 	attachmentCount = 0;
 	/** Number of requests that are still waiting for a result. */
 	pendingRequestCount = 0;
+	readonly announced = new AnnouncedPeople();
 	/** Estimated memory used by this connection's presence list. */
 	presenceBytes = 0;
 	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
@@ -78,7 +80,7 @@ export class ClientConnection implements ConnectionUsage {
 	}
 
 	get stateBytes(): number {
-		return this.presenceBytes + clientBytes * this.sessionIds.size;
+		return this.presenceBytes + 2 * this.announced.characters + clientBytes * this.sessionIds.size;
 	}
 
 	get network(): string {

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import {count, createDecoder} from './schema-parts.ts';
 
-/** The events that are sent whole once per connection, each with the event that then carries its changes. */
+/** The events that a replica sends whole once per connection, each with the event that then carries its changes. */
 export const changeEvents = {
 	people: 'peopleChanges',
 	rooms: 'roomsChanges',
@@ -60,7 +60,15 @@ function partsOf(before: readonly unknown[], after: readonly unknown[]): readonl
 	return parts;
 }
 
-/** The inverse of `changesBetween`. Throws if the changes do not fit, and does not validate the result. */
+/** The inverse of `changesBetween`. Returns undefined if the changes do not fit, and does not validate the result. */
+export function applyChanges(before: unknown, changes: unknown): unknown {
+	try {
+		return withChanges(before, changes);
+	} catch {
+		return undefined;
+	}
+}
+
 function withChanges(before: unknown, changes: unknown): unknown {
 	if (!hasFields(changes)) return changes;
 	if (Array.isArray(before)) return joinParts(before, changes);
@@ -109,10 +117,6 @@ export class ChangeReceiver {
 	}
 
 	#apply(name: string, changes: unknown): unknown {
-		try {
-			return this.#latest.has(name) ? withChanges(this.#latest.get(name), changes) : undefined;
-		} catch {
-			return undefined;
-		}
+		return this.#latest.has(name) ? applyChanges(this.#latest.get(name), changes) : undefined;
 	}
 }

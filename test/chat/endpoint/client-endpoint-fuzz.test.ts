@@ -72,7 +72,15 @@ async function connectActiveClient() {
 }
 
 const event = fc.oneof(
-	fc.constantFrom('hello', 'attachSessions', 'detachSessions', 'submit', 'subscribe', 'presence'),
+	fc.constantFrom(
+		'hello',
+		'attachSessions',
+		'detachSessions',
+		'submit',
+		'subscribe',
+		'presence',
+		'presenceChanges',
+	),
 	fc.constantFrom('read', 'readMarks', 'hash', 'confirm', 'faultCommand'),
 	fc.constantFrom(
 		'error',

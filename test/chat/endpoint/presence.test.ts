@@ -3,6 +3,7 @@ import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import type {Visitor} from '../../../source/chat/endpoint/admission.ts';
 import {PresenceTable} from '../../../source/chat/endpoint/presence-table.ts';
+import {listChangesVersion} from '../../../source/chat/protocol/changes.ts';
 import {decodePeerPeople, serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 import type {PeerPeople, Presence} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
@@ -304,20 +305,64 @@ describe('PresenceExchange', () => {
 		const {port, endpoint} = await startEndpoint({
 			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
 		});
+		const {peerEvents} = endpoint;
+		peerEvents.greeting(0, listChangesVersion - 1);
 		const [reader, silent] = [await connectClient(port), await connectClient(port)];
 		reader.socket.emit('subscribe', {after: 0});
 		expect((await reader.next('people')).people).toEqual([]);
 		silent.socket.emit('presence', [here('alice')]);
 		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
 		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
-		const {peerEvents} = endpoint;
-		expect(peerEvents.greeting()).toContainEqual(['people', sent.at(-1)]);
+		expect(peerEvents.greeting(0, listChangesVersion)).toContainEqual(['people', sent.at(-1)]);
 		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
 		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
 		expect(nicksOf((await reader.next('people')).people)).toBe('alice bob');
 		// Nothing is sent without a change, and nothing at all to clients that have not subscribed.
 		for (let round = 0; round < 5; round++) await silent.waitForServer();
 		expect([reader.unreadCount('people'), silent.unreadCount('people')]).toEqual([0, 0]);
+	});
+
+	test('sends each peer the changes since its greeting, or whole lists if it is older', async () => {
+		const sent: unknown[] = [];
+		const {port, endpoint} = await startEndpoint({handlers: {sendToPeers: (...event) => sent.push(event)}});
+		const gateway = await connectClient(port, {...newCredentials(), secret});
+		gateway.socket.emit('subscribe', {after: 0});
+		await gateway.next('people');
+		gateway.socket.emit('presence', [here('ann'), here('bob')]);
+		await gateway.next('people');
+		endpoint.peerEvents.greeting(1, listChangesVersion);
+		endpoint.peerEvents.greeting(2, listChangesVersion - 1);
+		const parts = [[0, 2], {item: here('cy')}];
+		gateway.socket.emit('presenceChanges', {parts});
+		const {people} = await gateway.next('people');
+		expect(nicksOf(people)).toBe('ann bob cy');
+		expect(sent).toEqual([
+			['peopleChanges', {connected: {parts}}, 1],
+			['people', {connected: people, lost: []}, 2],
+		]);
+	});
+
+	test('takes changes only to a list that the same peer has sent on its connection', async () => {
+		const {peerEvents} = (await startEndpoint()).endpoint;
+		const change = (peer: number) =>
+			peerEvents.receive(peer, 'peopleChanges', {connected: {parts: [[0, 1]]}});
+		peerEvents.receive(1, 'people', {connected: [here('ann'), here('bob')], lost: []});
+		expect([change(1), change(2)]).toEqual([true, false]);
+		peerEvents.onGone(1);
+		expect(change(1)).toBe(false);
+	});
+
+	test('applies changes to the list as the client sent it, up to the size of a packet', async () => {
+		const {port} = await startEndpoint();
+		const client = await connectClient(port, {...newCredentials(), secret});
+		const padded = (nick: string) => ({...here(nick), padding: 'x'.repeat(150_000)});
+		client.socket.emit('presence', [here('system'), here('ann'), here('bob')]);
+		client.socket.emit('presenceChanges', {parts: [[2, 3], {item: padded('cy')}]});
+		await client.waitForServer();
+		client.socket.emit('subscribe', {after: 0});
+		expect(nicksOf((await client.next('people')).people)).toBe('bob cy');
+		client.socket.emit('presenceChanges', {parts: [[0, 2], {item: padded('dan')}]});
+		expect(await client.next('refused')).toContain('malformed presenceChanges');
 	});
 
 	test('accepts presence only from clients, well-formed, and under their own nicks', async () => {

@@ -4,7 +4,7 @@ import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import type {ClientConnection} from '../../../source/chat/endpoint/client-connection.ts';
 import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ReadMarkExchange} from '../../../source/chat/endpoint/read-mark-exchange.ts';
-import type {DeviceReadMarks, ReadMarks} from '../../../source/chat/protocol/events.ts';
+import {type DeviceReadMarks, protocolVersion, type ReadMarks} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {maxReaders} from '../../../source/chat/protocol/limits.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -168,7 +168,7 @@ test('sends all read marks to a peer that connects', async () => {
 	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
 	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
 	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);
-	expect(peerEvents.greeting()).toContainEqual(['readMarks', marks]);
+	expect(peerEvents.greeting(0, protocolVersion)).toContainEqual(['readMarks', marks]);
 });
 
 test('limits the marks of a client to values that later marks can exceed', async () => {
