@@ -1,4 +1,5 @@
-import {endOfGrapheme, graphemesOf, widthOf} from './text-rows.ts';
+import {graphemesOf} from './text-pieces.ts';
+import {endOfGrapheme, widthOf} from './text-rows.ts';
 
 /** The immutable state of the input line; every edit returns a new value. */
 export type Line = {

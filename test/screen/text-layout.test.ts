@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {renderText} from '../../source/screen/message-text/render-text.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
+import {graphemesOf} from '../../source/screen/text-pieces.ts';
 import {
 	fitWidth,
-	graphemesOf,
 	rowWidth,
 	sliceRow,
 	span,

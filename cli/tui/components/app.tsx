@@ -16,8 +16,7 @@ import {
 import {StyleContext, TextRow} from './text-row.tsx';
 
 /**
- * The root component. No box sets `overflow`: the content fits exactly, and clipping costs Ink a third of its
- * rendering time.
+ * The root component. No box sets `overflow`: the content fits exactly, and `inkCaches` cannot clip.
  */
 export function App({content}: {readonly content: ScreenContent}) {
 	const {columns, rows, theme, isAscii, header, banner, panes, isStacked, hints} = content;

@@ -13,12 +13,16 @@ export const TextRow = memo(({row}: {readonly row: Row}) => {
 	const {theme, isAscii} = use(StyleContext);
 	return (
 		<Text wrap="truncate-end">
-			{mergeSpans(row).map(({text, tone, link}, index) => (
-				// biome-ignore lint/suspicious/noArrayIndexKey: spans are identified by their index
-				<Text key={index} {...theme[tone]}>
-					{withLink(withFillers(isAscii ? toAscii(text) : text), link)}
-				</Text>
-			))}
+			{mergeSpans(row).map(({text, tone, link}, index) => {
+				const shown = withLink(withFillers(isAscii ? toAscii(text) : text), link);
+				if (Object.keys(theme[tone]).length === 0) return shown;
+				return (
+					// biome-ignore lint/suspicious/noArrayIndexKey: spans are identified by their index
+					<Text key={index} {...theme[tone]}>
+						{shown}
+					</Text>
+				);
+			})}
 		</Text>
 	);
 });

@@ -1,4 +1,5 @@
-import {filler, graphemesOf, hasKnownWidth, widthOf} from '../../../source/screen/text-rows.ts';
+import {graphemesOf, rememberPieces, styleOrLink} from '../../../source/screen/text-pieces.ts';
+import {filler, hasKnownWidth, widthOf} from '../../../source/screen/text-rows.ts';
 import {withProperties} from './terminal-output.ts';
 
 /** The escape sequences that Ink uses to erase its previous frame and position the cursor. */
@@ -81,7 +82,7 @@ export function screenOutput(terminal: NodeJS.WriteStream, kittyReply?: Promise<
 }
 
 /** Matches a colour or style (SGR), the start or end of a hyperlink (OSC 8), or the text between them. */
-const styleLinkOrText = /\u001b\[[\d;]*m|\u001b\]8;[!-~]*\u0007|[^\u001b]+/g;
+const styleLinkOrText = new RegExp(`${styleOrLink.source}|[^\u001b]+`, 'g');
 
 type WidthKind = 'ascii' | 'frame' | 'emoji' | 'other';
 
@@ -101,7 +102,7 @@ function fixColumns(line: string, columns: number): string {
 			continue;
 		}
 
-		for (const cluster of graphemesOf(part)) {
+		for (const cluster of isAscii(part) ? [part] : graphemesOf(part)) {
 			const kind = widthKindOf(cluster);
 			if (previous !== 'ascii' && (kind !== previous || kind === 'emoji')) output += position();
 			output += cluster;
@@ -116,10 +117,10 @@ function fixColumns(line: string, columns: number): string {
 
 const isAscii = (text: string): boolean => /^[\u0007\u001b -~]*$/.test(text);
 
-function widthKindOf(cluster: string): WidthKind {
+const widthKindOf = rememberPieces((cluster): WidthKind => {
 	if (isAscii(cluster)) return 'ascii';
 	if (hasKnownWidth(cluster)) return 'frame';
 	return /\p{Extended_Pictographic}|\p{Emoji_Modifier}|\p{Regional_Indicator}|\u20e3/u.test(cluster)
 		? 'emoji'
 		: 'other';
-}
+});

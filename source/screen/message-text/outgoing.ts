@@ -1,6 +1,6 @@
 import {maxTextBytes} from '../../chat/protocol/limits.ts';
 import {parseLines} from '../../chat/text/markdown.ts';
-import {graphemesOf} from '../text-rows.ts';
+import {graphemesOf} from '../text-pieces.ts';
 
 const bytesOf = (text: string): number => Buffer.byteLength(text);
 

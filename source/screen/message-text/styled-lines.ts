@@ -1,7 +1,8 @@
 import {findLinks, type Hyperlink} from '../../chat/text/links.ts';
 import {type MarkdownLine, parseInline, parseLines} from '../../chat/text/markdown.ts';
 import {searchable} from '../../common/searchable.ts';
-import {graphemesOf, type Row, type Span} from '../text-rows.ts';
+import {graphemesOf} from '../text-pieces.ts';
+import type {Row, Span} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 
 /** A styled part of a line, in UTF-16 code units. `end` is exclusive. */

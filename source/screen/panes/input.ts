@@ -5,10 +5,10 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import {drawnText, type RowRange} from '../line-editor.ts';
 import {current, type ModeOf, type UiState} from '../state.ts';
+import {graphemesOf} from '../text-pieces.ts';
 import {
 	fill,
 	fitWidth,
-	graphemesOf,
 	type Row,
 	rowWidth,
 	selectedRow,

@@ -123,6 +123,9 @@ export class MessageList {
 	/** Returns the nearest unloaded range within `height` rows above (-1) or below (1) the anchor, if any. */
 	unloadedNear(anchor: Anchor | null, by: -1 | 1, height: number): Omission | undefined {
 		let {index, cut} = this.#locate(anchor);
+		// Every entry has a row, so most calls need not lay out any.
+		const near = this.#rows.entries.slice(Math.max(0, index - height), index + height + 1);
+		if (!near.some(isUnloaded)) return undefined;
 		for (let count = -cut; count <= height; index += by) {
 			const entry = this.#rows.entries[index];
 			if (isUnloaded(entry)) return entry;

@@ -19,6 +19,14 @@ export const innerSize = ({width, height}: Size): Size => ({
 /** Border columns unavailable to a label: on each side, a corner, a line segment and a space. */
 export const labelMargin = 6;
 
+/** The rows of a message are the same objects in every frame, and need not be measured again. */
+const fittedRows = new WeakMap<Row, {readonly width: number; readonly row: Row}>();
+
+function fitRow(row: Row, width: number): Row {
+	if (fittedRows.get(row)?.width !== width) fittedRows.set(row, {width, row: fitWidth(row, width)});
+	return fittedRows.get(row)!.row;
+}
+
 /** Fits rows and labels to the pane's size. If two labels collide, the left one is truncated. */
 export function createPane(
 	size: Size,
@@ -37,7 +45,7 @@ export function createPane(
 		status: fitLabel(status),
 		footer: fitLabel(footer, footerRight),
 		footerRight: fitLabel(footerRight),
-		rows: fitHeight(rows, height).map(row => fitWidth(row, width)),
+		rows: fitHeight(rows, height).map(row => fitRow(row, width)),
 		borderTone,
 	};
 }

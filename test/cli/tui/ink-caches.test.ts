@@ -1,0 +1,41 @@
+import {execFileSync} from 'node:child_process';
+import {expect, test} from '@jest/globals';
+
+/** Renders overlapping boxes of styled text several times. Returns the frames, and how much text the last one segmented. */
+function render(loader: string): {readonly frames: readonly string[]; readonly segmented: number} {
+	const script = String.raw`
+		import {createElement as h} from 'react';
+		import {withLeanInk} from './cli/tui/terminal/lean-ink.ts';
+		const {Box, Text, renderToString} = await (${loader})(() => import('ink'));
+		const texts = ['zażółć ψυχρό', '漢字かな 가나 漢字漢字漢字漢字漢字漢字', '👩🏽‍💻 🇵🇱🇩🇪 ❤️ 1️⃣', '\u0301e\u0301 क्षि น้ำ', '🏽x\u200by',
+			'\u001b]8;id=chat;https://example.org/\u0007漢 link\u001b]8;;\u0007', 'a\u001b[2Jb\u0007'];
+		const row = text => h(Text, {wrap: 'truncate-end'}, '> ', h(Text, {color: 'red', bold: true}, text), text);
+		const frameOf = shift => renderToString(h(Box, {width: 30 + (shift >> 2), flexDirection: 'column', borderStyle: 'round', borderDimColor: true},
+			...texts.map(row),
+			h(Box, {position: 'absolute', left: shift, top: shift % 5, borderStyle: 'round'}, h(Text, {inverse: true}, texts[shift % 7])),
+		));
+		const frames = [0, 1, 2, 3, 4, 5, 6, 7, 8].map(frameOf);
+		let segmented = 0;
+		const {segment} = Intl.Segmenter.prototype;
+		Intl.Segmenter.prototype.segment = function (text) {
+			segmented += text.length;
+			return segment.call(this, text);
+		};
+		frames.push(frameOf(8));
+		process.stdout.write(JSON.stringify({frames, segmented}));`;
+	const {NODE_OPTIONS: _, ...env} = process.env;
+	return JSON.parse(
+		execFileSync(process.execPath, ['--input-type=module', '-e', script], {
+			env: {...env, FORCE_COLOR: '1'},
+			encoding: 'utf8',
+		}),
+	);
+}
+
+test('draws the same frames as Ink alone, without segmenting unchanged rows again', () => {
+	const plain = render('load => load()');
+	const cached = render('withLeanInk');
+	expect(plain.frames[0]).toContain('\u001b[31m');
+	expect(cached.frames).toEqual(plain.frames);
+	expect(cached.segmented).toBeLessThan(plain.segmented / 10);
+});
