@@ -4,7 +4,9 @@ import {codeOf, filesIn, importsOf, textOf} from './source-files.ts';
 const sources = filesIn('source', 'cli', 'web', 'bench', 'test').filter(path => /\.tsx?$/.test(path));
 const within = (...folders: readonly string[]) =>
 	sources.filter(path => folders.some(folder => path === folder || path.startsWith(`${folder}/`)));
-const program = within('source', 'cli').filter(path => path !== 'cli/executable/build.ts');
+const program = within('source', 'cli').filter(
+	path => !/^cli\/executable\/(?:build|bundle-commands)\.ts$/.test(path),
+);
 
 /** The layers of `source`, from the bottom up, each with the layers that it may import. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {

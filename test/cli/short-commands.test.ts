@@ -1,5 +1,5 @@
 import {readFileSync, writeFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {join, resolve} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {runCommand, TestDirectory} from './test-process.ts';
 
@@ -21,8 +21,9 @@ test('short commands load neither the TUI, nor a replica, nor tables of characte
 	writeFileSync(join(chat.path, 'recorder.cjs'), recorder);
 	await chat.start(['cluster']).untilListening();
 	const environment = {NODE_OPTIONS: '--require ./recorder.cjs'};
-	for (const args of [['members'], [], ['monitor', '--once']]) {
+	const run = async (args: readonly string[], script: string) => {
 		const {code} = await runCommand(args, {
+			script: resolve(script),
 			cwd: chat.path,
 			input: args.length === 0 ? 'hi\n' : '',
 			environment,
@@ -30,8 +31,17 @@ test('short commands load neither the TUI, nor a replica, nor tables of characte
 		const loaded = readFileSync(join(chat.path, 'loaded'), 'utf8').split('\n');
 		expect(loaded).toContainEqual(expect.stringContaining('/socket.io-client/'));
 		const needless = loaded.filter(name =>
-			/\/dist\/cli\/tui\/|\/running-replica\.js|\/string-width\/|\/unhomoglyph\/|\/undici$/.test(name),
+			/\/dist\/cli\/tui\/|\/react\/|\/socket\.io\/|\/running-replica\.js|\/string-width\/|\/unhomoglyph\/|\/undici$/.test(
+				name,
+			),
 		);
 		expect([args, code, needless]).toEqual([args, 0, []]);
+		return loaded;
+	};
+	for (const args of [['members'], [], ['monitor', '--once']]) {
+		// Only separate modules show which parts of the program are evaluated.
+		await run(args, 'dist/cli/main.js');
+		const loaded = await run(args, 'cli/bin.js');
+		expect(loaded).toContainEqual(expect.stringContaining('/dist/cli/bundle/main.js'));
 	}
 });

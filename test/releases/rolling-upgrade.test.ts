@@ -32,11 +32,14 @@ function install(version: number): string {
 		cpSync(path, join(program, path), {recursive: true});
 	const modules = join(program, 'node_modules');
 	if (!existsSync(modules)) symlinkSync(resolve('node_modules'), modules);
-	const file = join(program, 'dist/source/chat/state/log-version.js');
-	const code = readFileSync(file, 'utf8');
 	const declaration = `latestLogVersion = ${latestLogVersion};`;
-	expect(code).toContain(declaration);
-	writeFileSync(file, code.replace(declaration, `latestLogVersion = ${version};`));
+	for (const path of ['dist/source/chat/state/log-version.js', 'dist/cli/bundle/main.js']) {
+		const file = join(program, path);
+		const code = readFileSync(file, 'utf8');
+		expect(code).toContain(declaration);
+		writeFileSync(file, code.replace(declaration, `latestLogVersion = ${version};`));
+	}
+
 	return join(program, 'cli/bin.js');
 }
 
