@@ -60,6 +60,34 @@ export const knownItems = <T>(item: Schema<T>, maxLength?: number): Schema<reado
 		v.transform(items => items.filter(each => each !== null)),
 	);
 
+/**
+ * A list of objects that travels as changes. Unchanged items keep their identity (see changes.ts), and are decoded
+ * only once, so the input must not be modified afterwards.
+ */
+export function changingList<T extends object>(item: Schema<T>, maxLength = 10_000): Schema<readonly T[]> {
+	const decode = createDecoder(item);
+	const decoded = new WeakMap<object, T>();
+	return v.pipe(
+		v.custom<readonly object[]>(value => Array.isArray(value) && value.length <= maxLength),
+		v.rawTransform(({dataset, addIssue, NEVER}) => {
+			const items: T[] = [];
+			for (const each of dataset.value) {
+				const known = decoded.get(each);
+				const result = known ?? decode(each);
+				if (!result) {
+					addIssue();
+					return NEVER;
+				}
+
+				if (!known) decoded.set(each, result);
+				items.push(result);
+			}
+
+			return items;
+		}),
+	);
+}
+
 /** A list without its invalid items, for files in which one bad entry must not cost the others. */
 export const validItems = <T>(item: Schema<T>): Schema<readonly T[]> =>
 	v.pipe(

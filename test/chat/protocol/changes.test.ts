@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ChangeReceiver, changesBetween} from '../../../source/chat/protocol/changes.ts';
+import {serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 
 /** Returns the payload that a connection ends with, after a whole one and then changes. */
 function receive(before: unknown, changes: unknown): unknown {
@@ -61,4 +62,16 @@ describe('ChangeReceiver', () => {
 	test('rejects changes that follow no whole event', () => {
 		expect(new ChangeReceiver().receive('roomsChanges', [])).toEqual(['rooms', undefined]);
 	});
+});
+
+test('only the new items of a changed list are decoded, and they are still checked', () => {
+	const receiver = new ChangeReceiver();
+	const decode = (event: string, data: unknown) => serverDecoders.people(receiver.receive(event, data)[1]);
+	const add = (item: unknown) => decode('peopleChanges', {people: {parts: [[0, 1], {item}]}});
+	const ann = {nick: 'ann', rooms: ['#main'], away: null};
+	const [first] = decode('people', {people: [ann], isComplete: true})!.people;
+	const {people} = add({...ann, nick: 'bob', unknown: 1})!;
+	expect(people).toEqual([ann, {...ann, nick: 'bob'}]);
+	expect(people[0]).toBe(first);
+	for (const wrong of [null, 1, {...ann, nick: 'two words'}]) expect(add(wrong)).toBeUndefined();
 });
