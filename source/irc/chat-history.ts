@@ -115,8 +115,12 @@ async function findReference(
 	if (id) return {from: id, to: {...id, line: id.line + 1}};
 	const time = parseTimestamp(text);
 	if (Number.isNaN(time)) return undefined;
-	const first = await findFirst(read, last, ({at}) => at >= time);
-	const next = await findFirst(read, last, ({at}) => at > time);
+	// The two searches read the same positions, until one of them has exactly this time.
+	const answers = new Map<number, ReturnType<ReadPart>>();
+	const readOnce: ReadPart = request =>
+		answers.get(request.after) ?? answers.set(request.after, read(request)).get(request.after)!;
+	const first = await findFirst(readOnce, last, ({at}) => at >= time);
+	const next = await findFirst(readOnce, last, ({at}) => at > time);
 	return {from: {position: first, line: 0}, to: {position: next, line: 0}};
 }
 

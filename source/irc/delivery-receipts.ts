@@ -27,7 +27,8 @@ export class DeliveryReceipts {
 	}
 
 	#check(): void {
-		const queues = readSendQueues();
+		const sockets = Array.from(this.#unconfirmed.keys(), ({socket}) => socket);
+		const queues = readSendQueues(new Set(sockets.flatMap(({localFamily}) => localFamily ?? [])));
 		for (const [connection, onReceived] of this.#unconfirmed) {
 			const {destroyed, localPort, remotePort} = connection.socket;
 			const isReceived = connection.unreadBytes === 0 && queues.get(keyOf(localPort, remotePort)) === 0;
@@ -47,9 +48,9 @@ const keyOf = (localPort = 0, remotePort = 0): string => `${localPort} ${remoteP
  * Returns the unacknowledged bytes of each TCP connection, keyed by port pair. If several connections have
  * the same ports, the largest value wins.
  */
-function readSendQueues(): ReadonlyMap<string, number> {
+function readSendQueues(families: Iterable<string>): ReadonlyMap<string, number> {
 	const queues = new Map<string, number>();
-	for (const {localPort, remotePort, unacknowledgedBytes} of readTcpTable()) {
+	for (const {localPort, remotePort, unacknowledgedBytes} of readTcpTable(families)) {
 		const key = keyOf(localPort, remotePort);
 		queues.set(key, Math.max(queues.get(key) ?? 0, unacknowledgedBytes));
 	}

@@ -2,7 +2,7 @@
 
 import {type AddressInfo, type Socket, SocketAddress} from 'node:net';
 import {endianness} from 'node:os';
-import {tcpTables} from '../platform.ts';
+import {tcpTable} from '../platform.ts';
 
 type TcpRow = {
 	/** Addresses are in the kernel's notation; see `decodeAddress`. */
@@ -18,11 +18,14 @@ type TcpRow = {
 
 const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w (\w{8}):\S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
 
-/** Returns the TCP sockets of this network namespace, or none if the system does not list them. */
-export function readTcpTable(): readonly TcpRow[] {
+/**
+ * Returns the TCP sockets of this network namespace, or none if the system does not list them. Each family takes
+ * milliseconds, however few sockets it has.
+ */
+export function readTcpTable(families: Iterable<string> = ['IPv4', 'IPv6']): readonly TcpRow[] {
 	const ownId = String(process.geteuid?.());
 	return Array.from(
-		tcpTables().matchAll(rowPattern),
+		Array.from(families, tcpTable).join('').matchAll(rowPattern),
 		([, localAddress, localPort, remoteAddress, remotePort, queue, uid, inode]) => ({
 			localAddress: localAddress!,
 			localPort: Number.parseInt(localPort!, 16),
