@@ -16,6 +16,7 @@ export type Row = readonly [
 
 const asUser = ['--nick', 'bench'];
 const {rareWord} = languages.Polish;
+const linesPerConnection = 480;
 
 async function measureJob(stage: Stage, library: string, job: string, argument: unknown = ''): Promise<Cost> {
 	const script = join(import.meta.dirname, `${library}-process.ts`);
@@ -37,20 +38,46 @@ async function measureJson(stage: Stage, requests: readonly object[], answer: Re
 	});
 }
 
-async function joinIrc(irc: Dialogue): Promise<void> {
+async function joinIrc(irc: Dialogue, room = '#main'): Promise<void> {
 	irc.send('CAP REQ :echo-message batch draft/chathistory', 'NICK bench', 'USER bench 0 * :bench', 'CAP END');
 	await irc.expect(/ 001 /);
-	irc.send('JOIN #main');
+	irc.send(`JOIN ${room}`);
 	await irc.expect(/ 366 /);
 }
 
 /** Measures IRC commands, each of which gets one line that matches `answer`. */
 async function measureIrc(stage: Stage, commands: readonly string[], answer: RegExp): Promise<Cost> {
-	const irc = await stage.startGateway();
+	const irc = await (await stage.startGateway())();
 	await joinIrc(irc);
 	return stage.measureDuring(irc, () => {
 		irc.send(...commands);
 		return irc.expect(answer, commands.length);
+	});
+}
+
+/**
+ * Measures messages to a new room, whose only lines are their echoes. A connection sends no more than its allowance
+ * for a burst, because waiting for the rate limit would measure idle replicas.
+ */
+async function measureIrcMessages(stage: Stage): Promise<Cost> {
+	const connect = await stage.startGateway();
+	const open = async (index: number) => {
+		const irc = await connect();
+		const room = `#irc${irc.pid}x${index}`;
+		await joinIrc(irc, room);
+		return {irc, room};
+	};
+	const first = await open(0);
+	return stage.measureDuring(first.irc, async () => {
+		for (let start = 0; start < stage.workload.texts.length; start += linesPerConnection) {
+			const {irc, room} = start === 0 ? first : await open(start);
+			const texts = stage.workload.texts.slice(start, start + linesPerConnection);
+			// An IRC line holds 512 bytes.
+			irc.send(...texts.map(text => `PRIVMSG ${room} :${text.slice(0, 120).toWellFormed()}`));
+			await irc.expect(new RegExp(` PRIVMSG ${room} `), texts.length);
+			irc.send('QUIT');
+			await irc.expect(/^ERROR /);
+		}
 	});
 }
 
@@ -117,16 +144,23 @@ export const rows: readonly Row[] = [
 		'irc join',
 		['start'],
 		async stage => {
-			const irc = await stage.startGateway();
+			const irc = await (await stage.startGateway())();
 			return stage.measureDuring(irc, () => joinIrc(irc));
 		},
 	],
-	['irc list', ['start'], stage => measureIrc(stage, ['LIST'], / 323 /)],
+	['irc list, 40 times', ['start'], stage => measureIrc(stage, Array(40).fill('LIST'), / 323 /)],
 	[
-		'irc history',
+		'irc history, 20 pages',
 		['grep'],
 		stage =>
-			measureIrc(stage, ['CHATHISTORY BEFORE #main timestamp=2026-01-01T00:30:00.000Z 100'], /BATCH -/),
+			measureIrc(
+				stage,
+				Array.from(
+					{length: 20},
+					(_, page) => `CHATHISTORY BEFORE #main timestamp=2026-01-01T00:${30 + page}:00.000Z 100`,
+				),
+				/BATCH -/,
+			),
 	],
 	...Object.entries(languages).map(
 		([language, {rareWord}]): Row => [
@@ -157,17 +191,7 @@ export const rows: readonly Row[] = [
 				/"status":"ok"/,
 			),
 	],
-	[
-		'irc send',
-		['append'],
-		stage =>
-			measureIrc(
-				stage,
-				// An IRC line holds 512 bytes.
-				stage.workload.texts.map(text => `PRIVMSG #main :${text.slice(0, 120).toWellFormed()}`),
-				/ PRIVMSG #main /,
-			),
-	],
+	['irc send', ['append'], measureIrcMessages],
 	[
 		'tui receive',
 		['append'],

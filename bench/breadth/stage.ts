@@ -78,15 +78,17 @@ export class Stage {
 		return dialogueOf(pid!, stdin!, stdout!, () => running.stderr);
 	}
 
-	/** Starts an IRC gateway until `endPrograms`, and connects to it. */
-	async startGateway(): Promise<Dialogue> {
+	/** Starts an IRC gateway until `endPrograms`, and resolves with a function that opens a connection to it. */
+	async startGateway(): Promise<() => Promise<Dialogue>> {
 		const gateway = this.#start(['irc', '--listen', '127.0.0.1:0'], this.#program);
 		const portPattern = /port (\d+)/;
 		await gateway.waitForLog(portPattern);
-		const socket = connect(Number(portPattern.exec(gateway.stderr)![1]), '127.0.0.1');
-		this.#cleanups.push(() => socket.destroy());
-		await once(socket, 'connect');
-		return dialogueOf(gateway.process.pid!, socket, socket, () => gateway.stderr);
+		return async () => {
+			const socket = connect(Number(portPattern.exec(gateway.stderr)![1]), '127.0.0.1');
+			this.#cleanups.push(() => socket.destroy());
+			await once(socket, 'connect');
+			return dialogueOf(gateway.process.pid!, socket, socket, () => gateway.stderr);
+		};
 	}
 
 	/** Opens the TUI until `endPrograms`, without any state from an earlier run. */
