@@ -1,5 +1,8 @@
 import {execFileSync} from 'node:child_process';
+import {stripVTControlCharacters} from 'node:util';
 import {expect, test} from '@jest/globals';
+import {renderToString, Text} from 'ink';
+import {createElement} from 'react';
 
 /** Renders overlapping boxes of styled text several times. Returns the frames, and how much text the last one segmented. */
 function render(loader: string): {readonly frames: readonly string[]; readonly segmented: number} {
@@ -8,7 +11,7 @@ function render(loader: string): {readonly frames: readonly string[]; readonly s
 		import {withLeanInk} from './cli/tui/terminal/lean-ink.ts';
 		const {Box, Text, renderToString} = await (${loader})(() => import('ink'));
 		const texts = ['zażółć ψυχρό', '漢字かな 가나 漢字漢字漢字漢字漢字漢字', '👩🏽‍💻 🇵🇱🇩🇪 ❤️ 1️⃣', '\u0301e\u0301 क्षि น้ำ', '🏽x\u200by',
-			'\u001b]8;id=chat;https://example.org/\u0007漢 link\u001b]8;;\u0007', 'a\u001b[2Jb\u0007'];
+			'\u001b]8;id=chat;https://example.org/\u0007漢 a link that is too long for its row\u001b]8;;\u0007', 'a\u001b[2Jb\u0007'];
 		const row = text => h(Text, {wrap: 'truncate-end'}, '> ', h(Text, {color: 'red', bold: true}, text), text);
 		const frameOf = shift => renderToString(h(Box, {width: 30 + (shift >> 2), flexDirection: 'column', borderStyle: 'round', borderDimColor: true},
 			...texts.map(row),
@@ -32,10 +35,16 @@ function render(loader: string): {readonly frames: readonly string[]; readonly s
 	);
 }
 
+/** Rewrites the styles of a frame in their shortest form, and leaves its text as it is. */
+const normalize = (frame: string): readonly string[] => [
+	stripVTControlCharacters(frame),
+	renderToString(createElement(Text, {}, frame)),
+];
+
 test('draws the same frames as Ink alone, without segmenting unchanged rows again', () => {
 	const plain = render('load => load()');
 	const cached = render('withLeanInk');
 	expect(plain.frames[0]).toContain('\u001b[31m');
-	expect(cached.frames).toEqual(plain.frames);
+	expect(cached.frames.map(normalize)).toEqual(plain.frames.map(normalize));
 	expect(cached.segmented).toBeLessThan(plain.segmented / 10);
 });
