@@ -1,8 +1,10 @@
+import {foldCase} from '../../common/searchable.ts';
 import {isNickOf} from '../client/names.ts';
 import type {MessageRange} from '../protocol/events.ts';
 import {nameKeyOf} from '../protocol/names.ts';
 import type {Members} from '../state/members.ts';
 import type {Name} from '../state/name-table.ts';
+import {everybody} from '../state/rooms.ts';
 
 /** A person who uses a nick outside the log, the hash of their invitation, and the time in Unix milliseconds. */
 type Bearer = {readonly person: string; readonly invitation: string | null; readonly time: number};
@@ -18,6 +20,19 @@ export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): bool
 	const isInvited = invitation?.access === 'write' && !invitation.usedBy && invitation.name.key === name.key;
 	if (isInvited) return !members.isTaken(name.key, bearer.person);
 	return members.statusOf(name.key, bearer.person, bearer.time) !== 'taken';
+}
+
+/**
+ * Whether a claim would give somebody the nick `all`, unless it already has an owner or is the name in the claimant's
+ * `invitation`. This goes by spelling, since `Ali` has the same key. The log does not check it, because older logs may
+ * have such claims.
+ */
+export function isReserved({key, nick}: Name, members: Members, invitation: string | null): boolean {
+	if (foldCase(nick) !== everybody) return false;
+	const owner = members.ownerOf(key);
+	if (owner !== undefined) return !isNickOf(members.namesOf(owner), nick);
+	const invited = members.invitationOf(invitation);
+	return !(invited && 'name' in invited && !invited.usedBy && foldCase(invited.name.nick) === everybody);
 }
 
 /**

@@ -8,6 +8,8 @@ export const privately = '@';
  * The room for load-test messages, of which there may be millions. Subscribers receive them only on request.
  */
 export const loadRoom = '#load';
+/** The name after an `@` that addresses a whole room, folded by `foldCase`. Nobody can claim it as a nick. */
+export const everybody = 'all';
 
 /** Normalizes a room name to lowercase NFKC, so that each room has one spelling. */
 export const toRoomName = (name: string): string =>
