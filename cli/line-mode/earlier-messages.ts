@@ -4,6 +4,7 @@ import {ClientError} from '../../source/chat/client/client-error.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
 import {mainRoom, privately, roomOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {isIgnored} from '../../source/screen/attention.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {log} from '../output.ts';
 
@@ -17,11 +18,12 @@ export async function printLatest(
 	isPrinted: (message: ChatMessage) => boolean,
 ): Promise<void> {
 	const {lastPosition, read} = client.store;
+	const isWanted = (message: ChatMessage) => !isIgnored(message, screen.state);
 	try {
 		const [inMain, inPrivate, mentions] = await Promise.all([
 			client.read({room: mainRoom, limit: latestMessages, text: ''}),
-			readPrivate(client, screen, latestMessages + 1),
-			readMentions(read, screen.state.ownNicks, 0, lastPosition),
+			readPrivate(client, screen, latestMessages + 1, isWanted),
+			readMentions(read, screen.state.ownNicks, 0, lastPosition, isWanted),
 		]);
 		const elsewhere = mentions.filter(each => roomOf(each) !== mainRoom);
 		const latest = [...inMain, ...inPrivate.slice(-latestMessages), ...elsewhere];
@@ -37,15 +39,20 @@ export async function printLatest(
 export async function printHistory(client: Client, screen: LineScreen, count: number): Promise<void> {
 	const messages = await readPrivate(client, screen, count + 1);
 	if (messages.length === 0) log('you have no private messages');
-	screen.show(messages.slice(-count));
+	screen.show(messages.slice(-count), {isRequested: true});
 	if (messages.length > count) logOmission(count);
 }
 
 const logOmission = (count: number): void =>
 	log(`earlier private messages are left out; /history ${5 * count} prints the last ${5 * count}`);
 
-const readPrivate = (client: Client, screen: LineScreen, limit: number): Promise<readonly ChatMessage[]> =>
+const readPrivate = (
+	client: Client,
+	screen: LineScreen,
+	limit: number,
+	passes = (_message: ChatMessage) => true,
+): Promise<readonly ChatMessage[]> =>
 	client.readMatching(
 		{room: privately, after: 0, by: -1, limit},
-		message => screen.conversationOf(message) !== null,
+		message => screen.conversationOf(message) !== null && passes(message),
 	);

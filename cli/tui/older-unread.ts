@@ -1,8 +1,9 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
-import {readMentions} from '../../source/chat/client/mentions.ts';
+import {readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
 import {mainRoom, privately} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {isIgnored} from '../../source/screen/attention.ts';
 import {conversationOf, isByUser} from '../../source/screen/conversations.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
@@ -20,7 +21,8 @@ export async function readOlderUnread(
 	screen: Pick<ScreenController, 'state' | 'input' | 'dispatch'>,
 	through: number,
 ): Promise<readonly ChatMessage[]> {
-	const found = [...(await readMentions(read, screen.state.ownNicks, 0, through))];
+	const isWanted = (message: ChatMessage) => !isIgnored(message, screen.state);
+	const found = [...(await readMentions(read, screen.state.ownNicks, 0, through, isWanted))];
 	// The read marks have arrived by now, and they name the user's rooms.
 	screen.dispatch({type: 'storeUpdate'});
 	const {state, input} = screen;
@@ -29,9 +31,11 @@ export async function readOlderUnread(
 		marks.set(name, Math.max(position, marks.get(name) ?? 0));
 	for (const [room, position] of input.client.readMarks) mark(state.renames.conversationOf(room), position);
 	const isUnread = (message: ChatMessage) =>
-		message.position > (marks.get(conversationOf(message, state)) ?? 0);
-	const rooms = joinedRooms(state).filter(room => room !== mainRoom && marks.has(room));
-	for (const room of [privately, ...rooms]) {
+		isWanted(message) && message.position > (marks.get(conversationOf(message, state)) ?? 0);
+	const rooms = joinedRooms(state).filter(room => marks.has(room));
+	for (const room of rooms)
+		found.push(...(await readRoomMentions(read, room, marks.get(room)!, through, isUnread)));
+	for (const room of [privately, ...rooms.filter(room => room !== mainRoom)]) {
 		const wanted = {room, after: marks.get(room) ?? 0, before: through + 1, by: -1, limit} as const;
 		found.push(...(await readMatching(read, wanted, isUnread)));
 	}

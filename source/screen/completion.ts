@@ -1,4 +1,5 @@
 import {includesName} from '../chat/client/names.ts';
+import {everybody, loadRoom} from '../chat/state/rooms.ts';
 import {loadEmoji} from '../chat/text/packages.cjs';
 import {searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -65,11 +66,18 @@ function wordsFor(word: string, state: UiState, input: ScreenInput): readonly Co
 	if (word === '') return [];
 	if (word.startsWith(':')) return emojiFor(word.toLowerCase());
 	const isRoom = word.startsWith('#');
-	const choices = isRoom
-		? roomChoices(state, input)
-		: nickChoices(state, input, [word.replace(/^@/, '')]).map(({text}) => choice(`@${text}`));
+	const choices = isRoom ? roomChoices(state, input) : mentionChoices(word, state, input);
 	const prefix = isRoom || word.startsWith('@') ? word : `@${word}`;
 	return matching(choices, prefix).map(each => ({...each, text: `${each.text} `}));
+}
+
+/** `@all` comes last, and only after an `@`, so that nobody who means a person notifies the room. */
+function mentionChoices(word: string, state: UiState, input: ScreenInput): readonly Completion[] {
+	const people = nickChoices(state, input, [word.replace(/^@/, '')]).map(({text}) => choice(`@${text}`));
+	const {conversation} = state;
+	if (!word.startsWith('@') || !conversation.startsWith('#') || conversation === loadRoom) return people;
+	const all = choice(`@${everybody}`, `everybody who has joined ${conversation}`);
+	return [...people.filter(({text}) => text !== all.text), all];
 }
 
 /** Returns the emoji whose shortcode starts with `prefix`, shortest name first. */

@@ -12,12 +12,14 @@ import {
 	slashNames,
 	usageOf,
 } from '../slash-commands.ts';
+import {notifyLevels} from '../state.ts';
 import type {TypedLine} from './draft.ts';
 
 /** The commands of the table that need neither a pane nor a key. The reducer runs them for both screens. */
 const sharedNames: ReadonlySet<SlashName> = new Set([
 	...(['help', 'quit', 'status', 'nick', 'me', 'who', 'away', 'resend', 'cancel'] as const),
 	...(['join', 'part', 'msg', 'topic', 'list', 'reply', 'edit', 'delete', 'react'] as const),
+	...(['ignore', 'unignore', 'set'] as const),
 ]);
 const sharedCommands = slashNames.filter(name => sharedNames.has(name));
 
@@ -44,13 +46,19 @@ const ownNameOf = (word: string): OwnName | undefined =>
 const usageOfOwn = (name: OwnName): string => `/${name} <${ownCommands[name].argument}>`;
 const describeOwn = (name: OwnName): string => `${usageOfOwn(name)}: ${ownCommands[name].description}`;
 
+/** The other settings concern only the TUI. */
+export const settingHelp = `/set notify [${notifyLevels.join('|')}]: which messages of this conversation ring the bell, until you quit`;
+
 /** Returns the answer to /help, or undefined if `topic` is a command of the table, which the reducer describes. */
 export function helpLines(topic = ''): readonly string[] | undefined {
 	const own = ownNameOf(topic.replace(/^\//, ''));
 	if (own !== undefined) return [describeOwn(own)];
+	if (nameOf(topic) === 'set') return [settingHelp];
 	if (nameOf(topic) !== undefined) return undefined;
 	return [
-		...sharedCommands.map(name => `${usageOf(name)}: ${commandOf(name).description}`),
+		...sharedCommands.map(name =>
+			name === 'set' ? settingHelp : `${usageOf(name)}: ${commandOf(name).description}`,
+		),
 		...ownNames.map(describeOwn),
 		'// begins a message that starts with a slash',
 	];

@@ -5,10 +5,10 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {labelOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
-import {isPrivate, mainRoom, roomOf} from '../../chat/state/rooms.ts';
+import {isPrivate, mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
-import {isMentionOf} from '../../chat/text/addressing.ts';
 import {safeLine} from '../../common/safe-text.ts';
+import {opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
@@ -30,7 +30,7 @@ import {
 import {switchingHint} from '../update/conversations.ts';
 import {andThen, withLine} from '../update/results.ts';
 import {update} from '../update/update.ts';
-import {helpLines, type ParsedLine, refersToMessage} from './commands.ts';
+import {helpLines, type ParsedLine, refersToMessage, settingHelp} from './commands.ts';
 import type {TypedLine} from './draft.ts';
 
 /** The result of an event or a line. */
@@ -55,10 +55,14 @@ export const initialLineState = (nick: string): UiState => ({
 });
 
 /** Whether line mode prints a message. The user's own one confirms that it was sent, wherever it went. */
-export const isPrinted = (message: ChatMessage, state: UiState, {info}: ScreenInput): boolean =>
-	isPrivate(message) ||
-	joinedRooms(state).includes(roomOf(message)) ||
-	isMentionOf(message, state.ownNicks) ||
+export const isPrinted = (
+	message: ChatMessage,
+	conversation: string,
+	state: UiState,
+	{info}: ScreenInput,
+): boolean =>
+	opensConversation(message, state) ||
+	state.conversations.some(({name}) => name === conversation) ||
 	message.client === info.client;
 
 /** Names a conversation as the destination of a line. */
@@ -168,6 +172,10 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Scr
 			const advice = input.info.isMember ? [] : [`for all replicas ${input.info.monitorAdvice}`];
 			return answer(state, [describeChat(input), describeNextLine(state, input), ...advice].join('; '));
 		}
+		case 'set':
+			return values.texts.setting === 'notify'
+				? withoutDoubt(enter(state, line, input))
+				: answer(state, `line mode has one setting, ${settingHelp}`);
 		case 'join':
 			return withPlace(enter(state, line, input));
 		case 'msg':

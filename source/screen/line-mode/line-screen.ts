@@ -9,7 +9,7 @@ import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
-import type {Effect, UiEvent, UiState} from '../state.ts';
+import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
 import {performChatAction} from '../user-actions.ts';
 import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
 import {
@@ -43,9 +43,13 @@ export type LineScreenOptions = {
 	readonly printHistory: (count: number) => Promise<void>;
 	/** Is told of every effect before it is performed, and performs `bell`, `presence` and `quit` itself. */
 	readonly onEffect: (effect: Effect) => void;
+	/** Called when the ignored people have changed. */
+	readonly onIgnored?: (ignored: IgnoredPeople) => void;
 	/** Called whenever the screen starts to wait for something else, or stops waiting. */
 	readonly onWaiting: (isWaiting: boolean) => void;
 };
+
+type Task = 'rename' | 'ignore' | 'original' | 'history';
 
 /** Nobody reacts to an answer within this time, so a line that is begun sooner was meant without it. */
 const reactionMs = 250;
@@ -62,7 +66,7 @@ export class LineScreen {
 	readonly #waiting: TypedLine[] = [];
 	readonly #unsubscribe: () => void;
 	/** The renames and reads that /quit waits for. */
-	readonly #tasks = new Set<{readonly type: 'rename' | 'original' | 'history'}>();
+	readonly #tasks = new Set<{readonly type: Task}>();
 	/** The reason that was last printed for each failed message, by its key. */
 	readonly #failures = new Map<number, string | undefined>();
 	/** Messages that are printed with the next snapshot, so that the bell and the next line know of them. */
@@ -126,12 +130,14 @@ export class LineScreen {
 		return conversationOf(message, {ownNicks: this.#state.ownNicks, renames: this.#options.store.renames});
 	}
 
-	/** Prints those of the messages that the user follows. */
-	show(messages: readonly ChatMessage[]): void {
+	/** Prints those of the messages that the user follows, or all that they have asked for with `isRequested`. */
+	show(messages: readonly ChatMessage[], {isRequested = false} = {}): void {
 		const input = this.#input;
 		const shown = messages.flatMap(message => {
 			const room = this.conversationOf(message);
-			return room !== null && isPrinted(message, this.#state, input) ? [{...message, room}] : [];
+			return room !== null && (isRequested || isPrinted(message, room, this.#state, input))
+				? [{...message, room}]
+				: [];
 		});
 		if (shown.length > 0) this.#options.printMessages(shown);
 	}
@@ -183,13 +189,14 @@ export class LineScreen {
 	#apply({state, effects, output}: LineResult): void {
 		const {store, session, print, onEffect} = this.#options;
 		const dispatch = (event: UiEvent) => this.dispatch(event);
+		if (state.ignored !== this.#state.ignored) this.#options.onIgnored?.(state.ignored);
 		this.#state = state;
 		for (const line of output) print(line);
 		for (const effect of effects) {
 			onEffect(effect);
 			if (effect.type === 'forget') store.forget(effect.key);
-			else if (effect.type === 'rename')
-				this.#track('rename', performChatAction(effect, store, session, dispatch));
+			else if (effect.type === 'rename' || effect.type === 'ignore')
+				this.#track(effect.type, performChatAction(effect, store, session, dispatch));
 			else if (effect.type === 'say' || effect.type === 'withdraw')
 				void performChatAction(effect, store, session, dispatch);
 		}
@@ -228,6 +235,7 @@ export class LineScreen {
 		// Only a line that depends on nobody's name can do without the start.
 		if (this.#phase === 'starting') return this.#isOffline && (parsed.type === 'text' || name === 'join');
 		if (name === 'quit') return this.#hasAllOwnMessages && this.#tasks.size === 0;
+		if (name === 'ignore' || name === 'unignore') return !this.#isBusyWith('ignore');
 		if (name === 'me') return !this.#isBusyWith('rename');
 		if (parsed.type !== 'command' || !refersToMessage(name)) return true;
 		const {client} = this.#input;
@@ -375,11 +383,11 @@ export class LineScreen {
 		this.#saved = content;
 	}
 
-	#isBusyWith(type: 'rename' | 'original'): boolean {
+	#isBusyWith(type: Task): boolean {
 		return [...this.#tasks].some(task => task.type === type);
 	}
 
-	#track(type: 'rename' | 'original' | 'history', work: Promise<void>): void {
+	#track(type: Task, work: Promise<void>): void {
 		const task = {type};
 		this.#tasks.add(task);
 		void work.then(() => {

@@ -2,6 +2,7 @@ import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
 import {labelOf, nicksOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
+import {everybody} from '../../chat/state/rooms.ts';
 import {nicksAfterAt} from '../../chat/text/addressing.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {foldCase} from '../../common/searchable.ts';
@@ -67,7 +68,7 @@ export function withUnknownNames(
 	if (mentioned.length === 0 || people === null || target?.isTopic || target?.room?.startsWith('@'))
 		return state;
 	const nicks = knownNicks(state, input);
-	const known = new Set(Array.from(nicks, foldCase));
+	const known = new Set([everybody, ...Array.from(nicks, foldCase)]);
 	const unknown = mentioned.filter(names => !names.some(name => known.has(name) || renames.isKnown(name)));
 	return [...new Set(unknown.map(names => names[0]!))]
 		.slice(0, maxUnknownNames)

@@ -1,8 +1,9 @@
 import type {ReadMarks} from '../../chat/protocol/events.ts';
 import {roomPattern} from '../../chat/protocol/limits.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
+import {isCountable} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, isByUser} from '../conversations.ts';
+import {conversationOf} from '../conversations.ts';
 import {joinedRooms, newConversation, type UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
 import {readPositionsOf} from './unread.ts';
@@ -70,7 +71,7 @@ export function withReadElsewhere(before: UiState, input: ScreenInput): UiState 
 			message =>
 				(message.position > position || mentions.some(mention => mention.position === message.position)) &&
 				conversationOf(message, state) === each.name &&
-				!isByUser(message, state, input),
+				isCountable(message, state, input),
 		);
 		return {...each, mentions, firstUnread: unread[0]?.position ?? null, unreadCount: unread.length};
 	});

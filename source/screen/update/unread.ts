@@ -2,15 +2,15 @@
 import {messageAt} from '../../chat/client/message-history.ts';
 import {isPrivate} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
-import {isMentionOf, mentions} from '../../chat/text/addressing.ts';
+import {isCountable, mentionsUser, opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, labelFrom, notifyLevelOf} from '../conversations.ts';
 import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
 /** Whether a message is private or mentions the user, going by its current text. */
-const isForUser = (message: ChatMessage, {ownNicks}: UiState): boolean =>
-	message.text !== '' && (isPrivate(message) || mentions(message, ownNicks));
+const isForUser = (message: ChatMessage, state: UiState): boolean =>
+	message.text !== '' && (isPrivate(message) || mentionsUser(message, state));
 
 type Arrivals = {
 	readonly messages: readonly ChatMessage[];
@@ -40,14 +40,13 @@ function unreadAmong({messages, edited = []}: Arrivals, state: UiState, input: S
 			positions.set(conversationOf(message, state), Math.max(message.position, readUpTo(message)));
 	return [
 		...edited.filter(each => each.lastEdit! > readUpTo(each)),
-		...messages.filter(each => each.position > readUpTo(each) && !isByUser(each, state, input)),
+		...messages.filter(each => each.position > readUpTo(each) && isCountable(each, state, input)),
 	];
 }
 
 /**
- * Updates the unread counts of background conversations, and the unread mentions of all. A private message or
- * an explicit mention opens its conversation, and a message that the user sent from another client marks
- * everything before it as read.
+ * Updates the unread counts of background conversations, and the unread mentions of all. A message may open its
+ * conversation, and one that the user sent from another client marks everything before it as read.
  */
 export function withUnread(state: UiState, {messages, edited = []}: Arrivals, input: ScreenInput): UiState {
 	const open = new Map(state.conversations.map(each => [each.name, each]));
@@ -56,8 +55,7 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 	const count = (message: ChatMessage, since: number): void => {
 		const name = conversationOf(message, state);
 		if (name === null || message.target?.isTopic || message.isDeleted) return;
-		const isFollowed = open.has(name) || isPrivate(message) || isMentionOf(message, state.ownNicks);
-		if (!isFollowed) return;
+		if (!open.has(name) && !opensConversation(message, state)) return;
 		const known = open.get(name) ?? {...newConversation(name), isJoined: false};
 		const labeled = isPrivate(message)
 			? {...known, label: labelFrom(message, known.label, input.client)}
@@ -153,7 +151,7 @@ export const mentionedByEdit = (state: UiState, last: number, input: ScreenInput
 		if (position > last || lastEdit <= last || isPrivate(message) || isByUser(message, state, input))
 			return false;
 		const earlier = messageAt(state.messages, position);
-		return mentions(message, state.ownNicks) && !(earlier && mentions(earlier, state.ownNicks));
+		return mentionsUser(message, state) && !(earlier && mentionsUser(earlier, state));
 	});
 
 /**

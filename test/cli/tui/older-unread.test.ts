@@ -15,6 +15,10 @@ test('readOlderUnread finds each message that the user has neither read nor answ
 			['bob', '#ops', '@alice unread'],
 			['bob', '#ops', 'unread'],
 			['bob', '#fun', 'not joined'],
+			['bob', '#fun', '@all not joined'],
+			['bob', '#main', '@all read'],
+			['bob', '#main', '@all unread'],
+			['bob', '#main', 'all `@all`'],
 		] as const
 	).map(([nick, room, text], index) =>
 		chatMessageOf(index + 1, {
@@ -33,11 +37,12 @@ test('readOlderUnread finds each message that the user has neither read nor answ
 			client: {
 				readMarks: [
 					['@eve', 1],
+					['#main', 10],
 					['#ops', 5, 1],
 				],
 			},
 		}),
 	);
 	const unread = await readOlderUnread({read}, screen, log.length);
-	expect(unread.map(({position}) => position)).toEqual([2, 6, 7]);
+	expect(unread.map(({position}) => position)).toEqual([2, 6, 7, 11]);
 });

@@ -1,0 +1,44 @@
+import {includesName} from '../../chat/client/names.ts';
+import {safeLine, safeNick} from '../../common/safe-text.ts';
+import type {ScreenInput} from '../cluster-view.ts';
+import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';
+import {showError, showNotice} from './results.ts';
+
+/** Returns the nicks that the ignored people have now. */
+export const ignoredNicks = ({ignored, renames}: UiState): readonly string[] =>
+	Array.from(ignored, ([person, nick]) => safeNick(renames.nickOf(nick, person)));
+
+/** Sets the ignored people, forgets their unread mentions, and closes the conversations that only these kept open. */
+export function withIgnored(state: UiState, ignored: IgnoredPeople): UiState {
+	const conversations = state.conversations.flatMap(each => {
+		const mentions = each.mentions.filter(({author}) => !ignored.has(author));
+		if (mentions.length === each.mentions.length) return [each];
+		if (mentions.length === 0 && !each.isJoined) return [];
+		const unreadCount = Math.max(0, each.unreadCount - (each.mentions.length - mentions.length));
+		return [{...each, mentions, unreadCount, firstUnread: unreadCount === 0 ? null : each.firstUnread}];
+	});
+	return {...state, conversations, ignored};
+}
+
+export function ignore(
+	state: UiState,
+	{person, nick}: Extract<UiEvent, {type: 'ignoredFound'}>,
+	input: ScreenInput,
+): UpdateResult {
+	if (person === input.client.profile?.person) return showError(state, 'you cannot ignore yourself', input);
+	const name = safeNick(nick);
+	const text = `ignoring ${name} on this device: their messages stay readable, but do not ring, notify, count as unread or open a conversation; /unignore ${name} undoes this`;
+	return showNotice(withIgnored(state, new Map(state.ignored).set(person, nick)), text, input);
+}
+
+/** Stops ignoring everybody who has or had the nick `name`. */
+export function unignore(state: UiState, name: string, input: ScreenInput): UpdateResult {
+	const {ignored, renames} = state;
+	const remaining = [...ignored].filter(
+		([person, nick]) =>
+			!includesName([nick, renames.nickOf(nick, person)], name) && renames.ownerOf(name) !== person,
+	);
+	return remaining.length === ignored.size
+		? showError(state, safeLine(`${name} is not ignored; /ignore lists those who are`), input)
+		: showNotice({...state, ignored: new Map(remaining)}, safeLine(`no longer ignoring ${name}`), input);
+}
