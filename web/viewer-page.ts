@@ -1,6 +1,7 @@
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/monitor/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/state/types.ts';
+import {decodeText} from '../source/common/decode-text.ts';
 import type {Slot} from '../source/consensus/index.ts';
 import {drawDemo} from '../source/screen/demo-content.ts';
 import {irregularSlots} from '../source/screen/panes/log-grid.ts';
@@ -193,7 +194,7 @@ async function play(file: File | undefined): Promise<void> {
 	if (!file) return;
 	if (file.size > maxFileBytes)
 		return askForFile(`${file.name} exceeds 500 MB. To play its beginning, copy it with head -c 500000000.`);
-	const texts = (await file.text()).split('\n');
+	const texts = decodeText(new Uint8Array(await file.arrayBuffer())).split('\n');
 	// The last element is empty, or a partial line if the recorder was killed.
 	texts.pop();
 	const decoded = texts.map(decodeRecordedLine);

@@ -1,9 +1,15 @@
 /**
  * Builds dist/cli/bundle/main.js, the command line as one module. Node takes longer to find and link the 300 modules
- * of a short command than to run it. The bundle has no third-party code, and evaluates each part when it is first used.
+ * of a short command than to run it. The bundle evaluates each part when it is first used.
  */
+import {readFileSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {build, type Plugin} from 'esbuild';
+
+/** The only package in the bundle. Every command needs it, and its many small modules are slow to load. */
+const included = '@exodus/bytes';
+const root = resolve(import.meta.dirname, '../..');
+const license = readFileSync(resolve(root, 'node_modules', included, 'LICENSE'), 'utf8');
 
 /** Returns a module that has the exports of a package, or of a part of Node, and loads it only when it is evaluated. */
 async function standInFor(name: string): Promise<string> {
@@ -22,15 +28,16 @@ async function standInFor(name: string): Promise<string> {
 const lazyPackages: Plugin = {
 	name: 'lazy-packages',
 	setup({onResolve, onLoad}) {
-		onResolve({filter: /^[^.]/}, ({path, kind}) =>
-			kind === 'import-statement' ? {path, namespace: 'package'} : {path, external: true},
-		);
+		onResolve({filter: /^[^.]/}, ({path, kind}) => {
+			if (path.startsWith(`${included}/`)) return undefined;
+			return kind === 'import-statement' ? {path, namespace: 'package'} : {path, external: true};
+		});
 		onLoad({filter: /./, namespace: 'package'}, async ({path}) => ({contents: await standInFor(path)}));
 	},
 };
 
 await build({
-	absWorkingDir: resolve(import.meta.dirname, '../..'),
+	absWorkingDir: root,
 	entryPoints: ['./cli/main.ts'],
 	// As deep as dist/source/common/installation.js, which finds the program's files from its own path.
 	outfile: 'dist/cli/bundle/main.js',
@@ -38,5 +45,6 @@ await build({
 	format: 'esm',
 	platform: 'node',
 	plugins: [lazyPackages],
+	footer: {js: `/* This file includes parts of ${included}.\n\n${license}*/`},
 	banner: {js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);"},
 });

@@ -1,4 +1,4 @@
-import {UsageError} from '../../source/common/errors.ts';
+import {InvalidUtf16Error, toUtf8} from '../../source/common/decode-text.ts';
 import {log} from '../output.ts';
 
 /** A line of input: its text, or why it is invalid and how it starts. */
@@ -35,40 +35,24 @@ export async function* readLines(
 		return line;
 	};
 
-	for await (const chunk of stream) {
-		let rest =
-			typeof chunk === 'string'
-				? Buffer.from(chunk)
-				: Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-		for (let end = rest.indexOf(newline); end >= 0; end = rest.indexOf(newline)) {
-			append(rest.subarray(0, end));
-			yield finish();
-			rest = rest.subarray(end + 1);
-		}
+	try {
+		for await (let rest of toUtf8(stream)) {
+			for (let end = rest.indexOf(newline); end >= 0; end = rest.indexOf(newline)) {
+				append(rest.subarray(0, end));
+				yield finish();
+				rest = rest.subarray(end + 1);
+			}
 
-		append(rest);
+			append(rest);
+		}
+	} catch (error) {
+		if (!(error instanceof InvalidUtf16Error)) throw error;
+		const problem = 'starts a part that is not valid UTF-16, where reading stopped';
+		yield {number: number + 1, start: '', problem};
+		return;
 	}
 
 	if (bytes > 0) yield finish();
-}
-
-/** The size limit of the input that holds an invitation or a ticket. */
-export const maxTokenInputBytes = 65_536;
-
-/** Passes on the first `maxTokenInputBytes` of a stream, and throws a UserError if more is requested and follows. */
-export async function* limitTokenInput(
-	stream: AsyncIterable<Uint8Array>,
-	what: 'invitation' | 'ticket',
-): AsyncGenerator<Uint8Array> {
-	let room = maxTokenInputBytes;
-	for await (const chunk of stream) {
-		yield chunk.subarray(0, room);
-		room -= chunk.length;
-		if (room < 0)
-			throw new UsageError(`the first ${maxTokenInputBytes} bytes of the input hold no ${what}`, {
-				advice: `give only the line of the ${what}`,
-			});
-	}
 }
 
 function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {
@@ -79,7 +63,11 @@ function decodeLine(number: number, parts: readonly Buffer[], bytes: number, max
 	if (length > maxBytes)
 		return {number, start: start(), problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
 	if (line.includes(0))
-		return {number, start: start(), problem: 'contains a NUL byte, as UTF-16 and binary files do'};
+		return {
+			number,
+			start: start(),
+			problem: 'contains a NUL byte, as binary files and UTF-16 without a byte order mark do',
+		};
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};
 	} catch {

@@ -58,7 +58,7 @@ export class JsonMode {
 			void this.#script.session.open();
 			for await (const line of readLines(process.stdin, maxJsonBytes)) {
 				if ('problem' in line) this.#fail(line.number, `${line.problem}; it was not sent`);
-				else await this.#perform(line.number, line.text);
+				else if (line.text.trim() !== '') await this.#perform(line.number, line.text);
 			}
 
 			return onlyListens ? forever() : this.#exitCode;

@@ -10,6 +10,7 @@ import {
 	validItems,
 } from '../../source/chat/protocol/schema-parts.ts';
 import {clientTargetSchema} from '../../source/chat/state/requests.ts';
+import {decodeText} from '../../source/common/decode-text.ts';
 import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {readRegularFile} from '../../source/common/regular-file.ts';
@@ -102,7 +103,7 @@ async function claimFile(
 
 async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
 	const bytes = (await unlessMissing(readRegularFile(path, maxDeviceFileBytes)))?.bytes ?? Buffer.from('[]');
-	const text = bytes.toString();
+	const text = decodeText(bytes);
 	refuseNewerFormat(path, text);
 	const items = decodeList(text);
 	const entries = v.parse(validItems(entrySchema), items);

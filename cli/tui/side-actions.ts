@@ -5,6 +5,7 @@ import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {readBoundedFileSync} from '../../source/common/bounded-file.ts';
 import {countOf} from '../../source/common/count-of.ts';
+import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {ownCommand} from '../../source/common/installation.ts';
@@ -45,7 +46,7 @@ export async function openInEditor({conversation, text}: Effect & {type: 'edit'}
 		const child = spawn(`${trap}${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
 		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		const edited = readBoundedFileSync(path, maxEditedBytes).toString();
+		const edited = decodeText(readBoundedFileSync(path, maxEditedBytes));
 		if (edited !== text) return {type: 'edited', conversation, text: edited};
 		return outcome(true, 'the draft is unchanged; an editor that is still open needs a flag like --wait');
 	} catch (error) {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import {FileTooLongError} from '../../source/common/bounded-file.ts';
+import {decodeText} from '../../source/common/decode-text.ts';
 import {keepAside, readDeviceFile, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {attempt, codeOf} from '../../source/common/system-errors.ts';
@@ -32,7 +33,7 @@ export class StateFile<Content> {
 	constructor(path: string, schemas: Schemas<Content>) {
 		this.#path = path;
 		this.#schemas = schemas;
-		refuseNewerFormat(path, attempt(() => readDeviceFile(path).toString()) ?? '');
+		refuseNewerFormat(path, attempt(() => decodeText(readDeviceFile(path))) ?? '');
 	}
 
 	/** Whether the last read has found the file damaged. */
@@ -45,7 +46,7 @@ export class StateFile<Content> {
 		this.#isDamaged = false;
 		try {
 			const bytes = readDeviceFile(this.#path);
-			this.#text = bytes.toString();
+			this.#text = decodeText(bytes);
 			refuseNewerFormat(this.#path, this.#text);
 			this.#mayWrite = true;
 			return this.#decode(this.#schemas.whole) ?? this.#salvage(bytes);

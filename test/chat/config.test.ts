@@ -146,15 +146,16 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		});
 
 	const texts: ReadonlyArray<readonly [text: string, line: string]> = [
-		['', 'line 1, column 1: invalid JSON: unexpected end'],
-		['{"f": 1,\n}', 'line 2, column 1: invalid JSON: expected double-quoted property name'],
-		['{"f": 1\n "replicas": []}', "line 2, column 2: invalid JSON: expected ',' or '}' after property value"],
-		['{\n\t"f": one\n}', 'line 2, column 7: invalid JSON: unexpected character'],
-		['// what\n{}', 'line 1, column 1: invalid JSON: unexpected character'],
-		['{\n  "f": [1,\n', 'line 3, column 1: invalid JSON: unexpected end'],
+		['', 'invalid JSON: unexpected end'],
+		['{"f": 1,,\n}', 'line 1, column 9: invalid JSON: unexpected token comma'],
+		['{"f": 1\n "replicas": []}', 'line 2, column 2: invalid JSON: unexpected token string'],
+		['{\r\n\t"f": one\r\n}', 'line 2, column 7: invalid JSON: unexpected character'],
+		['# what\n{}', 'line 1, column 1: invalid JSON: unexpected character'],
+		['{\n  "f": [1,\n', 'invalid JSON: unexpected end'],
+		['{\n  "f":', 'invalid JSON: unexpected end'],
 	];
 	for (const [text, line] of texts)
-		test(line, () => {
+		test(`${line}, in ${JSON.stringify(text)}`, () => {
 			expect(errorOf(text)).toBe(`cluster.json: ${line}`);
 		});
 });
@@ -183,7 +184,10 @@ test.each([
 	['[', ']'],
 	['{"a":', '}'],
 ])('quotes only the start of a value that is deeply nested in %s', (open, close) => {
-	const nested = `${open.repeat(30_000)}1${close.repeat(30_000)}`;
+	const nested = `${open.repeat(500)}1${close.repeat(500)}`;
+	expect(errorOf(`${open.repeat(100_000)}1${close.repeat(100_000)}`)).toBe(
+		'cluster.json: is nested too deeply',
+	);
 	expect(errorOf(`{"f":${nested}}`)).toBe(
 		`cluster.json: f: must be a whole number from 0 to 50, got ${nested.slice(0, 60)}…`,
 	);

@@ -70,7 +70,7 @@ test('decodeInvitation refuses deeply nested content', () => {
 	const checksum = Buffer.alloc(4);
 	checksum.writeUInt32BE(crc32(body));
 	const line = `paxos-chat-1-${Buffer.concat([body, checksum]).toString('base64url')}`;
-	expect(() => decodeInvitation(line)).toThrow(`this invitation: must be an object, got ${'['.repeat(60)}…`);
+	expect(() => decodeInvitation(line)).toThrow('this invitation: is nested too deeply');
 });
 
 test('restore refuses a file that is no chat log, and creates nothing', async () => {

@@ -1,10 +1,12 @@
 import {createHash, X509Certificate} from 'node:crypto';
-import {crc32, deflateRawSync, inflateRawSync} from 'node:zlib';
+import {crc32, deflateRawSync, inflateRawSync, type Zlib} from 'node:zlib';
 import {UsageError} from '../../common/errors.ts';
+import {attempt} from '../../common/system-errors.ts';
 import type {ClusterConfig, Invitation} from '../cluster.ts';
 import {parseConfig} from '../config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 import {toRoomName} from '../state/rooms.ts';
+import {candidatesIn, findToken} from '../text/pasted-token.ts';
 
 /** Derives a secret by hashing `parts`, so it cannot be computed without knowing all of them. */
 export const deriveWord = (...parts: readonly string[]): string =>
@@ -45,44 +47,40 @@ export function inviteeConfig({f, replicas}: ClusterConfig, invitation: Invitati
 export function encodeInvitation(cluster: ClusterConfig, invitation: Invitation): string {
 	const text = JSON.stringify(inviteeConfig(cluster, invitation));
 	const body = deflateRawSync(text, {dictionary, level: 9});
-	return prefix + Buffer.concat([body, checksumOf(body)]).toString('base64url');
+	return prefix + withChecksum(body);
 }
 
 export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invitation: Invitation};
 
-/** Decodes an untrusted invitation line. Throws a UserError, which never quotes the line because it is secret. */
-export function decodeInvitation(line: string): DecodedInvitation {
-	if (line.startsWith('paxos-chat-SECRET-'))
+/** Decodes the invitation in an untrusted text. Throws a UserError, which never quotes the text because it is secret. */
+export function decodeInvitation(pasted: string): DecodedInvitation {
+	if (candidatesIn(pasted, 'ticket').length > 0 && candidatesIn(pasted, 'invitation').length === 0)
 		throw new UsageError(
 			"this is a ticket, which holds the cluster's secret: give it to `paxos-chat enroll` only, and join with a line from `paxos-chat invite`",
 		);
-	if (/^paxos-chat-\d+-/.test(line) && !line.startsWith(prefix))
-		throw new UsageError('this invitation is from another version of paxos-chat: install that version');
-	const text = line.startsWith(prefix) ? unpack(line.slice(prefix.length)) : undefined;
-	if (text === undefined)
-		throw new UsageError('this invitation is incomplete or mistyped: copy the whole line');
+	const text = findToken(pasted, 'invitation', prefix, unpack);
 	const cluster = parseConfig(text, 'this invitation');
 	if (cluster.invitation === undefined)
 		throw new UsageError('this invitation has no token: ask for a new one');
 	return {cluster, invitation: cluster.invitation};
 }
 
-/** Decompresses an invitation's payload. Returns undefined if it is truncated or corrupted. */
+/** Decompresses the payload at the start of `data`. Returns undefined if it is truncated or corrupted. */
 function unpack(data: string): string | undefined {
 	const bytes = Buffer.from(data, 'base64url');
-	const body = bytes.subarray(0, -checksumBytes);
-	// Re-encode and compare, because Node silently skips characters that are not base64url.
-	if (bytes.toString('base64url') !== data || !bytes.subarray(-checksumBytes).equals(checksumOf(body)))
-		return undefined;
-	try {
-		return inflateRawSync(body, {dictionary, maxOutputLength: maxBytes}).toString();
-	} catch {
-		return undefined;
-	}
+	const options = {dictionary, maxOutputLength: maxBytes, info: true};
+	const inflated = attempt(() => inflateRawSync(bytes, options) as unknown as Inflated);
+	if (!inflated) return undefined;
+	const body = bytes.subarray(0, inflated.engine.bytesWritten);
+	return data.startsWith(withChecksum(body)) ? inflated.buffer.toString() : undefined;
 }
 
-function checksumOf(bytes: Buffer): Buffer {
+/** The result of `inflateRawSync` with `info`. The engine has counted the bytes up to the end of the compressed data. */
+type Inflated = {readonly buffer: Buffer; readonly engine: Zlib};
+
+/** Appends a checksum, and encodes the result in base64url. */
+function withChecksum(bytes: Buffer): string {
 	const checksum = Buffer.alloc(checksumBytes);
 	checksum.writeUInt32BE(crc32(bytes));
-	return checksum;
+	return Buffer.concat([bytes, checksum]).toString('base64url');
 }

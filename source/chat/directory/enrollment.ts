@@ -7,6 +7,7 @@ import {access, constants, readdir, rm} from 'node:fs/promises';
 import {dirname, join, resolve} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {UserError} from '../../common/errors.ts';
+import {parseJsonc, withValues} from '../../common/jsonc.ts';
 import {attempt, codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {
@@ -20,7 +21,7 @@ import {
 	writeAtomically,
 } from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
-import {certificateEntry, parseConfig} from '../config.ts';
+import {certificateIn, parseConfig} from '../config.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
 import {findServerKey, writeConfig} from './certificate.ts';
@@ -81,7 +82,6 @@ export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): 
 
 /** Whether cluster.json is the ticket's, apart from the edits that a machine may make to its own copy. */
 export function keepsConfig({own, foreign, secret, config, interrupted}: Holdings, ticket: Ticket): boolean {
-	const certificateIn = (text: string) => certificateEntry.exec(text)?.[1];
 	// A restore keeps the certificate, so only the secret or the storage tells the new file from the former one.
 	const isMember = own.length > 0 || (secret === 'same' && foreign.length === 0 && !interrupted);
 	return isMember && config !== undefined && certificateIn(config) === certificateIn(ticket.config);
@@ -178,8 +178,7 @@ async function writeLists(data: string, {replicas, origin}: Ticket): Promise<voi
 type ConfigFile = Partial<Pick<ClusterConfig, 'replicas'>> & Record<string, unknown>;
 
 /** Parses a cluster.json without validating it. A damaged file counts as empty. */
-const parseFile = (text: string | undefined): ConfigFile =>
-	Object(attempt(() => JSON.parse(text!.replace(/^\uFEFF/, ''))));
+const parseFile = (text: string | undefined): ConfigFile => Object(attempt(() => parseJsonc(text!, '')));
 
 /** Carries replica `id`'s listen address over from this machine's file, unless the replica has moved. */
 function withOwnBind(text: string, ownText: string | undefined, id: ReplicaId | undefined): string {
@@ -187,8 +186,7 @@ function withOwnBind(text: string, ownText: string | undefined, id: ReplicaId | 
 	const file = parseFile(text);
 	const [entry, own] = [entryIn(file), entryIn(parseFile(ownText))];
 	if (!entry || own?.host !== entry.host || own.bind === undefined || own.bind === entry.bind) return text;
-	Object.assign(entry, {bind: own.bind});
-	return `${JSON.stringify(file, undefined, '\t')}\n`;
+	return withValues(text, {bind: own.bind}, ['replicas', file.replicas!.indexOf(entry)]);
 }
 
 function changedKeys(beforeText: string, afterText: string): readonly string[] {

@@ -11,6 +11,7 @@ import {clusterIdOf} from '../protocol/authentication.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 import {hasInvitation} from '../text/invitations.ts';
+import {candidatesIn, findToken, incompleteToken} from '../text/pasted-token.ts';
 import {readSecretFile, type SecretFile, type SecretLocation} from './cluster-secret.ts';
 import {knownReplicasPath, readKnownReplicas} from './known-replicas.ts';
 import {originPath} from './origin.ts';
@@ -25,7 +26,6 @@ export type Ticket = SecretFile & {
 
 /** Identifies a ticket, and gives its format version. `credentialRefusal` recognizes it in a message. */
 const prefix = 'paxos-chat-SECRET-1-';
-const anyPrefix = /paxos-chat-SECRET-\d+-/g;
 const maxBytes = 2 * 1024 * 1024;
 
 const schema = v.object({
@@ -60,25 +60,19 @@ export function encodeTicket({secret, ...rest}: Ticket): string {
 	return prefix + deflateSync(text, {level: 9}).toString('base64url');
 }
 
-/**
- * Decodes the last ticket in a text, which may have been wrapped. Throws a UserError, which never quotes the text.
- */
-export function decodeTicket(wrapped: string): Ticket {
-	const text = wrapped.replaceAll(/\s/g, '');
-	const start = [...text.matchAll(anyPrefix)].at(-1);
-	if (!start) {
-		const what = hasInvitation(text)
+/** Decodes the ticket in a text. Throws a UserError, which never quotes the text. */
+export function decodeTicket(text: string): Ticket {
+	if (candidatesIn(text, 'ticket').length === 0) {
+		const what = hasInvitation(text.replaceAll(/[\s>]/g, ''))
 			? `this is an invitation, for \`${programName} join\``
 			: 'no ticket was given';
 		throw new UsageError(`${what}: get a ticket with \`${programName} ticket\` on a machine of the cluster`);
 	}
 
-	if (start[0] !== prefix)
-		throw new UsageError('this ticket is from another version of paxos-chat: install that version');
-	const bytes = Buffer.from(text.slice(start.index + prefix.length), 'base64url');
-	const ticket = attempt(() =>
-		v.parse(schema, JSON.parse(inflateSync(bytes, {maxOutputLength: maxBytes}).toString())),
+	const json = findToken(text, 'ticket', prefix, data =>
+		attempt(() => inflateSync(Buffer.from(data, 'base64url'), {maxOutputLength: maxBytes}).toString()),
 	);
-	if (!ticket) throw new UsageError('this ticket is incomplete or mistyped: copy the whole line');
+	const ticket = attempt(() => v.parse(schema, JSON.parse(json)));
+	if (!ticket) throw incompleteToken('ticket');
 	return ticket;
 }

@@ -2,6 +2,7 @@
 
 import {existsSync, readdirSync, readFileSync, renameSync, statSync} from 'node:fs';
 import {basename, dirname, join} from 'node:path';
+import {decodeText} from '../../common/decode-text.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {flushParent, writeUserFile} from '../../common/user-file.ts';
 import {isDerivedName} from './chat-folder.ts';
@@ -14,7 +15,7 @@ export const recordPerson = (directory: string, person: string): void =>
 
 /** Whether the texts in a key's directory were typed by the person with this id. */
 function belongsTo(directory: string, person: string): boolean {
-	const read = (path: string) => readFileSync(path, 'utf8');
+	const read = (path: string) => decodeText(readFileSync(path));
 	const recorded: unknown =
 		attempt(() => JSON.parse(read(join(directory, 'state.json'))).correspondents.user) ??
 		attempt(() => read(personPath(directory)).trim());

@@ -57,14 +57,13 @@ describe('an invitation', () => {
 				line.slice(0, index),
 				line.slice(0, index) + line.slice(index + 1),
 				`${line.slice(0, index)}${wrong}${line.slice(index + 1)}`,
-				`${line.slice(0, index)} ${line.slice(index)}`,
+				`${line.slice(0, index)}${wrong}${line.slice(index)}`,
 			]) {
-				if (/^paxos-chat-[78]/.test(text)) continue;
+				if (/^paxos-chat-1?[78]/.test(text) || text.endsWith(line)) continue;
 				expect(() => decodeInvitation(text)).toThrow(incomplete);
 			}
 		}
 
-		expect(() => decodeInvitation(`${line}A`)).toThrow(incomplete);
 		expect(() => decodeInvitation(line.replace('-1-', '-2-'))).toThrow('from another version of paxos-chat');
 	});
 

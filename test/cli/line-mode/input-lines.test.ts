@@ -39,7 +39,11 @@ const tooLong = (bytes: number, start: string) => ({
 	start,
 	problem: `is ${bytes} bytes long, but the limit is 10`,
 });
-const zero = {start: expect.any(String), problem: 'contains a NUL byte, as UTF-16 and binary files do'};
+const notUtf16 = {start: '', problem: 'starts a part that is not valid UTF-16, where reading stopped'};
+const zero = {
+	start: expect.any(String),
+	problem: 'contains a NUL byte, as binary files and UTF-16 without a byte order mark do',
+};
 
 test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 	['accepts a last line without a newline', ['a\nb'], ['a', 'b']],
@@ -59,7 +63,19 @@ test.each<[string, Array<string | Uint8Array>, Array<string | object>]>([
 		[{start: 'a\uFFFD', problem: 'is not UTF-8'}, 'b'],
 	],
 	['removes byte order marks', ['\uFEFFone\n', '\uFEFFtwo'], ['one', 'two']],
-	['refuses UTF-16', [Buffer.from('a\nb', 'utf16le')], [zero, zero]],
+	['reads UTF-16 with a mark', [Buffer.from('\uFEFFa\r\nĊ😀', 'utf16le')], ['a', 'Ċ😀']],
+	[
+		'reads big-endian UTF-16 byte by byte',
+		[...Buffer.from('\uFEFFa\r\nĊ😀', 'utf16le').swap16()].map(byte => Uint8Array.of(byte)),
+		['a', 'Ċ😀'],
+	],
+	[
+		'stops at half a character of UTF-16',
+		['\uFEFFa\n', 'b\uD83D\n', 'c\n'].map(text => Buffer.from(text, 'utf16le')),
+		['a', notUtf16],
+	],
+	['refuses UTF-16 that was cut', [Buffer.from('\uFEFFa\nbc', 'utf16le').subarray(0, -1)], ['a', notUtf16]],
+	['refuses UTF-16 without a mark', [Buffer.from('a\nb', 'utf16le')], [zero, zero]],
 ])('%s', async (_what, chunks, lines) => {
 	expect(await linesIn(chunks)).toEqual(
 		lines.map((line, index) => ({number: index + 1, ...(typeof line === 'string' ? {text: line} : line)})),

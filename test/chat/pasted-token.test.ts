@@ -1,0 +1,50 @@
+import {describe, expect, test} from '@jest/globals';
+import {decodeInvitation, encodeInvitation} from '../../source/chat/client/invitation.ts';
+import {parseConfig} from '../../source/chat/config.ts';
+import {decodeTicket, encodeTicket} from '../../source/chat/directory/ticket.ts';
+import {newWord} from '../../source/chat/protocol/identity.ts';
+import {credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
+
+const config = '{"f": 0, "replicas": [{"id": 0, "host": "127.0.0.1", "port": 7100}]}';
+const invitationOf = (nick: string) =>
+	encodeInvitation(parseConfig(config, 'cluster.json'), {
+		cluster: '0'.repeat(32),
+		word: 'a'.repeat(32),
+		nick,
+	});
+const ticketOf = (name: string) => encodeTicket({secret: Buffer.alloc(32, name), config});
+
+describe.each([
+	['invitation', invitationOf, decodeInvitation, ticketOf],
+	['ticket', ticketOf, decodeTicket, invitationOf],
+])('a pasted %s', (kind, encode, decode, encodeOther) => {
+	test.each<[string, (line: string) => string]>([
+		['in backticks', line => `\`${line}\``],
+		['in typographic quotes', line => `“${line}”`],
+		['in a sentence', line => `Install paxos-chat-1.0.0-linux, and use ${line}. See you there`],
+		['wrapped over quoted lines', line => `Ann wrote:\r\n${line.replaceAll(/.{1,9}/g, '> > $&\r\n')}Bye`],
+		['with the escapes of Markdown', line => `**${line.replaceAll(/[_-]/g, '\\$&')}**`],
+		['twice', line => `${line}\n> ${line}`],
+		['between incomplete copies', line => `${line.slice(0, 50)}\n${line}\n${line.slice(0, 50)}`],
+		['beside the other kind', line => `${encodeOther('eve')} ${line} ${encodeOther('eve')}`],
+	])('is found %s', (_, embed) => {
+		// The length decides how many bits of the last character are used.
+		for (const line of ['b', 'bo', 'bob', 'bobz'].map(name => encode(name)))
+			expect(decode(embed(line))).toEqual(decode(line));
+	});
+
+	test('is ambiguous beside a different one', () => {
+		expect(() => decode(`${encode('bob')} or ${encode('eve')}`)).toThrow(
+			`the text holds several different ${kind}s: give only one`,
+		);
+	});
+
+	test('is not completed by the words that follow it', () => {
+		expect(() => decode(`${encode('bob').slice(0, -3)}. See you there`)).toThrow('incomplete or mistyped');
+	});
+});
+
+test('an invitation is an IRC password even with punctuation around it', () => {
+	const word = newWord();
+	expect(credentialsOfPassword(`\`${shortPasswordOf(word)}\`.`)?.invitation).toBe(word);
+});
