@@ -21,8 +21,8 @@ export type HistoryEntry = ChatMessage | Omission;
 /** A subset of the chat, such as a room, whose history can be loaded on its own. */
 export type ChatPart = {
 	readonly name: string;
-	/** The room filter that covers all of this part's messages; see `MessageFilter`. */
-	readonly room: string;
+	/** The room filter that covers all of this part's messages; see `MessageFilter`. Without it, all rooms but that of load tests. */
+	readonly room?: string;
 	readonly includes: (message: ChatMessage) => boolean;
 };
 

@@ -2,13 +2,13 @@ import * as v from 'valibot';
 import {steadyTime} from '../../common/steady-time.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {type ClientSnapshot, ClientStore} from '../client/client-store.ts';
-import {indexOfPosition, isMessage, isOmission, isUnloaded} from '../client/message-history.ts';
+import {type ChatPart, indexOfPosition, isMessage, isOmittedFrom} from '../client/message-history.ts';
 import {decodeMessagePage, encodeMessagePage} from '../protocol/client-codec.ts';
 import type {MessagePage, ReplicaEvent} from '../protocol/events.ts';
 import {maxCount} from '../protocol/limits.ts';
 import {count, createDecoder, id, ids, reason} from '../protocol/schema-parts.ts';
 import {serverEvents} from '../protocol/schemas.ts';
-import {isPrivate} from '../state/rooms.ts';
+import {isLoad, isPrivate} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {keptEvents, type MonitorSnapshot, MonitorStore} from './monitor-store.ts';
 
@@ -20,6 +20,9 @@ const format = 1;
 
 /** How many earlier messages and events a new recording starts with. */
 export const earlierEntries = 200;
+
+/** The messages that count towards `earlierEntries`. */
+export const recordedPart: ChatPart = {name: 'recorded', includes: each => !isPrivate(each) && !isLoad(each)};
 
 /** Encodes the changes to the stores since the previous line. Private messages are omitted. */
 export class RecordingEncoder {
@@ -77,22 +80,23 @@ export class RecordingEncoder {
 		return {after, end, messages: messages.filter(isRevised), isLive: true};
 	}
 
-	#newMessages({entries}: ClientSnapshot) {
+	#newMessages(client: ClientSnapshot) {
+		const {entries} = client;
 		const end = entries.at(-1)?.position ?? 0;
 		if (end <= (this.#position ?? 0)) return undefined;
-		const added =
-			this.#position === null
-				? entries.slice(-earlierEntries)
-				: entries.slice(indexOfPosition(entries, this.#position + 1));
-		const [first] = added;
-		const before = isUnloaded(first)
-			? first.position
-			: (isOmission(first) ? first.first : first!.position) - 1;
-		const after = this.#position ?? before;
+		const after = this.#position ?? startOf(client);
+		const added = entries.slice(indexOfPosition(entries, after + 1));
 		this.#start = Math.min(this.#start, after);
 		this.#position = end;
 		return {after, end, messages: added.filter(isMessage).filter(each => !isPrivate(each)), isLive: true};
 	}
+}
+
+/** Returns the position after which a new recording starts. Load tests and private messages do not count. */
+function startOf({entries, messages}: ClientSnapshot): number {
+	const gap = entries.findLast(entry => isOmittedFrom(entry, recordedPart));
+	const excess = messages.filter(recordedPart.includes).at(-earlierEntries - 1);
+	return Math.max(gap?.position ?? 0, excess?.position ?? 0);
 }
 
 const page = v.pipe(v.unknown(), v.transform(decodeMessagePage), v.custom<MessagePage>(Boolean));
