@@ -1,4 +1,5 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
+import {includesName} from '../../source/chat/client/names.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -9,11 +10,20 @@ import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 import {describeOwner, findHolders, type NameHolders, ownerIn, refuseOthers} from './helpers/name-holders.ts';
+import {readLink, removeLink, viewersName} from './helpers/web-link.ts';
 
 /** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags, {needsData: true});
+	const hasLink = includesName([viewersName], name) && readLink(context) !== undefined;
+	// The link to a personal chat has no invitation, and that to a closed one must not return with an older backup.
+	if (hasLink) removeLink(context);
+	if (hasLink && context.cluster.isPersonal) {
+		printLine(`the link of ${programName} web is void`);
+		return exitCodes.success;
+	}
+
 	await requireSecret(context, 'revoke');
 	const holders = await findHolders(context, name);
 	if (holders) refuseOthers(context, name, holders);

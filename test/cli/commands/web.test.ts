@@ -1,6 +1,6 @@
 import {X509Certificate} from 'node:crypto';
 import {once} from 'node:events';
-import {renameSync} from 'node:fs';
+import {chmodSync, existsSync, globSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {get} from 'node:https';
 import {join} from 'node:path';
 import {connect} from 'node:tls';
@@ -68,3 +68,97 @@ describe('paxos-chat web', () => {
 		expect((await fetch(link)).status).toBe(200);
 	});
 });
+
+describe.each([
+	['a closed chat', {open: false}],
+	['a personal chat', {}],
+])('the link to %s', (_, config) => {
+	async function startChat() {
+		const directory = await TestDirectory.create(0, config);
+		await directory.start(['cluster']).untilListening();
+		const launch = (args: readonly string[], account = 'own') => {
+			const environment = {XDG_DATA_HOME: join(directory.path, account)};
+			const command = new TestProcess(args, {cwd: directory.path, environment});
+			onCleanup(async () => void (await command.stop('SIGKILL')));
+			return command;
+		};
+		const serve = async (...flags: readonly string[]) => {
+			const web = launch(['web', '--listen', '127.0.0.1:0', ...flags]);
+			await waitUntil(
+				() => web.stdout.includes('\n'),
+				() => `the link; ${web.stderr}`,
+			);
+			return {web, link: new URL(web.stdout.trim())};
+		};
+		const nextLink = async (...flags: readonly string[]) => {
+			const {web, link} = await serve(...flags);
+			await web.stop('SIGKILL');
+			return link.href;
+		};
+		const stored = (name: string) => globSync(join(directory.path, 'own/**', name))[0]!;
+		return {launch, serve, nextLink, stored};
+	}
+
+	test('survives a restart, but not a revocation', async () => {
+		const {launch, nextLink, serve} = await startChat();
+		const first = await nextLink();
+		const {web, link} = await serve();
+		expect(link.href).toBe(first);
+		expect((await launch(['revoke', 'web']).exited).code).toBe(0);
+		expect(await web.exited).toMatchObject({code: 1, stderr: expect.stringContaining('was revoked')});
+		const next = (await serve()).link;
+		expect(next.port).toBe(link.port);
+		expect((await fetch(new URL(`events${link.search}`, next))).status).toBe(403);
+	}, 120_000);
+
+	test('ends with another --expires, with a key that others could read, and with edited terms', async () => {
+		const {nextLink, stored} = await startChat();
+		const links = [await nextLink(), await nextLink('--expires', '2')];
+		expect(await nextLink('--expires', '2')).toBe(links[1]);
+		chmodSync(stored('web-key'), 0o644);
+		links.push(await nextLink());
+		const terms = JSON.parse(readFileSync(stored('web-link.json'), 'utf8'));
+		writeFileSync(stored('web-link.json'), JSON.stringify({...terms, expiresAt: 8e12}));
+		links.push(await nextLink());
+		expect(new Set(links).size).toBe(links.length);
+	}, 120_000);
+
+	test('is not used again after its expiry', async () => {
+		const {nextLink, stored} = await startChat();
+		await nextLink('--expires', '1');
+		const terms = JSON.parse(readFileSync(stored('web-link.json'), 'utf8'));
+		writeFileSync(stored('web-link.json'), JSON.stringify({...terms, expiresAt: Date.now() - 1}));
+		const key = readFileSync(stored('web-key'), 'utf8');
+		await nextLink('--expires', '1');
+		expect(readFileSync(stored('web-key'), 'utf8')).not.toBe(key);
+	}, 120_000);
+
+	if ('open' in config)
+		test('does not survive a revocation by another operator', async () => {
+			const {launch, nextLink} = await startChat();
+			const first = await nextLink();
+			expect((await launch(['revoke', 'web'], 'other').exited).code).toBe(0);
+			expect(await nextLink()).not.toBe(first);
+		}, 120_000);
+});
+
+test('`record` and `web` start with the chat from before a load test', async () => {
+	const {directory, link} = await start({}, '127.0.0.1');
+	await directory.run([], 'before the load\n');
+	expect((await directory.run(['--batch', '1000', '--clients', '4', '--plain'])).code).toBe(0);
+	const path = join(directory.path, 'chat.jsonl');
+	directory.start(['record', path]);
+	await waitUntil(
+		() => existsSync(path) && readFileSync(path, 'utf8').includes('before the load'),
+		'the message',
+	);
+	const {body} = await fetch(new URL(`events${link.search}`, link));
+	let text = '';
+	for await (const part of body!.pipeThrough(new TextDecoderStream())) {
+		text += part;
+		// A comment is the heartbeat.
+		if (text.includes('\n:\n')) break;
+	}
+
+	expect(text).toContain('before the load');
+}, 120_000);
