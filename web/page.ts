@@ -1,12 +1,24 @@
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import {isUnloaded} from '../source/chat/client/message-history.ts';
 import type {MonitorSnapshot} from '../source/chat/monitor/monitor-store.ts';
+import {loadRoom} from '../source/chat/state/rooms.ts';
+import {safeLine} from '../source/common/safe-text.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
+import {roomNames} from '../source/screen/conversations.ts';
+import {isCovered} from '../source/screen/layout.ts';
 import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
 import {type ScreenView, showsChat} from '../source/screen/screen-size.ts';
-import {type Effect, initialUiState, type UiEvent} from '../source/screen/state.ts';
+import {
+	type Effect,
+	initialUiState,
+	newConversation,
+	type UiEvent,
+	type UiState,
+} from '../source/screen/state.ts';
 import {span} from '../source/screen/text-rows.ts';
 import {createElement, find} from './element.ts';
+import {offersOf} from './offers.ts';
+import {listenForScrolling} from './scroll-gestures.ts';
 import {Terminal} from './terminal.ts';
 
 /** The source of the page's time: a simulation, a recording, or a live cluster. */
@@ -30,6 +42,8 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly info: Pick<SessionInfo, 'client' | 'isReadOnly' | 'faultsDisabledReason' | 'startAdvice'>;
 	readonly nick: string;
 	readonly view: ScreenView;
+	/** Whether to keep the rooms, the scroll position and the settings of the screen that is replaced. */
+	readonly keepsPlace?: boolean;
 };
 
 /**
@@ -40,10 +54,17 @@ export class Page {
 	screen: ScreenController | undefined;
 	readonly #player: Player;
 	readonly #tabs = document.querySelectorAll<HTMLButtonElement>('#screens button');
+	readonly #rooms = Object.assign(createElement('select', {ariaLabel: 'Room'}), {id: 'rooms', hidden: true});
 
 	constructor(player: Player) {
 		this.#player = player;
-		this.terminal = new Terminal(event => player.takeInput?.(event) || this.screen?.dispatch(event));
+		this.terminal = new Terminal(
+			event => player.takeInput?.(event) || this.screen?.dispatch(event),
+			index => this.#press(index),
+		);
+		listenForScrolling(find('#terminal'), rows => this.#scroll(rows));
+		find('#screens small').before(this.#rooms);
+		this.#rooms.onchange = () => this.screen?.dispatch({type: 'showConversation', name: this.#rooms.value});
 		const resize = () => {
 			this.terminal.fit();
 			this.screen?.refresh();
@@ -70,7 +91,8 @@ export class Page {
 	/**
 	 * Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused.
 	 */
-	openScreen({client, monitor, info, nick, view, ...options}: ScreenOptions): void {
+	openScreen({client, monitor, info, nick, view, keepsPlace, ...options}: ScreenOptions): void {
+		const place = keepsPlace && this.screen && placeOf(this.screen.state);
 		this.screen?.close();
 		const subscribe = () => () => {};
 		const theme = matchMedia('(prefers-color-scheme: light)').matches ? 'light' : 'dark';
@@ -86,8 +108,9 @@ export class Page {
 				isAscii: false,
 				ownsReplicas: false,
 				startupStatus: null,
+				browser: offersOf(info.isReadOnly),
 			},
-			initialState: initialUiState({nick, view, theme}),
+			initialState: {...initialUiState({nick, view, theme}), ...place},
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;
@@ -95,13 +118,54 @@ export class Page {
 		this.#draw(screen);
 	}
 
-	/** Draws the TUI. The page's tabs replace those in its header, which cannot be clicked. */
+	/** Draws the TUI. The page's tabs replace those in its header. */
 	#draw(screen: ScreenController): void {
 		const content = screen.getContent();
-		const {view} = screen.state;
+		const {mode, view} = screen.state;
 		for (const tab of this.#tabs) tab.ariaPressed = `${tab.value === (showsChat(view) ? 'split' : view)}`;
 		const status = content.header && {left: [span(' '), ...content.header.right], right: []};
-		this.terminal.draw(find('#screens').hidden ? content : {...content, header: status});
+		this.terminal.draw(
+			find('#screens').hidden ? content : {...content, header: status},
+			mode.type === 'dialog' || mode.type === 'held',
+		);
+		this.drawRooms();
+	}
+
+	/** Updates the menu of rooms. A new room need not change the frame, so the viewer also calls this. */
+	drawRooms(): void {
+		if (!this.screen) return;
+		const {input, state} = this.screen;
+		const labels = new Map([
+			...roomNames(input.client).flatMap(name => (name === loadRoom ? [] : [[name, name] as const])),
+			...state.conversations.map(({name, label}) => [name, label] as const),
+		]);
+		const menu = this.#rooms;
+		// Replacing the entries would close an open menu.
+		if ([...labels.keys()].join() !== Array.from(menu.options, ({value}) => value).join())
+			menu.replaceChildren(...Array.from(labels, ([name, label]) => new Option(safeLine(label), name)));
+		if (menu.value !== state.conversation) menu.value = state.conversation;
+		menu.hidden = labels.size === 1;
+	}
+
+	#type(name: string, count = 1): void {
+		for (let typed = 0; typed < count; typed++) this.screen?.dispatch({type: 'key', key: {name}});
+	}
+
+	/** Presses a button of the open question, with the keys that would do so. */
+	#press(index: number): void {
+		this.#type('left', document.querySelectorAll('#terminal .button').length);
+		this.#type('right', index);
+		this.#type('enter');
+	}
+
+	/** Scrolls the open list or else the view, and returns whether that has changed the screen. */
+	#scroll(rows: number): boolean {
+		if (!this.screen) return false;
+		const before = this.screen.getContent();
+		const {type} = this.screen.state.mode;
+		if (type === 'menu' || type === 'search') this.#type(rows < 0 ? 'up' : 'down', Math.abs(rows));
+		else if (!isCovered(this.screen.state)) this.screen.dispatch({type: 'scroll', rows});
+		return this.screen.getContent() !== before;
 	}
 
 	/** Runs the browser's equivalent of a TUI effect. */
@@ -126,11 +190,8 @@ export class Page {
 			case 'search':
 				// The page has no older history to load, and the screen has already searched the rest.
 				this.screen?.dispatch({type: 'found', position: null});
-				break;
-			case 'quit':
-			case 'edit':
-			case 'mouse':
-				this.toast('not available in the browser');
+				if (effect.search.goal.type === 'position')
+					this.toast(`#${effect.search.goal.position} is not on this page`);
 				break;
 			default:
 		}
@@ -179,10 +240,22 @@ export class Page {
 		addEventListener('keydown', () => {
 			isByMouse = false;
 		});
-		find('#toolbar').addEventListener('change', ({target}) => {
+		addEventListener('change', ({target}) => {
 			if (isByMouse && target instanceof HTMLSelectElement) this.terminal.focus();
 		});
 	}
+}
+
+/** Returns where the user is, without anything that was derived from the messages of the old screen. */
+function placeOf(state: UiState): Partial<UiState> {
+	const {chatView, conversation, hasNotices, hasSidebar, theme, view} = state;
+	const conversations = state.conversations.map(({anchor, label, line, name}) => ({
+		...newConversation(name),
+		anchor,
+		label,
+		line,
+	}));
+	return {chatView, conversation, conversations, hasNotices, hasSidebar, theme, view};
 }
 
 export function showTime(isPlaying: boolean, time: string): void {

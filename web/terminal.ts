@@ -11,7 +11,11 @@ import {createElement, find} from './element.ts';
  * find.
  */
 const terminalShortcuts =
-	/^(?:ctrl\+(?:[cegy]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
+	/^(?:ctrl\+(?:[cegosy]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
+
+/** Whether a key, by its name in the TUI, reaches the terminal. */
+export const isCaptured = (name: string): boolean =>
+	!/^(?:ctrl|alt)\+/.test(name) || terminalShortcuts.test(name);
 
 /** Browser key names that map to the TUI's by dropping the `Arrow` prefix and converting to lower case. */
 const namedKeys =
@@ -35,7 +39,8 @@ export class Terminal {
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
-	constructor(dispatch: (event: UiEvent) => void) {
+	/** `onButton` receives the index of a question's button that was clicked or tapped. */
+	constructor(dispatch: (event: UiEvent) => void, onButton: (index: number) => void) {
 		this.#dispatch = dispatch;
 		this.#input.addEventListener('keydown', event => this.#onKeyDown(event));
 		this.#input.addEventListener('input', event => {
@@ -55,7 +60,11 @@ export class Terminal {
 			event.preventDefault();
 			dispatch({type: 'paste', text: event.clipboardData?.getData('text/plain') ?? ''});
 		});
-		this.#element.addEventListener('click', () => {
+		this.#element.addEventListener('click', ({target, pointerType}) => {
+			const button = (target as Element).closest('.button');
+			if (button) onButton([...this.#screen.querySelectorAll('.button')].indexOf(button));
+			// A tap on a button must not open the on-screen keyboard.
+			if (button && pointerType === 'touch') return;
 			if (getSelection()?.isCollapsed !== false) this.focus();
 		});
 	}
@@ -81,8 +90,11 @@ export class Terminal {
 		};
 	}
 
-	/** Arranges the same panes as `<App>` does in a terminal. */
-	draw({columns, rows, theme, header, banner, panes, isStacked, hints, cursor}: ScreenContent): void {
+	/** Arranges the same panes as `<App>` does in a terminal. `isAsking` means that the dialog is a question. */
+	draw(
+		{columns, rows, theme, header, banner, panes, isStacked, hints, cursor}: ScreenContent,
+		isAsking: boolean,
+	): void {
 		const box = (className: string, ...children: ReadonlyArray<HTMLElement | null | undefined>) =>
 			createElement('div', {className}, ...children.flatMap(child => child ?? []));
 		const line = (row: Row) => createElement('div', {}, ...row.flatMap(each => spansOf(each, theme)));
@@ -109,6 +121,8 @@ export class Terminal {
 			hints && line(hints),
 			pane('dialog'),
 		);
+		for (const each of isAsking ? screen.querySelectorAll('.dialog > div > span') : [])
+			if (/^\[ .* \]$/.test(each.textContent)) each.classList.add('button');
 		screen.style.width = `${columns}ch`;
 		screen.style.height = `calc(${rows} * var(--line))`;
 		patchChildren(this.#screen, [screen]);
@@ -127,7 +141,7 @@ export class Terminal {
 		const special = namedKeys.exec(key)?.[1]?.toLowerCase();
 		const modifiers = `${ctrlKey ? 'ctrl+' : ''}${altKey ? 'alt+' : ''}${shiftKey ? 'shift+' : ''}`;
 		const name = modifiers + (special ?? key.toLowerCase());
-		if (ctrlKey || altKey ? !terminalShortcuts.test(name) : !special) return;
+		if (ctrlKey || altKey ? !isCaptured(name) : !special) return;
 		// With a selection, Ctrl+C copies.
 		if (name === 'ctrl+c' && getSelection()?.isCollapsed === false) return;
 		event.preventDefault();

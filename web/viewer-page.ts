@@ -1,3 +1,4 @@
+import type {ConnectionStatus} from '../source/chat/client/client-store.ts';
 import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/monitor/recording.ts';
 import type {MessageRange} from '../source/chat/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/state/types.ts';
@@ -8,6 +9,7 @@ import {irregularSlots} from '../source/screen/panes/log-grid.ts';
 import {drawScreen} from '../source/screen/screen-content.ts';
 import type {Effect, UiEvent} from '../source/screen/state.ts';
 import {find} from './element.ts';
+import {followStream} from './event-stream.ts';
 import {addressedMode} from './mode.ts';
 import {explain, Page, showTime} from './page.ts';
 
@@ -18,7 +20,6 @@ const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
 const maxLines = 10_000;
 /** A browser cannot hold a much longer string. */
 const maxFileBytes = 500_000_000;
-const retryMs = 3000;
 /** A live viewer redraws whenever a line arrives, so its frames only advance the clock. */
 const frameMs = address ? 500 : 50;
 
@@ -28,8 +29,8 @@ let shown = 0;
 let now = 0;
 let cluster = new RecordedCluster();
 let isPlaying = address !== undefined;
-/** True while the connection is down and the screen shows stale data. */
-let isLost = false;
+/** Why the screen shows stale data, and since when by the recording's clock; null while it is connected. */
+let loss: Pick<ConnectionStatus, 'description' | 'isDenied' | 'sinceMs'> | null = null;
 
 const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
@@ -86,21 +87,28 @@ function draw(): void {
 	timeLine.max = `${lines.length}`;
 	timeLine.value = `${shown}`;
 	const seconds = `${((now - (lines[0]?.at ?? 0)) / 1000).toFixed(1)} s`;
-	const clock = isLost ? 'connection lost, reconnecting' : new Date(now).toLocaleTimeString();
-	showTime(isPlaying, page.screen ? (address ? clock : seconds) : '');
+	const clock = new Date(now).toLocaleTimeString();
+	showTime(isPlaying, loss?.description ?? (page.screen ? (address ? clock : seconds) : ''));
 	find('#screens').hidden = !page.screen || cluster.demo !== undefined;
-	find('.screen').style.opacity = isLost ? '0.5' : '';
+	find('.screen').style.opacity = loss ? '0.5' : '';
 	page.screen?.dispatch({type: 'storeUpdate'});
+	page.drawRooms();
 }
 
 function openScreen(): void {
 	const faultsDisabledReason = 'this page is read-only';
 	page.openScreen({
-		client: () => cluster.client,
+		client: () => {
+			const {client} = cluster;
+			return loss
+				? {...client, connection: {...client.connection, ...loss, state: 'offline', retryAt: null}}
+				: client;
+		},
 		monitor: () => cluster.monitor,
-		info: {client: '', isReadOnly: true, faultsDisabledReason, startAdvice: 'this page waits for them'},
+		info: {client: '', isReadOnly: true, faultsDisabledReason, startAdvice: 'this page keeps trying'},
 		nick: 'viewer',
-		view: page.screen?.state.view ?? 'split',
+		view: 'split',
+		keepsPlace: true,
 		runEffect,
 		now: () => now,
 		onError: error => {
@@ -140,40 +148,36 @@ function lookUp(slot: Slot): MessageRange {
 	};
 }
 
-/** Streams the current state and then every change. The browser reconnects automatically. */
+/** Streams the current state and then every change. */
 function follow(url: string): void {
-	const source = new EventSource(url + location.search);
-	const end = (title: string, text: string) => {
-		source.close();
-		explain(title, [text]);
-	};
-	source.onmessage = ({data}) => {
-		const line = decodeRecordedLine(data);
-		if (!line) return end('Another version', 'The server was updated. Reload this page.');
-		isLost = false;
-		addLine(line);
-		if (isPlaying) show(lines.length);
-		else draw();
-		if (lines.length < maxLines) return;
-		source.close();
-		if (isPlaying) followAnew(url);
-	};
-	source.onerror = async () => {
-		isLost = true;
+	const lose = (description: string, isDenied = false) => {
+		loss = {description, isDenied, sinceMs: now};
 		draw();
-		if (source.readyState !== EventSource.CLOSED) return;
-		// The browser gives up on any error status without revealing it. A proxy sends one while the server is
-		// down.
-		const response = await fetch(source.url).catch(() => undefined);
-		void response?.body?.cancel();
-		if (response?.status === 403)
+	};
+	const end = (title: string, text: string) => {
+		lose('disconnected', true);
+		explain(title, [text]);
+		return false;
+	};
+	void followStream(url + location.search, {
+		onData(data) {
+			const line = decodeRecordedLine(data);
+			if (!line) return end('Another version', 'The server was updated. Reload this page.');
+			loss = null;
+			addLine(line);
+			if (isPlaying) show(lines.length);
+			else draw();
+			if (lines.length < maxLines) return true;
+			if (isPlaying) followAnew(url);
+			return false;
+		},
+		onLost: () => lose('connection lost, reconnecting'),
+		onRefused: () =>
 			end(
 				'No access',
-				'This chat is private. Open the full link, including the part after the question mark.',
-			);
-		// The bare `setTimeout` runs on the simulation's clock, which stands still on this page.
-		else window.setTimeout(() => follow(url), retryMs);
-	};
+				'This chat is private. Open the full link, including the part after the question mark. If it was revoked or has expired, ask for a new one.',
+			),
+	});
 }
 
 /** Discards the history, and follows the stream from the present. */
@@ -224,7 +228,7 @@ function step(): void {
 }
 
 function onFrame(passedMs: number, speed: number): void {
-	if (!isPlaying || isLost || lines.length === 0) return;
+	if (!isPlaying || loss || lines.length === 0) return;
 	const next = lines[shown];
 	isPlaying = address !== undefined || next !== undefined;
 	// Skip the gap between two concatenated recordings.
@@ -233,7 +237,12 @@ function onFrame(passedMs: number, speed: number): void {
 	show(later === -1 ? lines.length : later, time);
 }
 
-find('#terminal textarea').inputMode = 'none';
+// Only a tap on the input line opens the on-screen keyboard, which would cover half of the chat.
+const textArea = find('#terminal textarea');
+textArea.inputMode = 'none';
+find('#terminal').addEventListener('pointerdown', ({target}) => {
+	textArea.inputMode = (target as Element).closest('.pane.input') ? 'text' : 'none';
+});
 timeLine.addEventListener('input', () => {
 	isPlaying = false;
 	show(Number(timeLine.value));

@@ -41,7 +41,8 @@ export type MenuEntry = {
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf(leaveMode(state));
-	const labelOf = (keys: readonly string[]) => formatKeys(keys).join('  ');
+	const works = (key: string) => input.info.browser?.hasKey(key) ?? true;
+	const labelOf = (keys: readonly string[]) => formatKeys(keys.filter(works)).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
 		const {keys = {}, description} = commandOf(name);
 		const here = Object.entries(keys).flatMap(([scope, each]) =>
@@ -56,7 +57,10 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		names.filter(isListed).map(name => entryOf(group, name)),
 	);
 	const keys = plainBindings
-		.filter(({scope, keys}) => scopes.includes(scope) && !(isQuiet && keys.includes('shift+tab')))
+		.filter(
+			({scope, keys}) =>
+				scopes.includes(scope) && keys.some(works) && !(isQuiet && keys.includes('shift+tab')),
+		)
 		.map(
 			(binding): MenuEntry => ({
 				group: 'Keys',

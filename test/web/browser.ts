@@ -12,6 +12,8 @@ export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).hre
 export const testInBrowser = testWithTools(['chromium']);
 export const uprightPhone = {width: 390, height: 664};
 
+type Device = {readonly width: number; readonly height: number; readonly hasTouch?: boolean};
+
 /** A timeout that is generous enough for slow or busy machines. */
 export const slowMs = 120_000;
 
@@ -32,9 +34,15 @@ export function startBrowser() {
 		await Promise.all((browser?.contexts() ?? []).map(context => context.close()));
 		expect(problems.splice(0)).toEqual([]);
 	});
-	return async (url: string, size = {width: 1280, height: 800}, expectedLog?: RegExp): Promise<Page> => {
+	return async (
+		url: string,
+		{hasTouch = false, ...size}: Device = {width: 1280, height: 800},
+		expectedLog?: RegExp,
+	): Promise<Page> => {
 		// The context must close before the page's server does, or the page would log the lost connection.
-		const context = closeAfterTest(await browser!.newContext({viewport: size, reducedMotion: 'reduce'}));
+		const context = closeAfterTest(
+			await browser!.newContext({viewport: size, hasTouch, reducedMotion: 'reduce'}),
+		);
 		const page = await context.newPage();
 		page.setDefaultTimeout(waitTimeoutMs);
 		page.on('pageerror', error => problems.push(String(error.stack)));

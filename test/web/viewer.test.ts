@@ -72,7 +72,7 @@ testInBrowser(
 		const [page] = pages;
 		expect(await page.locator('img').count()).toBe(0);
 		await write(page, 'from a viewer');
-		await waitForScreen(page, 'restart without --read-only');
+		await waitForScreen(page, 'this page is read-only');
 		await page.locator('[type=range]').press('Home');
 		await waitForScreen(page, 'leader r0');
 		await page.keyboard.press('F8');
@@ -98,7 +98,7 @@ test(
 		await body!.cancel();
 		expect((await directory.run(['revoke', 'web'])).code).toBe(0);
 		const {code, stderr} = await web.exited;
-		expect([code, stderr]).toEqual([1, expect.stringContaining('invitation')]);
+		expect([code, stderr]).toEqual([1, expect.stringMatching(/access was revoked|link was revoked/)]);
 	},
 	2 * slowMs,
 );

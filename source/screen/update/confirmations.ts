@@ -104,6 +104,7 @@ export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (current(state).line.reference !== null && showsChat(state.view))
 		return withEffects(withoutReference(state));
 
+	if (input.info.browser) return withEffects(state);
 	if (state.quitArmedUntil > input.now)
 		return ask(state, quitDialog(state, input), input, dependentClientCount(state, input) === 0);
 	const undecided = undecidedMessages(input.client).length;

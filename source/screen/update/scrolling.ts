@@ -16,7 +16,8 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	if (by === Number.POSITIVE_INFINITY) return scrollToEnd(state);
 	const list = new MessageList(state, input, size.width);
 	if (by === Number.NEGATIVE_INFINITY) {
-		if (isUnloaded(entriesIn(state, input)[0])) return find(state, input, {type: 'first'}, 1, 0);
+		if (!input.info.browser && isUnloaded(entriesIn(state, input)[0]))
+			return find(state, input, {type: 'first'}, 1, 0);
 		const anchor = list.scroll({position: 0, hiddenRows: 0}, 0, size.height);
 		return withEffects(withCurrent(state, {anchor}));
 	}

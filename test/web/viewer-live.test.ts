@@ -1,0 +1,128 @@
+import {expect} from '@jest/globals';
+import type {Page} from 'playwright-core';
+import {TestDirectory, waitUntil} from '../cli/test-process.ts';
+import {
+	accessibilityFindings,
+	pageAddress,
+	slowMs,
+	startBrowser,
+	testInBrowser,
+	waitForScreen,
+	write,
+} from './browser.ts';
+
+const open = startBrowser();
+const smallPhone = {width: 375, height: 553, hasTouch: true};
+const lostConnection = /net::ERR_|status of 403/;
+
+/** Starts a chat with more messages than the page gets, the last of them in #ops. */
+async function start() {
+	const directory = await TestDirectory.create(0);
+	await directory.start(['cluster']).untilListening();
+	const requests = [
+		...Array.from({length: 210}, (_, index) => ({text: `line ${index + 1}.`})),
+		{text: 'deploy at noon', room: '#ops'},
+	];
+	const input = requests.map(request => `${JSON.stringify(request)}\n`).join('');
+	expect((await directory.run(['--json'], input)).code).toBe(0);
+	const serve = async () => {
+		const web = directory.start(['web', '--listen', '127.0.0.1:0']);
+		await waitUntil(() => web.stdout.includes('\n'), 'the link');
+		return web;
+	};
+	const web = await serve();
+	return {directory, serve, web, address: web.stdout.trim()};
+}
+
+/** Drags a finger over the terminal, downwards if `pixels` is positive. */
+async function swipe(page: Page, pixels: number): Promise<void> {
+	const session = await page.context().newCDPSession(page);
+	const touch = (type: 'touchStart' | 'touchMove', moved: number) =>
+		session.send('Input.dispatchTouchEvent', {type, touchPoints: [{x: 180, y: 300 - pixels / 2 + moved}]});
+	await touch('touchStart', 0);
+	for (let step = 1; step <= 10; step++) await touch('touchMove', (pixels * step) / 10);
+	await session.send('Input.dispatchTouchEvent', {type: 'touchEnd', touchPoints: []});
+}
+
+const waitUntilGone = (page: Page, text: string) =>
+	page.locator('.screen').filter({hasNotText: text}).waitFor();
+
+testInBrowser(
+	'a phone scrolls by touch, reaches another room, and stays there while the server freezes and restarts',
+	async () => {
+		const {address, directory, serve, web} = await start();
+		const page = await open(address, smallPhone, lostConnection);
+		await waitForScreen(page, 'line 210.');
+		await swipe(page, 200);
+		await waitUntilGone(page, 'line 210.');
+		await waitForScreen(page, 'line 180.');
+		await swipe(page, -240);
+		await waitForScreen(page, 'line 210.');
+		await page.getByLabel('Room').selectOption('#ops');
+		await waitForScreen(page, 'deploy at noon');
+		expect(await accessibilityFindings(page)).toEqual([]);
+
+		web.process.kill('SIGSTOP');
+		await page.locator('#time').getByText('connection lost').waitFor({timeout: slowMs});
+		await waitForScreen(page, 'offline');
+		web.process.kill('SIGCONT');
+		await waitForScreen(page, 'online');
+		await web.stop('SIGTERM');
+		await waitForScreen(page, 'offline');
+		await directory.run(['--json'], '{"text":"deployed","room":"#ops"}\n');
+		await serve();
+		await waitForScreen(page, 'deployed');
+
+		await directory.run(['revoke', 'web']);
+		await waitForScreen(page, 'offline');
+		await serve();
+		await page.getByText('No access').waitFor();
+	},
+	2 * slowMs,
+);
+
+testInBrowser(
+	'the page scrolls by wheel to the first message that it has, and offers only what works',
+	async () => {
+		const page = await open((await start()).address);
+		await waitForScreen(page, 'line 210.');
+		await page.locator('.pane.chat').hover();
+		await page.mouse.wheel(0, -10_000);
+		await waitForScreen(page, 'earlier messages are not on this page');
+		await page.mouse.wheel(0, 10_000);
+		await waitForScreen(page, 'line 210.');
+
+		await write(page, '/help');
+		await waitForScreen(page, 'Commands and keys');
+		let menu = '';
+		for (let turn = 0; turn < 8; turn++) {
+			menu += await page.locator('.pane.dialog').textContent();
+			await page.keyboard.press('PageDown');
+		}
+
+		expect(menu).toMatch(/\/join.*swap|\/join.*paste the last/s);
+		expect(menu).not.toMatch(/\/(?:demo|connect|quit|editor|kill|msg|save)|--read-only|Ctrl\+[ZWR]/);
+		await page.keyboard.press('Escape');
+		await write(page, '/connect r0');
+		await waitForScreen(page, 'not available on this page');
+	},
+	slowMs,
+);
+
+testInBrowser(
+	'the buttons of a question take clicks and taps',
+	async () => {
+		const page = await open(`${pageAddress}#chat`, smallPhone);
+		await page.locator('#speed').selectOption('1×');
+		await page.locator('.lane').nth(2).filter({hasText: 'applied 2'}).waitFor();
+		await page.locator('.screen').click();
+		await write(page, '/kill r0');
+		await page.getByText('[ Cancel ]').click();
+		await waitUntilGone(page, '[ Cancel ]');
+		expect(await page.locator('.lane').first().textContent()).not.toContain('down');
+		await write(page, '/kill r0');
+		await page.getByText('[ kill r0 ]').tap();
+		await page.locator('.lane').first().filter({hasText: 'down'}).waitFor();
+	},
+	slowMs,
+);
