@@ -173,6 +173,7 @@ describe.each([
 		const {chat, rings, enter} = start();
 		await rings('eve', '#main', 'hello');
 		expect(await enter('/ignore zed')).toContain('cannot ignore zed: nobody of that name');
+		expect(await enter('/ignore Alice')).toBe('you cannot ignore yourself');
 		expect(await enter('/unignore eve')).toContain('eve is not ignored');
 		chat.close();
 	});

@@ -1,3 +1,4 @@
+import {includesName} from '../../chat/client/names.ts';
 import {ignoredNicks, unignore} from '../update/ignoring.ts';
 import {showNotice, withEffects} from '../update/results.ts';
 import {choice, nickChoices} from './arguments.ts';
@@ -11,6 +12,8 @@ export const ignoringCommands = {
 		description: 'no bell or unread count from a person; or list them',
 		arguments: [{name: 'nick', isOptional: true, choices: nickChoices}],
 		example: '/ignore bob',
+		refusal: ({state, texts: {nick = ''}}) =>
+			includesName(state.ownNicks, withoutAt(nick)) ? 'you cannot ignore yourself' : null,
 		run: ({state, input, texts: {nick}}) => {
 			if (nick !== undefined) return withEffects(state, {type: 'ignore', nick: withoutAt(nick)});
 			const nicks = ignoredNicks(state).join(', ');

@@ -25,7 +25,6 @@ export function ignore(
 	{person, nick}: Extract<UiEvent, {type: 'ignoredFound'}>,
 	input: ScreenInput,
 ): UpdateResult {
-	if (person === input.client.profile?.person) return showError(state, 'you cannot ignore yourself', input);
 	const name = safeNick(nick);
 	const text = `ignoring ${name} on this device: their messages stay readable, but do not ring, notify, count as unread or open a conversation; /unignore ${name} undoes this`;
 	return showNotice(withIgnored(state, new Map(state.ignored).set(person, nick)), text, input);
