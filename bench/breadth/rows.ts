@@ -111,6 +111,13 @@ export const rows: readonly Row[] = [
 	['command members', ['start'], stage => stage.measureCommand(['members'])],
 	['command monitor --once', ['start'], stage => stage.measureCommand(['monitor', '--once'])],
 	['command export', ['start', 'parse'], stage => stage.measureCommand(['export'])],
+	['command export --json', ['start', 'parse'], stage => stage.measureCommand(['export', '--json'])],
+	['command export @NICK', ['start', 'grep'], stage => stage.measureCommand(['export', '@person0'])],
+	[
+		'command export --since, after the last message',
+		['start', 'grep'],
+		stage => stage.measureCommand(['export', '--since', '2100-01-01']),
+	],
 	['command verify', ['start', 'hash', 'hash', 'hash'], stage => stage.measureCommand(['verify'])],
 	['command backup', ['start', 'parse'], stage => stage.measureCommand(['backup', stage.newDirectory()])],
 	[
@@ -178,6 +185,12 @@ export const rows: readonly Row[] = [
 		'client 5 people arrive',
 		['start'],
 		stage => measureJob(stage, 'client', 'arrive', stage.workload.size.people),
+	],
+	['command send', ['start'], stage => stage.measureCommand(['send', 'main', 'hello', ...asUser])],
+	[
+		'command send --code',
+		['start', 'append'],
+		stage => stage.measureCommand(['send', 'main', '--code', ...asUser], stage.workload.texts),
 	],
 	['pipe one line', ['start'], stage => stage.measureCommand(asUser, ['hello'])],
 	['pipe many lines', ['start', 'append'], stage => stage.measureCommand(asUser, stage.workload.texts)],

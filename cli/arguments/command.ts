@@ -13,6 +13,8 @@ export type Command = {
 	readonly flags: readonly FlagName[];
 	/** The command uses none of the user's clusters, so it refuses the flags that select one. */
 	readonly isStandalone?: true;
+	/** The arguments end in free text, which a shell or the parser may take for something else. */
+	readonly takesText?: true;
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];

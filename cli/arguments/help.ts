@@ -13,9 +13,7 @@ export function mainHelp(): string {
 		['Usage: paxos-chat [COMMAND] [FLAGS]', ...twoColumns(featuredExamples)],
 		...Array.from(groups, ([group, lines]) => [group, ...lines]),
 		[`2f+1 replicas survive f failures. To choose f, ${howToSetF}.`],
-		[
-			'`paxos-chat COMMAND --help` shows the flags and examples of a command; `paxos-chat chat --help` also lists the exit codes.',
-		],
+		['`paxos-chat COMMAND --help` shows flags and examples; `chat --help`, exit codes.'],
 	]);
 }
 

@@ -38,7 +38,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const {input, flags, pkg} = meow({
 		importMeta: import.meta,
 		pkg: JSON.parse(readBundledFile('package.json')),
-		argv,
+		argv: withoutSwitchValues(argv),
 		flags: switches,
 		booleanDefault: undefined,
 		description: false,
@@ -55,6 +55,9 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 			`an invitation is secret, and other users can see arguments: run ${programName} join, then paste it`,
 		);
 	if (word !== undefined && !isCommand(word)) throw unknown('command', word, Object.keys(commands));
+	// Printing the help would exit with 0, as if the text had been sent.
+	if (takesText(word) && args.length > 0 && (given.help ?? given.version))
+		throw new UsageError(`${word}: --help and --version take no arguments; ${dashAdvice}`);
 	if (isHelp) return {type: 'help', command: word ?? null};
 	if (given.version !== undefined) return {type: 'version', version: String(pkg.version)};
 	const name = word ?? 'chat';
@@ -72,6 +75,9 @@ function chatUseOf(name: CommandName, {isStandalone}: Command): ChatUse {
 
 const isCommand = (word: string): word is CommandName => Object.hasOwn(commands, word);
 
+const takesText = (word = ''): boolean => isCommand(word) && 'takesText' in commands[word];
+const dashAdvice = 'put -- before a text with a word that starts with -';
+
 /**
  * The boolean flags, which meow must know so that it does not take the next word as their value. Value flags
  * are left undeclared, because meow would otherwise hide a missing value and throw its own error for a
@@ -86,6 +92,15 @@ const switches = Object.fromEntries(
 		]),
 );
 
+/** meow would take the word `true` or `false` behind a switch for its value, so such a switch is given one of its own. */
+const withoutSwitchValues = (argv: readonly string[]): readonly string[] =>
+	argv.map((word, index) => {
+		const name = flagsBySpelling.get(word);
+		const isSwitch =
+			name !== undefined && flagTable[name].type === 'switch' && !argv.slice(0, index).includes('--');
+		return isSwitch && /^(?:true|false)$/.test(argv[index + 1] ?? '') ? `${word}=true` : word;
+	});
+
 /**
  * Rejects unknown and misspelled flags. meow would either ignore them or print a multi-line error and exit,
  * and it also accepts camel case such as `--readOnly`.
@@ -97,6 +112,8 @@ function checkSpelling(argv: readonly string[]): void {
 		if (!/^-(?!\.?\d)./.test(word)) continue;
 		const [spelling = ''] = word.split('=', 1);
 		const name = flagsBySpelling.get(spelling);
+		if (name === undefined && takesText(argv[0]))
+			throw unknown('flag', spelling, flagNames.map(spellingOf), dashAdvice);
 		if (/^--?f\d*$/i.test(spelling)) throw new UsageError(`${spelling}: f is not a flag; ${howToSetF}`);
 		if (name === undefined) throw unknown('flag', spelling, flagNames.map(spellingOf));
 		if (flagTable[name].type === 'switch' && word !== spelling)
@@ -104,12 +121,15 @@ function checkSpelling(argv: readonly string[]): void {
 	}
 }
 
-function unknown(kind: 'command' | 'flag', word: string, known: Iterable<string>): UserError {
+function unknown(
+	kind: 'command' | 'flag',
+	word: string,
+	known: Iterable<string>,
+	advice = `see ${programName} --help`,
+): UserError {
 	const quoted = JSON.stringify(word);
 	const shown = kind === 'flag' ? quoted.slice(1, -1) : quoted;
-	return new UsageError(
-		`unknown ${kind} ${shown}${suggestion(word, known) || `; see ${programName} --help`}`,
-	);
+	return new UsageError(`unknown ${kind} ${shown}${suggestion(word, known) || `; ${advice}`}`);
 }
 
 /** Collects each flag's raw values ('' if it has none). meow reports `--no-color` as `color: false`. */
@@ -136,7 +156,8 @@ function checkArgumentCount(name: CommandName, command: Command, args: readonly 
 	const expected = argumentsOf(command);
 	const missing = expected.find(({isOptional}, index) => !isOptional && index >= args.length);
 	const usage = `usage: paxos-chat ${name} ${command.arguments}`.trimEnd();
-	if (missing) throw new UsageError(`${name}: ${missing.name} is missing; ${usage}`);
+	const hint = command.takesText ? ' (a shell takes an unquoted # for a comment, so omit it)' : '';
+	if (missing) throw new UsageError(`${name}: ${missing.name} is missing${hint}; ${usage}`);
 	const surplus = expected.at(-1)?.isRepeated ? undefined : args[expected.length];
 	if (surplus !== undefined)
 		throw new UsageError(`${name}: unexpected argument ${JSON.stringify(surplus)}; ${usage}`);

@@ -66,7 +66,8 @@ export class JsonMode {
 	}
 
 	async #perform(lineNumber: number, text: string): Promise<void> {
-		const {message, state, wanted} = parseJsonInput(text);
+		const {message, problem, state, wanted} = parseJsonInput(text);
+		if (problem) return this.#fail(lineNumber, problem);
 		if (message) return this.#send(lineNumber, message);
 		if (wanted)
 			return this.#read(lineNumber, wanted).catch(error => this.#fail(lineNumber, messageOf(error)));

@@ -106,7 +106,7 @@ export const oneOf = <Text extends string>(
 	parse: text => choices.find(choice => choice === text),
 });
 
-/** An ISO 8601 date with an optional time of day, in local time. Its value is in milliseconds since 1970. */
+/** An ISO 8601 date with an optional time of day, in local time. Its value is in milliseconds since 1970, or 0 before then. */
 export const localDate: ArgumentType<number> = {
 	expected: 'a date such as 2026-03-31 or 2026-03-31T14:30, in local time',
 	parse(text) {
@@ -114,6 +114,6 @@ export const localDate: ArgumentType<number> = {
 		// `Date` reads February 30 as a day in March, and a date without a time as UTC.
 		if (day === undefined || !new Date(day).toJSON()?.startsWith(day)) return undefined;
 		const value = Date.parse(`${day}T${time}`);
-		return Number.isNaN(value) ? undefined : value;
+		return Number.isNaN(value) ? undefined : Math.max(0, value);
 	},
 };

@@ -24,3 +24,4 @@ export type {Presence, Profile} from './protocol/events.ts';
 export type {Identity} from './protocol/identity.ts';
 export {amend, isAmendment} from './state/amendments.ts';
 export type {ChatMessage, EmojiName} from './state/types.ts';
+export {splitMessage} from './text/split-message.ts';

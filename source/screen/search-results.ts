@@ -1,6 +1,8 @@
+import {localDate} from '../chat/argument-types.ts';
 import {toConversationName} from '../chat/client/names.ts';
 import type {ReadRequest} from '../chat/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/protocol/limits.ts';
+import {isInPeriod, type Period, toPeriod} from '../chat/state/period.ts';
 import {isLoad, loadRoom, privately} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {foldCase, searchable} from '../common/searchable.ts';
@@ -16,10 +18,12 @@ export type SearchQuery = {
 	readonly from: string | undefined;
 	/** The conversation after `in:`, such as `#ops` or `@bob`. */
 	readonly conversation: string | undefined;
+	/** The times that `after:` and `before:` select, or null if one of them is not followed by a date. */
+	readonly period: Period | null;
 };
 
 /**
- * Parses a query such as `review PR from:bob in:#ops`. Returns null if it asks for nothing yet. The load-test
+ * Parses a query such as `review PR from:bob in:#ops after:2026-03-31`. Returns null if it asks for nothing yet. The load-test
  * room is searched only if it is named or on the screen.
  */
 export function parseQuery(text: string, shown: string): SearchQuery | null {
@@ -27,22 +31,28 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	const valueAfter = (key: RegExp) => terms.findLast(term => key.test(term))?.replace(key, '') || undefined;
 	const from = valueAfter(/^from:@?/i);
 	const place = valueAfter(/^in:(?:#|@$)?/i);
+	const dates = [valueAfter(/^after:/i), valueAfter(/^before:/i)];
+	const times = dates.map(date => (date === undefined ? undefined : (localDate.parse(date) ?? Number.NaN)));
+	const period = times.includes(Number.NaN) ? null : toPeriod(times[0], times[1]);
 	const words = terms
-		.filter(term => !/^(?:from|in):/i.test(term))
+		.filter(term => !/^(?:from|in|after|before):/i.test(term))
 		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
-	if (words.length === 0 && from === undefined && place === undefined) return null;
-	if (place === undefined) return {words, from, conversation: shown === loadRoom ? loadRoom : undefined};
-	return {words, from, conversation: toConversationName(place.startsWith('@') ? place : `#${place}`)};
+	if (words.length === 0 && [from, place, ...dates].every(value => value === undefined)) return null;
+	if (place === undefined)
+		return {words, from, period, conversation: shown === loadRoom ? loadRoom : undefined};
+	return {words, from, period, conversation: toConversationName(place.startsWith('@') ? place : `#${place}`)};
 }
 
-/** Returns the filter with which a replica finds a query's matches, or null if its room cannot exist. */
+/** Returns the filter with which a replica finds a query's matches, or null if its room or a date cannot exist. */
 export function filterOf({
 	words,
 	from,
 	conversation,
-}: SearchQuery): Pick<ReadRequest, 'from' | 'room' | 'text'> | null {
-	if (conversation?.startsWith('#') && !roomPattern.test(conversation)) return null;
+	period,
+}: SearchQuery): (Pick<ReadRequest, 'from' | 'room' | 'text'> & Period) | null {
+	if (period === null || (conversation?.startsWith('#') && !roomPattern.test(conversation))) return null;
 	return {
+		...period,
 		text: shortened(words.join(' ')),
 		...(from !== undefined && {from: shortened(from)}),
 		...(conversation !== undefined && {room: conversation.startsWith('@') ? privately : conversation}),
@@ -62,7 +72,8 @@ export function resultsOf(
 	{client}: ScreenInput,
 ): readonly ChatMessage[] {
 	const query = parseQuery(search.query, state.conversation);
-	if (query === null) return [];
+	if (!query?.period) return [];
+	const {period} = query;
 	const isByAuthor = createAuthorTest(query.from, client.messages);
 	const candidates = new Map(search.found.map(message => [message.position, message]));
 	// A loaded message is more recent than the replica's answer: it may have been edited or deleted since.
@@ -71,7 +82,7 @@ export function resultsOf(
 	const matches = (message: ChatMessage) => {
 		const conversation = conversationOf(message, state);
 		const isInPlace = query.conversation ? conversation === query.conversation : !isLoad(message);
-		if (conversation === null || !isInPlace) return false;
+		if (conversation === null || !isInPlace || !isInPeriod(message, period)) return false;
 		if (message.text === '' || client.redacted.has(message.position)) return false;
 		const text = searchable(message.text);
 		return query.words.every(word => text.includes(word));

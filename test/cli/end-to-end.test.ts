@@ -132,7 +132,7 @@ describe('paxos-chat cluster', () => {
 		expect(await directory.run(['export'])).toMatchObject({code: 0, stdout: expect.stringMatching(line)});
 		expect(await directory.run(['export', 'ops'])).toMatchObject({code: 0, stdout: ''});
 		expect(await directory.run(['export', 'on call', '--timeout', '2'])).toEqual(
-			failure(2, /ROOM: must be 1 to 31 letters/),
+			failure(2, /ROOM: a room name is # followed by 1 to 31 letters/),
 		);
 	});
 

@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import {renderScreen} from '../../cli/tui/components/render-screen.tsx';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {findLinks} from '../../source/chat/text/links.ts';
-import {parseInline} from '../../source/chat/text/markdown.ts';
+import {linesWithoutFences, parseInline, parseLines} from '../../source/chat/text/markdown.ts';
+import {splitMessage} from '../../source/chat/text/split-message.ts';
 import {withoutHiddenLinks} from '../../source/screen/message-text/hidden-links.ts';
-import {splitMessage} from '../../source/screen/message-text/outgoing.ts';
 import {renderText} from '../../source/screen/message-text/render-text.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {type Row, rowWidth, textOf} from '../../source/screen/text-rows.ts';
@@ -350,6 +350,23 @@ describe('a text over the size limit', () => {
 		const [, second] = splitMessage(`\`\`\`js\n${'    code();\n'.repeat(500)}\`\`\`\ndone`);
 		expect(second).toMatch(/^```js\n( {4}code\(\);\n)+```\ndone$/);
 	});
+
+	test.each(['code();', '```', '````js', '`'.repeat(10), '`'.repeat(11)])(
+		'makes each part of code with the line %s one closed block',
+		line => {
+			const parts = splitMessage(`${line}\n`.repeat(1500), {isCode: true});
+			for (const part of parts) {
+				expect(Buffer.byteLength(part)).toBeLessThanOrEqual(maxTextBytes);
+				expect(
+					parseLines(part)
+						.map(({kind}) => kind)
+						.join(' '),
+				).toMatch(/^opening (code )+closing$/);
+			}
+
+			expect(parts.flatMap(linesWithoutFences).join('').replaceAll(' ', '')).toBe(line.repeat(1500));
+		},
+	);
 
 	test('loses nothing, and no part is too long or splits a character', () => {
 		const run = fc

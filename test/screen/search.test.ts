@@ -81,6 +81,25 @@ describe('the list of search results', () => {
 		expect(pictureOf(invalid.state, input)).toContain('no message matches');
 	});
 
+	test('selects by local date, also if the clock was set back and the replica ignores dates', () => {
+		const days = [1, 3, 1, 2].map((day, index) =>
+			chatMessageOf(index + 1, {text: `entry${index + 1}`, at: new Date(2026, 11, day).getTime()}),
+		);
+		const asked = search('after:2026-12-02 before:2026-12-03');
+		const [read] = readsOf(asked);
+		expect(read!.request).toMatchObject({text: '', since: days[3]!.at, until: days[1]!.at});
+		expect(pictureOf(answer(asked, read!, days).state, input).match(/entry\d/g)).toEqual(['entry4']);
+	});
+
+	test.each(['after:yesterday', 'review before:12/01/2026', 'after:2026-02-30'])(
+		'shows the form of a date for %j',
+		query => {
+			const asked = search(query);
+			expect(readsOf(asked)).toEqual([]);
+			expect(pictureOf(asked.state, input)).toContain('after:2026-03-31');
+		},
+	);
+
 	test('has one request at a time, and drops the answer to an earlier query', () => {
 		const typed = press(start, "ctrl+s 'r' 'e' 'v' ' ' 'from:bob'", input);
 		expect(readsOf(typed)).toMatchObject([{query: 'r'}]);

@@ -7,6 +7,7 @@ import {
 	type NumberedRead,
 	type ReadRequest,
 } from '../protocol/events.ts';
+import {isInPeriod} from '../state/period.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {ClientError} from './client-error.ts';
 import type {ReplicaConnection} from './connection.ts';
@@ -179,7 +180,9 @@ export async function readAll(
 	// Pages double while `passes` rejects their messages, or a small limit would take thousands of requests.
 	const readPage: ReadPart = rest => read({...rest, limit: Math.max(rest.limit, rejectedCount)});
 	for await (const {after, end, messages} of readParts(readPage, wanted)) {
-		const [found, known] = [messages.filter(passes), all?.messages ?? []];
+		// Replicas of protocol 20 ignore the period.
+		const found = messages.filter(message => isInPeriod(message, wanted) && passes(message));
+		const known = all?.messages ?? [];
 		rejectedCount += messages.length - found.length;
 		if (wanted.by < 0) all = {after, end: all?.end ?? end, messages: [...found, ...known]};
 		else all = {after: all?.after ?? after, end, messages: [...known, ...found]};

@@ -14,9 +14,11 @@ import {
 	createTest,
 	decodeCandidates,
 	type MessageTest,
+	mayReachInto,
 	type Prefilter,
 	type ResolvedFilter,
 } from '../state/message-filter.ts';
+import type {Period} from '../state/period.ts';
 import {type ReadableLines, readableLines} from '../state/readable-lines.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
@@ -246,6 +248,7 @@ type DistantEdit = {readonly position: number; readonly edit: number};
 
 /** Finds the messages that may pass a filter, as written or as edited. */
 class CandidateFinder {
+	readonly #period: Period;
 	readonly #prefilter: Prefilter | undefined;
 	readonly #passes: MessageTest;
 	readonly #editPasses: MessageTest;
@@ -261,6 +264,7 @@ class CandidateFinder {
 		lastEditOf: LogHandlers['lastEditOf'],
 		inTurn: InTurn,
 	) {
+		this.#period = filter;
 		this.#prefilter = createPrefilter(filter);
 		this.#passes = createTest(filter);
 		this.#editPasses = createEditTest(filter);
@@ -287,6 +291,7 @@ class CandidateFinder {
 		{after, end}: Positions,
 	): {candidates: number[]; distantEdits: DistantEdit[]} {
 		const {bytes, hidden} = section.lines();
+		if (!mayReachInto(bytes, this.#period)) return {candidates: [], distantEdits: []};
 		// The first section of a trimmed log may span millions of positions that it does not hold.
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
 		const first = Math.max(after + 1, section.end - maxMessages);

@@ -31,10 +31,15 @@ const minTextWidth = 30;
 
 const helpLines = [
 	'Type words; a message must contain them all, in any order.',
-	'from:NICK  only what this person wrote',
-	'in:#ROOM   only this room',
-	'in:@NICK   only this private conversation',
+	'from:NICK          only what this person wrote',
+	'in:#ROOM           only this room',
+	'in:@NICK           only this private conversation',
+	'after:2026-03-31   only from this day on',
+	'before:2026-03-31  only before this day',
 ];
+
+/** The lines are short enough for the narrowest window. */
+const dateHelpLines = ['Write a date in local time, as', 'after:2026-03-31 or', 'before:2026-03-31T14:30'];
 
 export const searchSize = ({columns, rows}: ScreenInput): Size => ({
 	width: Math.min(columns, maxPaneWidth),
@@ -50,8 +55,13 @@ export function searchPane(search: SearchState, state: UiState, input: ScreenInp
 	const title = [span('Search', 'bold')];
 	const query = parseQuery(search.query, state.conversation);
 	if (query === null) {
-		const previous = state.lastSearch ? [`Ctrl+S     back to "${state.lastSearch.query}"`] : [];
+		const previous = state.lastSearch ? [`Ctrl+S             back to "${state.lastSearch.query}"`] : [];
 		const help = [...helpLines, ...previous].map(line => [span(`   ${line}`, 'dim')]);
+		return createPane(size, [queryRow, [], ...help], {title}, 'accent');
+	}
+
+	if (query.period === null) {
+		const help = dateHelpLines.map(line => [span(`   ${line}`, 'warn')]);
 		return createPane(size, [queryRow, [], ...help], {title}, 'accent');
 	}
 

@@ -108,7 +108,7 @@ export const searchCommands = {
 		run: ({state, input}) => jumpToMention(state, input),
 	},
 	search: {
-		description: 'list the messages with all these words; from:NICK and in:#ROOM narrow the list',
+		description: 'list the messages with all these words; from:, in:, after: and before: narrow it',
 		arguments: [{name: 'words', rest: 'text', isOptional: true}],
 		example: '/search release from:bob',
 		keys: {line: ['ctrl+s']},

@@ -23,6 +23,13 @@ test.each([-1, 1] as const)(
 	},
 );
 
+test('a period holds even if the replica ignores it', async () => {
+	const messages = messagesFrom(1, 4).map((message, index) => ({...message, at: [20, 10, 30, 29][index]!}));
+	const read: ReadPart = async ({after}) => ({after, end: 4, messages: messages.slice(after)});
+	const found = await readMatching(read, {after: 0, by: 1, limit: 9, since: 20, until: 30});
+	expect(found).toMatchObject([{position: 1}, {position: 4}]);
+});
+
 describe('reading from a replica that lies', () => {
 	test.each([-1, 1] as const)('ends if it repeats a page, in direction %d', async by => {
 		const read = limited(async () => ({after: 3, end: 5, messages: []}));

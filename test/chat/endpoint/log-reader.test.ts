@@ -55,6 +55,16 @@ describe('LogReader', () => {
 		expect(fixture.log.reads).toBe(1);
 	});
 
+	test('decodes only the sections that reach into a period, whatever the order of the times', async () => {
+		await start();
+		fixture.log.write(500);
+		const {messages} = fixture.log;
+		for (const [index, message] of messages.entries())
+			messages[index] = {...message, at: {20: 5000, 21: 6000, 450: 5999}[index + 1] ?? 4999};
+		expect(await read({since: 5000, until: 6000})).toEqual({after: 0, end: 500, positions: [20, 450]});
+		expect(fixture.log.reads).toBe(2);
+	});
+
 	test('returns an empty range for positions that are not in its log yet', async () => {
 		await start();
 		expect(await read({})).toEqual({after: 0, end: 0, positions: []});

@@ -54,3 +54,52 @@ test('paxos-chat export prints all of a message that its tabs make long', async 
 	const {stdout} = await directory.run(['export']);
 	expect(stdout).toContain(text.replaceAll('\t', '    ').replaceAll('\n', '⏎'));
 });
+
+describe('paxos-chat export with filters', () => {
+	const directory = new TestDirectory();
+	async function exported(nick: string, ...args: readonly string[]) {
+		const {code, stdout} = await directory.run(['export', '--json', '--nick', nick, ...args]);
+		expect(code).toBe(0);
+		return (stdout.match(/.+/g) ?? []).map(line => JSON.parse(line) as {text: string; at: number});
+	}
+
+	beforeAll(async () => {
+		await directory.writeConfig(0);
+		await directory.start(['cluster']).waitForLog(/leads from slot/);
+		for (const [nick, room] of [
+			['ann', '#ops'],
+			['bob', '@ann'],
+			['ann', '@bob'],
+			['eve', '@ann'],
+		] as const) {
+			const line = JSON.stringify({room, text: `${nick} to ${room}`});
+			expect(await directory.run(['--json', '--nick', nick], line)).toMatchObject({code: 0});
+		}
+	});
+
+	test('prints the objects of a read in --json', async () => {
+		const {stdout} = await directory.run(['--json', '--nick', 'ann'], '{"read":{"room":"@bob"}}');
+		const {messages} = JSON.parse(/^{"type":"history".*/m.exec(stdout)![0]);
+		expect(messages).toMatchObject([{text: 'bob to @ann', room: '@bob'}, {text: 'ann to @bob'}]);
+		expect(await exported('ann', '@Bob')).toEqual(messages);
+	});
+
+	test("prints only the user's own conversations, even to an operator", async () => {
+		expect(await exported('eve', '@ann')).toMatchObject([{text: 'eve to @ann'}]);
+		expect(await exported('eve', '@bob')).toEqual([]);
+	});
+
+	test('starts at a local time', async () => {
+		const {at} = (await exported('ann', 'ops'))[0]!;
+		const since = new Date(at).toISOString().slice(0, 19);
+		const exportIn = async (TZ: string) =>
+			(await runCommand(['export', 'ops', '--since', since], {cwd: directory.path, environment: {TZ}}))
+				.stdout;
+		expect(await exportIn('UTC')).toContain('ann to #ops');
+		expect(await exportIn('Pacific/Marquesas')).toBe('');
+		expect(await directory.run(['export', '--since', '31.03.2026'])).toMatchObject({
+			code: 2,
+			stderr: expect.stringContaining('a date such as 2026-03-31'),
+		});
+	});
+});

@@ -1,0 +1,12 @@
+import {toConversationName} from '../../../source/chat/client/names.ts';
+import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
+import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {UsageError} from '../../../source/common/errors.ts';
+
+/** Parses a ROOM argument such as `ops`, `#ops` or `@bob`. Throws a UserError if no conversation can have that name. */
+export function parseConversation(name: string): string {
+	const conversation = toConversationName(/^[#@]/.test(name) ? name : `#${name}`);
+	const problem = validateTarget(targetOf(conversation) ?? {}, '');
+	if (problem !== undefined) throw new UsageError(`ROOM: ${problem}`);
+	return conversation;
+}
