@@ -56,12 +56,19 @@ test('the package lists its examples by name, because operators keep secrets and
 	expect(examples.filter(pattern => !/^examples\/\w+\/\{[\w.,-]+\}$/.test(pattern))).toEqual([]);
 });
 
-test('the core has no dependencies, and the node only those for transport and serialization', () => {
+test('the core has no dependencies, and the node only those for transport, serialization and decoding', () => {
 	const core = loadedWith('./consensus');
 	expect(core.packages).toEqual([]);
 	expect(core.kilobytes).toBeLessThan(200);
 	const node = loadedWith('./node');
-	expect(node.packages).toEqual(['devalue', 'selfsigned', 'socket.io', 'socket.io-client', 'ws']);
+	expect(node.packages).toEqual([
+		'@exodus/bytes/encoding-lite.js',
+		'devalue',
+		'selfsigned',
+		'socket.io',
+		'socket.io-client',
+		'ws',
+	]);
 	expect(node.kilobytes).toBeLessThan(1024);
 });
 
@@ -87,7 +94,15 @@ test('the node runs without the chat, from the file that `npm run pack:node` mak
 	mkdirSync(installed, {recursive: true});
 	execFileSync('tar', ['xzf', path, '-C', installed, '--strip-components=1']);
 	const {dependencies} = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
-	expect(Object.keys(dependencies)).toEqual(['devalue', 'selfsigned', 'socket.io', 'socket.io-client', 'ws']);
+	expect(Object.keys(dependencies)).toEqual([
+		'@exodus/bytes',
+		'devalue',
+		'selfsigned',
+		'socket.io',
+		'socket.io-client',
+		'ws',
+	]);
+	mkdirSync(join(directory, 'node_modules/@exodus'));
 	for (const name of Object.keys(dependencies))
 		symlinkSync(join(root, 'node_modules', name), join(directory, 'node_modules', name));
 	// Run the example from docs/node.md, changed to increment only once.

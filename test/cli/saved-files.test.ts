@@ -2,6 +2,9 @@
 import {globSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import * as v from 'valibot';
+import {openInEditor} from '../../cli/tui/side-actions.ts';
+import {StateFile} from '../../cli/tui/state-file.ts';
 import {ownCertificate} from '../../source/chat/directory/certificate.ts';
 import {readSecret} from '../../source/chat/directory/cluster-secret.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
@@ -34,6 +37,24 @@ describe.each<[string, (text: string) => Buffer]>([
 		const clean = await read();
 		for (const name of ['identity', 'secret', 'irc.pem']) resave(join(data, name));
 		expect(await read()).toEqual(clean);
+	});
+
+	test('the settings are not damaged', () => {
+		const path = join(temporaryDirectory(), 'state.json');
+		writeFileSync(path, encode('{"room": "#köln"}\n'));
+		const schema = v.object({room: v.string()});
+		expect(new StateFile(path, {whole: schema, salvaged: schema}).read()).toEqual({room: '#köln'});
+	});
+
+	test('a draft comes back from the editor', async () => {
+		const path = join(temporaryDirectory(), 'saved');
+		writeFileSync(path, encode('Grüße 😀'));
+		const visual = process.env.VISUAL ?? '';
+		onCleanup(() => void Object.assign(process.env, {VISUAL: visual}));
+		process.env.VISUAL = `cp '${path}'`;
+		expect(await openInEditor({type: 'edit', conversation: '#main', text: ''})).toMatchObject({
+			text: 'Grüße 😀',
+		});
 	});
 });
 

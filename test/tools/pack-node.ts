@@ -33,7 +33,8 @@ function add(path: string): void {
 	for (const [, imported] of readFileSync(path, 'utf8').matchAll(importPattern)) {
 		if (imported!.startsWith('.'))
 			add(join(dirname(path), imported!).replace(/\.[jt]s$/, isProgram ? '.js' : '.d.ts'));
-		else if (isProgram && !imported!.startsWith('node:')) packages.add(imported!);
+		else if (isProgram && !imported!.startsWith('node:'))
+			packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(imported!)![0]);
 	}
 }
 
