@@ -156,6 +156,7 @@ describe('imports', () => {
 			'source/chat',
 			'source/irc',
 			'source/load',
+			'cli/commands',
 			'cli/line-mode',
 			'cli/tui',
 		]);
