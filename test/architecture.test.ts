@@ -70,6 +70,7 @@ const allowedCliImports: Readonly<Record<string, readonly string[]>> = {
 		'cluster',
 		'output.ts',
 		'shutdown.ts',
+		'tui/ignored-file.ts',
 		'tui/outbox-file.ts',
 		'tui/terminal/input-decoder.ts',
 	],

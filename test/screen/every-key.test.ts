@@ -121,6 +121,7 @@ test('every slash command has an effect', () => {
 			firstUnread: 3,
 			notices,
 			load: name === 'load' ? load : null,
+			ignored: new Map([['b'.repeat(32), 'bob']]),
 			...(name === 'part' && {
 				conversation: '#ops',
 				conversations: [newConversation('#main'), newConversation('#ops')],
