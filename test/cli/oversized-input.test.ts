@@ -77,7 +77,8 @@ test('restore refuses a file that is no chat log, and creates nothing', async ()
 	const directory = await TestDirectory.create(0);
 	createHuge(directory.path, 'video');
 	writeFileSync(join(directory.path, 'note'), 'one line without an end');
-	for (const name of ['video', 'note'])
+	writeFileSync(join(directory.path, 'empty'), '');
+	for (const name of ['video', 'note', 'empty'])
 		expect(await directory.run(['restore', name])).toEqual(
 			failure(
 				2,
