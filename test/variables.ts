@@ -27,6 +27,8 @@ export const inheritedVariables: readonly string[] = [
 	'JEST_WORKER_ID',
 	'LD_LIBRARY_PATH',
 	'NODE_COMPILE_CACHE',
+	// npm needs it to reach a registry behind a company's proxy.
+	'NODE_EXTRA_CA_CERTS',
 	'NODE_OPTIONS',
 	'PATH',
 ];
