@@ -1,5 +1,6 @@
 import {find} from './element.ts';
 import {addressedMode} from './mode.ts';
+import {addScrollSign} from './scroll-sign.ts';
 
 const mode = addressedMode();
 
@@ -19,6 +20,7 @@ document.body.dataset.mode = mode;
 for (const element of document.querySelectorAll<HTMLElement>('[data-modes]'))
 	element.hidden = !element.dataset.modes!.includes(mode);
 markCurrentSection();
+addScrollSign(find('#caption'), find('#more-text'));
 if (mode === 'live') {
 	document.title = 'paxos-chat live';
 	find('h1').textContent = document.title;

@@ -1,6 +1,8 @@
+import {countOf} from '../source/common/count-of.ts';
 import {messageOf} from '../source/common/errors.ts';
 import {tour} from '../source/demo/tour.ts';
 import {find} from './element.ts';
+import {KeptRuns} from './kept-runs.ts';
 import {chapters} from './lesson/story.ts';
 import {decodeLink, encodeLink, type Link, type Script} from './link.ts';
 import {explain, Page, showTime} from './page.ts';
@@ -25,7 +27,10 @@ const frameBudgetMs = 14;
  * simulating.
  */
 const fullSpeedDrawMs = 400;
+/** A kept run ends at most this long after its last action, in simulated milliseconds, so that it replays quickly. */
+const keptIdleMs = 60_000;
 
+const kept = new KeptRuns('chat');
 let playground: Playground;
 /** The displayed simulated time. The simulation follows it in whole milliseconds. */
 let shownMs = 0;
@@ -46,14 +51,23 @@ const runs: ReadonlyArray<Pick<Script, 'replicas' | 'scenario'> & {readonly titl
 	...tour.map(({title}, scenario) => ({title, replicas: 3 as const, scenario})),
 ];
 const menu = find<HTMLSelectElement>('#run');
+/** The menu's entries after `runs`. The value of each is the link of a kept run. */
+const earlierMenu = Object.assign(document.createElement('optgroup'), {label: 'Earlier runs'});
 
-const startCase = (scenario: number) => open(newScript({replicas: 3, scenario}));
+const menuIndexOf = (script: Script): number =>
+	runs.findIndex(
+		({replicas, scenario}) =>
+			scenario === script.scenario && (scenario !== null || replicas === script.replicas),
+	);
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+const startCase = (scenario: number) => start({replicas: 3, scenario});
 const toggle = () => playground.toggle();
 const page = new Page({speeds, frameMs: 30, onFrame, toggle, step, onTextClosed: () => introduce('')});
 
 /** Starts a new run without a scenario. `note` tells the user why, if they had asked for something else. */
 function startOver(note = ''): void {
-	open(newScript(runs[0]!));
+	start(runs[0]!);
 	introduce(note);
 }
 
@@ -64,44 +78,100 @@ function introduce(note: string): void {
 	]);
 }
 
-const newScript = ({replicas, scenario}: Pick<Script, 'replicas' | 'scenario'>): Script => ({
-	seed: crypto.getRandomValues(new Uint32Array(1))[0]!,
-	replicas,
-	scenario,
-	actions: [],
-});
+function start({replicas, scenario}: Pick<Script, 'replicas' | 'scenario'>): void {
+	open({seed: crypto.getRandomValues(new Uint32Array(1))[0]!, replicas, scenario, actions: []});
+	leaveLink();
+}
 
 function openSelectedRun(): void {
-	const run = runs[menu.selectedIndex]!;
-	open(newScript(run));
-	if (run.scenario === null) introduce('');
+	const run = runs[menu.selectedIndex];
+	if (run) start(run);
+	else restore(menu.value);
+	if (run?.scenario === null) introduce('');
 }
 
-function open(script: Script): void {
+/** Replaces the current run, which is kept. `targetMs` is given for a replay. */
+function open(script: Script, targetMs?: number): void {
+	if (playground) keepRun();
 	playground?.close();
 	shownMs = 0;
-	replayTargetMs = undefined;
-	menu.selectedIndex = runs.findIndex(
-		({replicas, scenario}) =>
-			scenario === script.scenario && (scenario !== null || replicas === script.replicas),
-	);
-	playground = new Playground({page, script, startCase});
+	replayTargetMs = targetMs;
+	playground = new Playground({page, script, startCase, onAction});
+	keepRun();
+	listEarlierRuns();
 }
 
-/** Replays a shared run as fast as possible, showing its progress, and pauses at its end. */
-async function replay({script, atMs, log}: Link): Promise<void> {
-	open(script);
+function onAction(): void {
+	keepRun();
+	listEarlierRuns();
+	leaveLink();
+}
+
+/** Takes a shared link out of the address bar, so that a reload restores the current run instead. */
+function leaveLink(): void {
+	if (location.hash !== '#chat') history.replaceState(null, '', '#chat');
+}
+
+function keepRun(): void {
+	const script = playground.wholeScript;
+	const {seed, actions} = script;
+	const lastMs = actions.at(-1)?.[0] ?? 0;
+	const atMs = Math.max(lastMs, Math.min(replayTargetMs ?? playground.now, lastMs + keptIdleMs));
+	kept.keep({
+		// A chat in which nothing was done is not worth restoring.
+		href: actions.length === 0 && script.scenario === null ? '#chat' : encodeLink({script, atMs, log: ''}),
+		label: `${runs[menuIndexOf(script)]!.title}: ${countOf(actions.length, 'action')}, ${formatSeconds(atMs)}`,
+		moves: actions.map(action => `${seed} ${JSON.stringify(action, withSortedKeys)}`).join(''),
+	});
+}
+
+/** A replacer for `JSON.stringify`. Decoding a link reorders the keys of its actions. */
+const withSortedKeys = (_key: string, value: unknown): unknown =>
+	value?.constructor === Object
+		? Object.fromEntries(Object.entries(value).sort(([one], [other]) => one.localeCompare(other)))
+		: value;
+
+function listEarlierRuns(): void {
+	earlierMenu.replaceChildren(...kept.earlier.map(({href, label}) => new Option(label, href)));
+	earlierMenu.hidden = kept.earlier.length === 0;
+	menu.selectedIndex = menuIndexOf(playground.script);
+}
+
+function restore(link: string): void {
+	leaveLink();
+	void replay(link, 'Your run');
+}
+
+/** Replays the run behind a link as fast as possible, showing its progress, and pauses at its end. */
+async function replay(fragment: string, title: string): Promise<void> {
+	let link: Link;
+	try {
+		link = decodeLink(fragment);
+	} catch (error) {
+		return startOver(messageOf(error));
+	}
+
+	const {script, atMs, log} = link;
+	explain(title, ['Replaying the run…'], {'Stop replaying': () => startOver()});
+	open(script, atMs);
 	const replayed = playground;
-	replayTargetMs = atMs;
-	await replayed.advance(atMs);
+	try {
+		await replayed.advance(atMs);
+	} catch {
+		return startOver('This link does not describe a valid run.');
+	}
+
 	if (replayed !== playground) return;
 	replayTargetMs = undefined;
 	playground.isPlaying = false;
 	shownMs = atMs;
 	if (playground.isExplaining) return;
+	// A kept run has no hashes.
 	const note =
-		logHash() === log ? '' : ' The log differs, because the link was made by another version of this page.';
-	explain('A shared run', [`This is the state after ${(atMs / 1000).toFixed(1)} s.${note}`], {
+		log === '' || logHash() === log
+			? ''
+			: ' The log differs, because the link was made by another version of this page.';
+	explain(title, [`This is the state after ${formatSeconds(atMs)}. Press Play to continue.${note}`], {
 		'Play from the start': () => open(script),
 		'New chat': () => startOver(),
 	});
@@ -121,18 +191,11 @@ function share(): void {
 }
 
 function openAddress(): void {
-	if (location.hash === '#chat') {
-		startOver();
-		return;
-	}
-
-	try {
-		const link = decodeLink(location.hash);
-		explain('A shared run', ['Replaying the run behind this link…'], {'Stop replaying': () => startOver()});
-		replay(link).catch(() => startOver('This link does not describe a valid run.'));
-	} catch (error) {
-		startOver(messageOf(error));
-	}
+	if (playground) keepRun();
+	const last = kept.current?.href ?? '#chat';
+	if (location.hash !== '#chat') void replay(location.hash, 'A shared run');
+	else if (last === '#chat') startOver();
+	else restore(last);
 }
 
 async function step(): Promise<void> {
@@ -192,10 +255,11 @@ function onUse(event: Event): void {
 
 document.title = 'The real chat · Break Paxos';
 find('#share').onclick = share;
-menu.append(...runs.map(({title}) => new Option(title)));
+menu.append(...runs.map(({title}) => new Option(title)), earlierMenu);
 menu.onchange = openSelectedRun;
 addEventListener('error', ({error}) => error && onError(error));
 addEventListener('unhandledrejection', ({reason}) => onError(reason));
 for (const type of ['click', 'keydown']) addEventListener(type, onUse, {capture: true});
 addEventListener('hashchange', openAddress);
+addEventListener('visibilitychange', keepRun);
 openAddress();

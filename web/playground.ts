@@ -20,7 +20,14 @@ type PlaygroundOptions = {
 	readonly script: Script;
 	/** Replaces this playground with one that runs the given scenario of `tour`. */
 	readonly startCase: (index: number) => void;
+	/** Called after each action of the user, but not after those that the script replays. */
+	readonly onAction: () => void;
 };
+
+/**
+ * The TUI is updated at least this often, in simulated milliseconds, because it measures outages by what it sees.
+ */
+const observationMs = 100;
 
 /** A step ends after this much simulated time even if no message was sent or delivered. */
 const maxStepMs = 1000;
@@ -42,6 +49,8 @@ export class Playground {
 	/** True while `advance` runs. It stays true after an exception, which stops the simulation. */
 	isBusy = false;
 	#isClosed = false;
+	/** The simulated time at which the TUI was last updated. */
+	#observedAt = 0;
 	readonly #options: PlaygroundOptions;
 	readonly #done: Array<readonly [number, Action]> = [];
 	#future: Script['actions'];
@@ -68,6 +77,11 @@ export class Playground {
 		return {...this.#options.script, actions: this.#done};
 	}
 
+	/** Like `script`, but with the actions that have yet to be replayed. */
+	get wholeScript(): Script {
+		return {...this.#options.script, actions: [...this.#done, ...this.#future]};
+	}
+
 	get isExplaining(): boolean {
 		return this.#endCaption !== undefined;
 	}
@@ -89,14 +103,16 @@ export class Playground {
 			} else if (this.now >= until || isOver()) {
 				await this.#observe();
 				break;
-			} else await (this.isExplaining ? this.#resume() : passMillisecond());
+			} else if (this.isExplaining) await this.#resume();
+			else if (this.now - this.#observedAt >= observationMs) await this.#observe();
+			else await passMillisecond();
 		}
 
 		this.isBusy = false;
 	}
 
 	draw(): void {
-		if (this.cluster) drawCluster(this.cluster, action => this.#perform(action));
+		if (this.cluster) drawCluster(this.cluster, action => this.#act(action));
 	}
 
 	/** Pauses or resumes the simulation, or continues past a caption. */
@@ -121,6 +137,7 @@ export class Playground {
 	}
 
 	async #observe(): Promise<void> {
+		this.#observedAt = this.now;
 		await this.cluster.observe();
 		if (this.#isClosed) return;
 		this.client.observe();
@@ -254,16 +271,19 @@ export class Playground {
 				break;
 			}
 			default:
-				if (isUserAction(effect)) this.#perform(effect);
+				if (isUserAction(effect)) this.#act(effect);
 				else page.runEffect(effect);
 		}
 	}
 
-	/**
-	 * Performs and records an action. `future` is the rest of the script being replayed; a live action discards
-	 * it.
-	 */
-	#perform(action: Action, future: Script['actions'] = []): void {
+	/** Performs an action of the user, which discards the rest of the script being replayed. */
+	#act(action: Action): void {
+		this.#perform(action, []);
+		this.#options.onAction();
+	}
+
+	/** Performs and records an action. `future` is the rest of the script being replayed. */
+	#perform(action: Action, future: Script['actions']): void {
 		if (replicasNamedBy(action).some(id => !this.cluster.ids.includes(id)))
 			throw new Error('no such replica');
 		this.#future = future;

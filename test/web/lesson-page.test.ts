@@ -10,6 +10,7 @@ import {
 	layoutFaults,
 	pageAddress,
 	slowMs,
+	smallPhone,
 	startBrowser,
 	testInBrowser,
 	uprightPhone,
@@ -64,6 +65,42 @@ describe('the story in a browser', () => {
 
 			await press(page, 'The real chat');
 			await waitForScreen(page, 'leader r0');
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'offers the rest of each step that a small phone cuts off',
+		async () => {
+			const page = await open(pageAddress, smallPhone);
+			const more = page.getByRole('button', {name: 'More ↓'});
+			const isCutOff = () =>
+				page.evaluate(
+					'caption.lastChild.getBoundingClientRect().bottom > caption.getBoundingClientRect().bottom + 3',
+				);
+			let taps = 0;
+			for (const [chapter, {steps}] of chapters.entries())
+				for (const step of steps.keys()) {
+					await page.locator('#controls .primary').tap();
+					await page.getByText(`Chapter ${chapter + 1} · step ${step + 1} `).waitFor({state: 'attached'});
+					for (; await isCutOff(); taps++) await more.tap();
+					await more.waitFor({state: 'hidden'});
+				}
+
+			expect(taps).toBeGreaterThan(0);
+		},
+		slowMs,
+	);
+
+	testInBrowser(
+		'returns to the previous step with the Back button of the browser',
+		async () => {
+			const page = await open(`${pageAddress}#promises/2`);
+			await press(page, 'Next');
+			await page.getByText('step 3 of').waitFor();
+			await page.goBack();
+			expect(page.url()).toBe(`${pageAddress}#promises/2`);
+			await page.getByText('step 2 of').waitFor();
 		},
 		slowMs,
 	);

@@ -146,6 +146,55 @@ describe('the challenges', () => {
 		},
 	);
 
+	/** Each instruction of each hint, with the moves that it asks for, as in the address of a run. */
+	const instructions: ReadonlyArray<Readonly<Record<string, string>>> = [
+		{
+			'Let r0 propose': 'p0',
+			'let r1 start a view': 'e1',
+			'deliver its prepare to r2': 'd1a12',
+			'the promise that comes back': 'd1b21',
+			'let r1 propose': 'p1',
+		},
+		{
+			'Let r2 accept a value from r0': 'p0-d2a02',
+			'make r1 the leader with a promise from r2': 'e1-d1a12-d1b21',
+			'let r2 accept a value from r1': 'p1-d2a12',
+		},
+		{
+			'Let r2 accept a value from r0': 'p0-d2a02',
+			'restart r2': 'r2',
+			'make r1 the leader with a promise from r2': 'e1-d1a12-d1b21',
+			'let r2 accept a value from r1': 'p1-d2a12',
+		},
+		{
+			'Let r0 propose': 'p0',
+			'make r1 the leader with a promise from r2': 'e1-d1a12-d1b21',
+			'Restart r2': 'r2',
+			'deliver the old accept to it': 'd2a02',
+			'let r2 accept a value from r1': 'p1-d2a12',
+		},
+		{
+			'Let r0 propose': 'p0',
+			'Make r1 the leader with a promise from r2': 'e1-d1a12-d1b21',
+			'let r2 accept a value from r1': 'p1-d2a12',
+			'make r2 the leader with a promise from r0': 'e2-d1a20-d1b02',
+			'let r0 accept what r2 takes over': 'd2a20',
+		},
+		{
+			'Let r0 propose': 'p0',
+			'Make r1 the leader with a promise from r2': 'e1-d1a12-d1b21',
+			'let r1 propose': 'p1',
+			'make r0 the leader with a promise from r2': 'e0-d1a02-d1b20',
+			'r1 once more': 'e1-d1a12-d1b21',
+		},
+	];
+
+	test.each(challenges)('$title: the hint wins when it is followed literally', each => {
+		const steps = instructions[challenges.indexOf(each)]!;
+		expect(each.hint).toMatch(new RegExp(`${Object.keys(steps).join('.*')}\\.$`));
+		expect(isWon(each, play(each, decodeRun(each, Object.values(steps).join('-'))))).toBe(true);
+	});
+
 	test('two chosen values win, although no replica has learned either', () => {
 		const sandbox = play(challenges[1]!, challenges[1]!.solution);
 		expect([valuesOf(sandbox.choices.all), sandbox.verdicts, sandbox.isBroken]).toEqual([

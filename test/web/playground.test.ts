@@ -155,6 +155,23 @@ describe('the playground in a browser', () => {
 		slowMs,
 	);
 
+	testInBrowser(
+		'replays an outage with its true length',
+		async () => {
+			const actions = [
+				[2000, {type: 'fault', fault: {kind: 'kill', ids: [1, 2]}}],
+				[3000, {type: 'say', text: 'anyone?'}],
+				[7000, {type: 'fault', fault: {kind: 'restart', ids: [1, 2]}}],
+			];
+			const script = {seed: 1, replicas: 3, scenario: null, actions};
+			const page = await open(forgeLink({script, atMs: 20_000, log: ''}));
+			await page.getByText('This is the state after').waitFor();
+			await page.getByRole('button', {name: 'Chat', exact: true}).click();
+			expect(await screenOf(page)).toMatch(/unavailable for [45](?:\.\d)?.?s/);
+		},
+		slowMs,
+	);
+
 	/** Pauses, sends a message, and steps until the leader's two `accept` messages are in flight. */
 	const pauseInMidRound = async (page: Page) => {
 		await page.keyboard.press('F8');

@@ -1,5 +1,7 @@
+import {countOf} from '../../source/common/count-of.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {createElement} from '../element.ts';
+import {KeptRuns} from '../kept-runs.ts';
 import {
 	type Challenge,
 	challenges,
@@ -25,52 +27,73 @@ const goals: Readonly<Record<Challenge['goal'], string>> = {
 	stall: `Let the leaders of ${stalledViews} views, one after the other, gather promises and propose, with nothing chosen.`,
 };
 
-/** The reader's attempt at one challenge, with undo and redo. The URL always holds the current run. */
+/** The first `played` moves are shown. The rest were undone, or have yet to be watched. */
+type Run = {readonly moves: readonly Move[]; readonly played: number};
+
+const playedMoves = ({moves, played}: Run): readonly Move[] => moves.slice(0, played);
+
+/**
+ * The reader's attempt at one challenge, with undo and redo. The URL always holds the reader's own run, and a run
+ * that is replaced stays on a list.
+ */
 export class ChallengePage {
 	readonly #index: number;
 	readonly #challenge: Challenge;
-	/** The first `#played` moves are shown. The rest were undone, or have yet to be watched. */
-	#moves: readonly Move[] = [];
-	#played = 0;
-	/** Whether the reader is stepping through a finished run, such as the solution, instead of playing. */
-	#isWatching = false;
+	readonly #kept: KeptRuns;
+	#own: Run = {moves: [], played: 0};
+	/** A finished run, such as the solution, that the reader is stepping through instead of playing. */
+	#watched: Run | undefined;
 	#showsHint = false;
 	#isReplaying = false;
 
-	/** `number` counts from 1, and an unknown one opens the first challenge. `run` comes from `encodeRun`. */
+	/**
+	 * `number` counts from 1, and an unknown one opens the first challenge. `run` comes from `encodeRun`; without
+	 * one, the reader's last run continues.
+	 */
 	constructor(number: number, run: string) {
 		this.#index = challenges[number - 1] ? number - 1 : 0;
 		this.#challenge = challenges[this.#index]!;
+		this.#kept = new KeptRuns(`challenge ${this.#index + 1}`);
 		let problem = '';
 		try {
-			this.#moves = decodeRun(this.#challenge, run);
+			const moves = decodeRun(this.#challenge, run || (this.#kept.current?.href.split('/')[2] ?? ''));
+			this.#own = {moves, played: moves.length};
 		} catch (error) {
 			problem = `${messageOf(error)} The challenge starts afresh.`;
 		}
 
-		this.#played = this.#moves.length;
 		this.#show(problem);
 	}
 
 	/** Redoes or undoes one move. */
 	turnPage(by: 1 | -1): void {
-		this.#load(this.#moves, Math.max(0, Math.min(this.#moves.length, this.#played + by)), this.#isWatching);
+		const {moves, played} = this.#shown;
+		const run = {moves, played: Math.max(0, Math.min(moves.length, played + by))};
+		if (this.#watched) this.#load(this.#own, run);
+		else this.#load(run);
 	}
 
-	#load(moves: readonly Move[], played: number, isWatching = false): void {
-		this.#moves = moves;
-		this.#played = played;
-		this.#isWatching = isWatching;
+	get #shown(): Run {
+		return this.#watched ?? this.#own;
+	}
+
+	#load(own: Run, watched?: Run): void {
+		this.#own = own;
+		this.#watched = watched;
 		this.#isReplaying = false;
 		this.#show();
 	}
 
+	#watch(moves: readonly Move[]): void {
+		this.#load(this.#own, {moves, played: 1});
+	}
+
 	readonly #play = (move: Move): void =>
-		this.#load([...this.#moves.slice(0, this.#played), move], this.#played + 1);
+		this.#load({moves: [...playedMoves(this.#shown), move], played: this.#shown.played + 1});
 
 	readonly #reset = (): void => {
 		this.#showsHint = false;
-		this.#load([], 0);
+		this.#load({moves: [], played: 0});
 	};
 
 	readonly #toggleReplay = (): void => {
@@ -85,12 +108,17 @@ export class ChallengePage {
 
 	/** `problem` explains why the run in the URL was rejected. */
 	#show(problem = ''): void {
-		const moves = this.#moves.slice(0, this.#played);
+		this.#keepOwnRun();
+		const moves = playedMoves(this.#shown);
 		if (this.#isReplaying) this.#showReplay(moves);
 		else this.#showRun(moves, problem);
-		const run = encodeRun(this.#isWatching ? this.#moves : moves);
-		const address = contents[this.#index]!.href + (run && `/${run}`);
-		if (location.hash !== address) history.replaceState(null, '', address);
+	}
+
+	#keepOwnRun(): void {
+		const run = encodeRun(playedMoves(this.#own));
+		const href = contents[this.#index]!.href + (run && `/${run}`);
+		this.#kept.keep({href, label: countOf(this.#own.played, 'move'), moves: run && `${run}-`});
+		if (location.hash !== href) history.replaceState(null, '', href);
 	}
 
 	#showRun(moves: readonly Move[], problem: string): void {
@@ -116,19 +144,39 @@ export class ChallengePage {
 			createElement('summary', {}, 'What this page tampers with'),
 			paragraph('small', `The consensus code is unmodified. ${method} ${simplifications}`),
 		);
+		const lead = paragraph('lead', `${premise} **${goals[goal]}**`);
+		const advice = this.#adviceFor(sandbox);
 		this.#showText(
-			[...notices, paragraph('lead', `${premise} **${goals[goal]}**`), this.#adviceFor(sandbox), details],
+			[...notices, lead, ...this.#earlierRuns(), advice, details],
 			[
-				{label: '← Undo', run: this.#played > 0 ? () => this.turnPage(-1) : undefined},
-				{label: 'Reset', run: this.#played > 0 ? this.#reset : undefined},
+				{label: '← Undo', run: this.#shown.played > 0 ? () => this.turnPage(-1) : undefined},
+				this.#leaveControl(),
 				this.#helpControl(),
 			],
 		);
+		if (this.#showsHint) advice.scrollIntoView({block: 'nearest'});
+	}
+
+	/** Lists the runs that were replaced. The list is open while there is no run, as after a reset. */
+	#earlierRuns(): readonly HTMLElement[] {
+		const items = this.#kept.earlier.map(({href, label}) =>
+			createElement('li', {}, createElement('a', {href}, label)),
+		);
+		if (items.length === 0) return [];
+		const details = createElement(
+			'details',
+			{},
+			createElement('summary', {}, 'Earlier runs'),
+			createElement('ul', {className: 'small'}, ...items),
+		);
+		details.open = this.#shown.played === 0;
+		return [details];
 	}
 
 	#adviceFor({choices, proposingViews}: Sandbox): HTMLElement {
 		const {goal, hint} = this.#challenge;
-		if (this.#isWatching) return paragraph('aside', `Move ${this.#played} of ${this.#moves.length}.`);
+		if (this.#watched)
+			return paragraph('aside', `Move ${this.#watched.played} of ${this.#watched.moves.length}.`);
 		const [choice] = choices.all;
 		if (goal === 'stall' && choice)
 			return paragraph('aside', `{${choice.value}} is chosen, and will stay chosen. Undo, or reset.`);
@@ -141,10 +189,15 @@ export class ChallengePage {
 		);
 	}
 
+	#leaveControl(): Control {
+		if (this.#watched) return {label: 'Your run', run: () => this.#load(this.#own)};
+		return {label: 'Reset', run: this.#own.played > 0 ? this.#reset : undefined};
+	}
+
 	#helpControl(): Control {
-		if (this.#isWatching && this.#played < this.#moves.length)
+		if (this.#watched && this.#watched.played < this.#watched.moves.length)
 			return {label: 'Next move →', run: () => this.turnPage(1), isPrimary: true};
-		if (this.#showsHint) return {label: 'Solution', run: () => this.#load(this.#challenge.solution, 1, true)};
+		if (this.#showsHint) return {label: 'Solution', run: () => this.#watch(this.#challenge.solution)};
 		return {label: 'Hint', run: this.#showHint};
 	}
 
@@ -160,15 +213,22 @@ export class ChallengePage {
 		const extras = createElement(
 			'div',
 			{className: 'small'},
-			button('Copy link', copyAddress),
-			button('Watch again', () => this.#load(this.#moves, 1, true)),
+			// The address holds the reader's own run, not the one being watched.
+			this.#watched ? '' : button('Copy link', copyAddress),
+			button('Watch again', () => this.#watch(playedMoves(this.#shown))),
 			comparison ? button('Compare logs', () => this.#play(comparison)) : '',
 		);
 		this.#showText(
-			[paragraph('outcome bad', outcome), ...notices, paragraph('lead', moral), extras],
+			[
+				paragraph('outcome bad', outcome),
+				...notices,
+				paragraph('lead', moral),
+				extras,
+				...this.#earlierRuns(),
+			],
 			[
 				{label: '← Undo', run: () => this.turnPage(-1)},
-				{label: 'Reset', run: this.#reset},
+				this.#leaveControl(),
 				{
 					label: goal === 'stall' ? 'Leave it alone' : 'Replay, rule on',
 					run: this.#toggleReplay,
@@ -190,8 +250,8 @@ export class ChallengePage {
 		this.#showText(
 			[paragraph('outcome good', outcome), paragraph('lead', defence)],
 			[
-				{label: '← Your run', run: this.#toggleReplay},
-				{label: 'Reset', run: this.#reset},
+				{label: this.#watched ? '← Back' : '← Your run', run: this.#toggleReplay},
+				this.#leaveControl(),
 				{
 					label: next ? 'Next challenge' : 'The real chat',
 					run: () => location.assign(next?.href ?? '#chat'),

@@ -12,6 +12,7 @@ export type Challenge = {
 	/** Explains to the reader how `tampering` makes the replicas break the rule. */
 	readonly method: string;
 	readonly tampering: Tampering;
+	/** Outlines a winning run from the start to its last move. */
 	readonly hint: string;
 	/** Explains why the attack worked. Shown once the challenge is won. */
 	readonly moral: string;
@@ -52,7 +53,7 @@ export const challenges: readonly Challenge[] = [
 		premise: 'A leader takes its own vote as proof that its value is chosen.',
 		method: 'The network forges a second vote whenever a leader votes for its own proposal.',
 		tampering: {wire: doubleOwnVote},
-		hint: 'Let r0 propose, and leave its messages in flight. Then let r1 start a view, and deliver its prepare to r2 and the promise that comes back.',
+		hint: 'Let r0 propose, and leave its messages in flight. Then let r1 start a view, deliver its prepare to r2 and the promise that comes back, and let r1 propose.',
 		moral:
 			'A leader “learned” a value that only it had accepted, so another leader could miss it. A value that a **majority** has accepted cannot be missed, because any two majorities share a replica.',
 		defence:
@@ -65,7 +66,7 @@ export const challenges: readonly Challenge[] = [
 		premise: 'A new leader ignores the values that the promises report, and proposes what it likes.',
 		method: 'The network empties every promise just before the leader reads it.',
 		tampering: {wire: rewriteReports(() => [])},
-		hint: 'Let r2 accept a value from r0, which makes it chosen. Then make r1 the leader, and see what it is allowed to propose.',
+		hint: 'Let r2 accept a value from r0, which makes it chosen. Then make r1 the leader with a promise from r2, and let r2 accept a value from r1.',
 		moral:
 			'A value can be chosen without anyone knowing. A new leader cannot rule that out for the value that the promises report, so it must **take the value over**.',
 		defence:
@@ -85,7 +86,7 @@ export const challenges: readonly Challenge[] = [
 		premise: 'A replica that restarts forgets which value it has accepted.',
 		method: 'The disk silently discards every record of an accepted value.',
 		tampering: {lostWrites: 'accepted'},
-		hint: 'The majorities r0 + r2 and r1 + r2 have only r2 in common. Restart it at the right moment.',
+		hint: 'The majorities r0 + r2 and r1 + r2 have only r2 in common. Let r2 accept a value from r0, and restart r2. Then make r1 the leader with a promise from r2, and let r2 accept a value from r1.',
 		moral:
 			'Forgetting a vote does not take it back. It still helped to choose a value, but a later leader was not told of it. A vote must be **on disk before it is sent**.',
 		defence:
@@ -106,7 +107,7 @@ export const challenges: readonly Challenge[] = [
 		premise: 'A replica that restarts forgets its promise. It still remembers what it has accepted.',
 		method: 'The disk silently discards every record of a promise.',
 		tampering: {lostWrites: 'view'},
-		hint: 'Keep an accept from r0 in flight while r2 promises view 1. What would r2 do with that old message after a restart?',
+		hint: 'Let r0 propose, and keep its accept in flight while you make r1 the leader with a promise from r2. Restart r2, and deliver the old accept to it. Then let r2 accept a value from r1.',
 		moral:
 			'A leader relies on the promise that nothing older will be accepted, and a restart broke that promise. A promise must be **on disk before it is sent**.',
 		defence:
@@ -130,7 +131,7 @@ export const challenges: readonly Challenge[] = [
 		tampering: {
 			wire: rewriteReports(report => report.map(proposal => ({...proposal, view: -proposal.view}))),
 		},
-		hint: 'You need three leaders. Leave one value accepted only at r0, get another chosen in view 1, and then let r2 ask r0 for a promise.',
+		hint: 'You need three leaders. Let r0 propose, and deliver nothing. Make r1 the leader with a promise from r2, and let r2 accept a value from r1. Then make r2 the leader with a promise from r0, and let r0 accept what r2 takes over.',
 		moral:
 			'A leader revived a leftover from an old view, although a newer value might have been chosen. Only the report from the **highest view** is safe.',
 		defence:
@@ -152,7 +153,7 @@ export const challenges: readonly Challenge[] = [
 		premise: 'No moves can get two values chosen now, but you can keep Paxos from choosing any.',
 		method: 'Nothing is tampered with.',
 		tampering: {},
-		hint: 'Let r0 and r1 duel for r2. Whenever one has proposed, let the other start a view, and deliver its prepare to r2 before the accept.',
+		hint: 'Stage a duel, and never deliver an accept. Let r0 propose. Make r1 the leader with a promise from r2, and let r1 propose. Then make r0 the leader with a promise from r2, and r1 once more.',
 		moral:
 			'You could go on forever without breaking a rule. Paxos is always **safe**, but it makes **progress** only if one leader is left alone for long enough.',
 		defence:

@@ -40,6 +40,15 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
+let clickedLabel = '';
+
+/** Runs a control, unless it has taken another one's place between the two clicks of a double click. */
+function onClick({label, run}: Control, {detail}: MouseEvent): void {
+	if (detail > 1 && label !== clickedLabel) return;
+	clickedLabel = label;
+	run?.();
+}
+
 /**
  * Renders the lesson's table of contents, text and buttons, keeping the keyboard focus on the same button.
  */
@@ -61,11 +70,15 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 
 	const row = find('#controls');
 	const focused = [...row.children].indexOf(document.activeElement!);
-	const buttons = controls.map(({label, run, isPrimary}) =>
+	const buttons = controls.map(control =>
 		createElement(
 			'button',
-			{className: isPrimary ? 'primary' : '', disabled: !run, onclick: run ?? null},
-			label,
+			{
+				className: control.isPrimary ? 'primary' : '',
+				disabled: !control.run,
+				onclick: event => onClick(control, event),
+			},
+			control.label,
 		),
 	);
 	row.replaceChildren(...buttons);

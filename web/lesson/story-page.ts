@@ -26,7 +26,7 @@ function currentIndex(): number {
 export function turnPage(by: 1 | -1): void {
 	const index = currentIndex() + by;
 	if (index === positions.length) location.assign('#chat');
-	else location.replace(positions[index]?.href ?? '#story');
+	else location.assign(positions[index]?.href ?? '#story');
 }
 
 /** Shows the cover page, beside the first chapter's diagram before anything has happened. */

@@ -1,0 +1,52 @@
+import * as v from 'valibot';
+
+const runSchema = v.object({
+	/** The URL fragment that replays the run. */
+	href: v.pipe(v.string(), v.startsWith('#')),
+	label: v.string(),
+	/** The reader's moves, spelled so that a run starts with the text of every run that it continues. */
+	moves: v.string(),
+});
+const storedSchema = v.pipe(v.string(), v.parseJson(), v.array(runSchema));
+
+export type KeptRun = v.InferOutput<typeof runSchema>;
+
+/**
+ * The reader's runs of one challenge, or of the real chat. They are kept in the tab's session storage, so they
+ * survive reloads and navigation, but are not shown to the next user of the browser.
+ */
+export class KeptRuns {
+	readonly #key: string;
+	#runs: readonly KeptRun[] = [];
+
+	constructor(name: string) {
+		this.#key = `paxos-chat ${name}`;
+		try {
+			this.#runs = v.parse(storedSchema, sessionStorage.getItem(this.#key));
+		} catch {
+			// Nothing is stored yet, or the browser blocks storage.
+		}
+	}
+
+	get current(): KeptRun | undefined {
+		return this.#runs[0];
+	}
+
+	/** The other runs, latest first. */
+	get earlier(): readonly KeptRun[] {
+		return this.#runs.slice(1);
+	}
+
+	/** Makes `run` the current one. An earlier run is forgotten only if another one has all of its moves. */
+	keep(run: KeptRun): void {
+		const others = this.#runs.filter(({moves}) => !run.moves.startsWith(moves));
+		const isContinued = (one: KeptRun) =>
+			others.some(each => each !== one && each.moves.startsWith(one.moves));
+		this.#runs = [run, ...others.filter(each => !isContinued(each))];
+		try {
+			sessionStorage.setItem(this.#key, JSON.stringify(this.#runs));
+		} catch {
+			// If storage is blocked or full, the runs last as long as this object.
+		}
+	}
+}
