@@ -33,7 +33,7 @@ async function start(config: object = {}) {
 }
 
 /** Chooses a file with this name and content, or the file at this path. */
-async function chooseFile(page: Page, name: string, content?: string): Promise<void> {
+async function chooseFile(page: Page, name: string, content?: string | Buffer): Promise<void> {
 	const [chooser] = await Promise.all([
 		page.waitForEvent('filechooser'),
 		page.getByRole('button', {name: 'Choose a file'}).click(),
@@ -168,7 +168,8 @@ testInBrowser(
 		const first = encode();
 		client.onServerEvent({name: 'redacted', data: [[1, 'root']]});
 		const page = await open(`${pageAddress}#recording`);
-		await chooseFile(page, 'redacted', first + encode());
+		// Windows PowerShell saves redirected output as UTF-16.
+		await chooseFile(page, 'redacted', Buffer.from(`\uFEFF${first}${encode()}`, 'utf16le'));
 		await waitForScreen(page, 'root removed');
 		await page.locator('[type=range]').press('Home');
 		await waitForScreen(page, 'an administrator removed');
