@@ -7,7 +7,7 @@ import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {binCommand, TestDirectory} from '../test-process.ts';
 
-const colour = /\u001b\[(?:\d+;)*(?:3[0-7]|9[0-7]|38;[25])[;m]/;
+const colour = /\u001b\[(?:\d+;)*(?:3[0-7]|9[0-7]|38;[25])(?:;\d+)*m/;
 let directory: TestDirectory;
 const open = (words: readonly string[] = [], options: object = {}) =>
 	new TestTerminal(words, {cwd: directory.path, ...options});
@@ -37,6 +37,24 @@ test('adapts colour, characters and mode to the terminal', async () => {
 	}
 
 	expect([plain, dumb].map(({isAlternate}) => isAlternate)).toEqual([true, false]);
+});
+
+test.each([
+	{flags: [], environment: {TERM: 'alacritty'}, hasColor: true},
+	{flags: [], environment: {TERM: 'foot'}, hasColor: true},
+	{flags: [], environment: {TERM: 'unheard-of'}, hasColor: true},
+	{flags: [], environment: {CI: 'true'}, hasColor: true},
+	{flags: ['--color=always'], environment: {FORCE_COLOR: '0'}, hasColor: true},
+	{flags: [], environment: {FORCE_COLOR: '0'}, hasColor: false},
+	{flags: ['--no-color'], environment: {}, hasColor: false},
+	{flags: ['--color=never'], environment: {}, hasColor: false},
+])('has bold and inverse with $flags and $environment', async ({flags, environment, hasColor}) => {
+	const screen = open(['--read-only', ...flags], {environment});
+	await screen.waitUntil(/✗ offline/);
+	await screen.waitUntil(/NO QUORUM/);
+	expect(screen.rawOutput).toContain('\u001b[1m');
+	expect(screen.rawOutput).toContain('\u001b[7m');
+	expect(colour.test(screen.rawOutput)).toBe(hasColor);
 });
 
 test('follows the background that the terminal reports, or else COLORFGBG', async () => {
