@@ -15,6 +15,12 @@ const nameVariables = [
 ];
 
 /**
+ * OSC 777 cannot escape its separator, and WezTerm ends even the last field at one. The Greek question mark looks the
+ * same.
+ */
+const toField = (text: string): string => text.replaceAll(';', '\u037e');
+
+/**
  * Returns the escape sequence for a desktop notification, or '' if the terminal is not known to support one:
  * OSC 99 for kitty, OSC 9 for iTerm2, and OSC 777 for rxvt and those that adopted it. tmux forwards the
  * sequence only if `allow-passthrough` is set.
@@ -22,7 +28,6 @@ const nameVariables = [
 export function notificationOf(message: NotifiedMessage, environment: NodeJS.ProcessEnv): string {
 	const {nick, text, target} = message;
 	const {KITTY_WINDOW_ID, TMUX, VTE_VERSION} = environment;
-	// The title must not contain a semicolon, which is the field separator.
 	const room = target?.room;
 	const place = room === undefined ? '' : isPrivate(message) ? ' to you' : ` in ${safeLine(room)}`;
 	const title = `${safeNick(nick)}${place}`;
@@ -32,7 +37,7 @@ export function notificationOf(message: NotifiedMessage, environment: NodeJS.Pro
 	if (KITTY_WINDOW_ID !== undefined || /kitty/i.test(names)) command = `99;;${title}: ${body}`;
 	else if (/iTerm/.test(names)) command = `9;${title}: ${body}`;
 	else if (VTE_VERSION !== undefined || /ghostty|wezterm|foot|rxvt/i.test(names))
-		command = `777;notify;${title};${body}`;
+		command = `777;notify;${toField(title)};${toField(body)}`;
 	if (command === '') return '';
 	const sequence = `\u001b]${command}\u001b\\`;
 	return TMUX === undefined

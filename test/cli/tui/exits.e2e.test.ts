@@ -99,6 +99,8 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 			expect(screen.rawOutput.lastIndexOf('\u001b[?1007r')).toBeGreaterThan(
 				screen.rawOutput.lastIndexOf('\u001b[?1007l'),
 			);
+			// A terminal that ignores the request to restore is left with the last value that was set.
+			expect(screen.rawOutput.match(/(?<=\[\?1007)[hl]/g)!.at(-1)).toBe('h');
 		}),
 	);
 });

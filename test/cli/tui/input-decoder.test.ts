@@ -196,6 +196,21 @@ describe('InputDecoder', () => {
 		expect(decoded(`${csi}200~a\r`, null, `/quit\r${csi}201~`)).toBe('<paste a\r/quit\r>');
 		expect(decoded(`${csi}200~a`, null, '\u0003', 'b')).toBe('<paste a>b');
 	});
+
+	test.each([
+		['the kitty protocol', '99;5u'],
+		['Num Lock', '99;133u'],
+		['Caps Lock', '99;69u'],
+		['both locks and an event type', '99;197:1u'],
+		['a Russian layout', '1089::99;5u'],
+		["xterm's modifyOtherKeys", '27;5;99~'],
+	])('ends a stalled paste at Ctrl+C with %s', (_, sequence) => {
+		expect(decoded(`${csi}200~a`, null, csi + sequence, 'b')).toBe('<paste a>b');
+	});
+
+	test('keeps a stalled paste open if more text follows a Ctrl+C in the same read', () => {
+		expect(decoded(`${csi}200~a`, null, '\u0003b', `\r${csi}201~`)).toBe('<paste a\u0003b\r>');
+	});
 });
 
 describe('oversized input', () => {

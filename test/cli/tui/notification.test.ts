@@ -37,3 +37,9 @@ test('the title names the room, or marks the message as private', () => {
 	expect(titleOf({room: '#ops'})).toBe('bob in #ops');
 	expect(titleOf({room: '@alice', readers: ['c'.repeat(32)]})).toBe('bob to you');
 });
+
+test('a semicolon does not end the text in WezTerm, which splits OSC 777 at every one', () => {
+	const sequence = notificationOf({nick: 'bob', text: 'done; deploy; now'}, {TERM_PROGRAM: 'WezTerm'});
+	const [, , title, body] = sequence.slice(0, -2).split(';');
+	expect([title, body!.normalize()]).toEqual(['bob', 'done; deploy; now']);
+});
