@@ -51,6 +51,8 @@ export type DeliveryHost = {
 	isLate(message: ChatMessage): boolean;
 	/** Returns the current nick of a private message's recipient, as they spell it. */
 	recipientOf(message: ChatMessage): string;
+	/** Returns the current nick of the owner of `name`, as they spell it if that is known. */
+	currentNickOf(name: string): string;
 	/** Returns a client's nick, and the other nicks of its person. */
 	nicksOf(connection: IrcConnection): readonly string[];
 	/** Persists the changed state of these devices. */
@@ -74,7 +76,7 @@ type Backlog = {
 type MissedPart = {readonly end: number; readonly isLast: boolean; readonly messages: readonly ChatMessage[]};
 
 /** An IRCv3 batch. `id` is undefined if the client does not support batches. */
-type Batch = {readonly id: string | undefined; readonly enclose: (lines: string) => string};
+type Batch = {readonly id: string | undefined; readonly enclose: (type: string, lines: string) => string};
 
 /**
  * Delivers chat messages to one IRC client: first the ones it missed, then live ones.
@@ -225,9 +227,8 @@ export class Delivery {
 	async begin(room: string): Promise<void> {
 		if (this.#state === 'closed') return;
 		const progress = this.device.rooms.get(room);
-		// Skip the replay if the client fetches history itself, or if it has never been in this room and cannot
-		// distinguish history from live messages.
-		if (this.#fetchesHistory || (!progress && !this.#canMarkHistory)) {
+		// A new device without history marks may be a script, whose output is no place for earlier private messages.
+		if (this.#fetchesHistory || (room === privately && !progress && !this.#canMarkHistory)) {
 			this.#goLive(room);
 			return;
 		}
@@ -440,8 +441,7 @@ export class Delivery {
 			// Always send the first message, even if it has aged from new to history since `isNew` was computed.
 			if ((count > 0 && isNewMessage(message) !== isNew) || count >= maxCount || bytes >= partBytes) break;
 			const target = this.bufferOf(message);
-			if (groups.at(-1)?.target !== target)
-				groups.push({target, batch: this.#newBatch(`chathistory ${target}`), lines: []});
+			if (groups.at(-1)?.target !== target) groups.push({target, batch: this.#newBatch(), lines: []});
 			const {batch, lines} = groups.at(-1)!;
 			const toText = isNew ? toLines : toHistoryLines;
 			lines.push(toText(this.#addressed(message), {...tags, batch: batch.id}, this.#maskOf(message)));
@@ -452,44 +452,49 @@ export class Delivery {
 		backlog.next = messages[count - 1]!.position;
 		progress.becomePaused(backlog.next);
 		this.#save();
-		for (const {batch, lines} of groups) {
+		for (const {batch, lines, target} of groups) {
 			const text = lines.join('');
-			this.#connection.deliver(isNew ? text : batch.enclose(text));
+			this.#connection.deliver(isNew ? text : batch.enclose(`chathistory ${target}`, text));
 		}
 
 		return count;
 	}
 
-	/** Starts a CHATHISTORY reply: `linesOf` formats a message, and `send` sends the selected lines. */
+	/**
+	 * Starts a CHATHISTORY reply for a room's canonical name, or for a nick in any spelling. `linesOf` formats a message,
+	 * and `send` sends the selected lines in a batch, which names its target canonically.
+	 */
 	beginHistory(target: string) {
-		const {enclose, id} = this.#newBatch(`chathistory ${target}`);
+		const {enclose, id} = this.#newBatch();
 		const tags = {...this.#connection.tags, batch: id};
+		let name = target.startsWith('#') ? target : this.#host.currentNickOf(target);
 		return {
-			linesOf: (message: ChatMessage): readonly string[] =>
-				toHistoryLines(this.#addressed(message), tags, this.#maskOf(message)).split(/(?<=\n)/),
-			send: (lines: readonly string[]): void => this.#connection.write(enclose(lines.join(''))),
+			linesOf: (message: ChatMessage): readonly string[] => {
+				// Only their own messages tell how a guest who has left spells their nick.
+				if (!this.#isFromSelf(message)) name = this.bufferOf(message);
+				return toHistoryLines(this.#addressed(message), tags, this.#maskOf(message)).split(/(?<=\n)/);
+			},
+			send: (lines: readonly string[]): void =>
+				this.#connection.write(enclose(`chathistory ${name}`, lines.join(''))),
 		};
 	}
 
 	/** Sends a CHATHISTORY TARGETS reply: rooms and nicks, each with the time of its latest message. */
 	sendTargets(targets: ReadonlyArray<readonly [target: string, at: number]>): void {
-		const {enclose, id} = this.#newBatch('draft/chathistory-targets');
+		const {enclose, id} = this.#newBatch();
 		const tag = id === undefined ? '' : `@batch=${id} `;
 		const lines = targets.map(
 			([target, at]) =>
 				`${tag}:${serverName} CHATHISTORY TARGETS ${target} ${new Date(at).toISOString()}\r\n`,
 		);
-		this.#connection.write(enclose(lines.join('')));
+		this.#connection.write(enclose('draft/chathistory-targets', lines.join('')));
 	}
 
-	#newBatch(type: string): Batch {
-		if (!this.#connection.enabled.has('batch')) return {id: undefined, enclose: lines => lines};
+	#newBatch(): Batch {
+		if (!this.#connection.enabled.has('batch')) return {id: undefined, enclose: (_, lines) => lines};
 		const id = `history${++this.#batchCount}`;
-		const [begin, end] = [
-			formatLine(`:${serverName} BATCH +${id} ${type}`),
-			`:${serverName} BATCH -${id}\r\n`,
-		];
-		return {id, enclose: lines => `${begin}${lines}${end}`};
+		const lineOf = (text: string) => formatLine(`:${serverName} BATCH ${text}`);
+		return {id, enclose: (type, lines) => lineOf(`+${id} ${type}`) + lines + lineOf(`-${id}`)};
 	}
 
 	get #fetchesHistory(): boolean {

@@ -20,7 +20,8 @@ export const capabilities = [
 	'draft/chathistory',
 ] as const;
 
-export const serverName = 'paxos-chat';
+/** Clients tell a server from a person by the dot, which no nick can contain. The name is never looked up. */
+export const serverName = 'paxos.chat';
 
 /** The user name in every mask. A client's own is not shown, because it could copy that of somebody else. */
 export const maskUser = 'chat';

@@ -74,7 +74,7 @@ export class IrcUser {
 		this.#hasQuit = false;
 		this.visits.push(new TestIrcClient(this.link.port));
 		this.#client.socket.setNoDelay().on('data', text => {
-			if (text.includes(':paxos-chat 433 ')) this.leave('end');
+			if (text.includes(':paxos.chat 433 ')) this.leave('end');
 		});
 		this.#client.send(
 			// Without message tags, the gateway would take the relay's TCP acknowledgements for the client's.

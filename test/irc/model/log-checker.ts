@@ -36,7 +36,7 @@ export function findViolations(
 	);
 	const secrets = log.filter(message => isPrivate(message) && !isPartyTo(message, user));
 	return [
-		...lines.filter(line => line.startsWith(':paxos-chat 433 ')).map(() => 'was refused its own nick'),
+		...lines.filter(line => line.startsWith(':paxos.chat 433 ')).map(() => 'was refused its own nick'),
 		...checkDelivery(user, '#main', inMain, isKnown ? 0 : Number(firstInMain)),
 		...checkDelivery(user, user.nick, inPrivate, owedAfter),
 		...mentions
@@ -89,7 +89,7 @@ function checkTypedLine(
 	const copies = log.filter(message => message.text === text);
 	if (copies.length > 1) return `has ${text} in the log twice`;
 	if (copies.some(({nick}) => nick !== user.nick)) return `wrote ${text} as another person`;
-	const notices = linesOf(user, visit).filter(line => line.startsWith(':paxos-chat NOTICE '));
+	const notices = linesOf(user, visit).filter(line => line.startsWith(':paxos.chat NOTICE '));
 	const named = notices.find(line => line.endsWith(text));
 	if (copies.length === 1) return named?.includes(' :not sent') ? `was wrongly told ${named}` : undefined;
 	// A script knows that it has failed if it was not welcomed.
