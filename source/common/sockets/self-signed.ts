@@ -7,6 +7,19 @@ import {
 	X509Certificate,
 } from 'node:crypto';
 
+/** The curves that both TLS 1.3 and Web Crypto have, by their names in OpenSSL. */
+const curves: Readonly<Record<string, 'P-256' | 'P-384' | 'P-521'>> = {
+	prime256v1: 'P-256',
+	secp384r1: 'P-384',
+	secp521r1: 'P-521',
+};
+
+const curveOf = (key: KeyObject) => curves[key.asymmetricKeyDetails?.namedCurve ?? ''];
+
+/** Whether `createCertificate` supports a key. */
+export const canCertify = (key: KeyObject): boolean =>
+	key.asymmetricKeyType === 'rsa' || curveOf(key) !== undefined;
+
 /** Derives a TLS key from a secret, so that all who know the secret have the same key. */
 export function deriveKey(secret: Buffer): KeyObject {
 	const ecdh = createECDH('prime256v1');
@@ -30,6 +43,7 @@ export async function createCertificate(key: KeyObject): Promise<string> {
 	const {generate} = await import('selfsigned');
 	const {cert} = await generate([{name: 'commonName', value: 'paxos-chat'}], {
 		keyType: key.asymmetricKeyType === 'rsa' ? 'rsa' : 'ec',
+		curve: curveOf(key) ?? 'P-256',
 		algorithm: 'sha256',
 		notBeforeDate: new Date(0),
 		notAfterDate: new Date('9999-12-31'),
