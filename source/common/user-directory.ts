@@ -1,5 +1,8 @@
+import {existsSync, realpathSync} from 'node:fs';
 import {homedir, userInfo} from 'node:os';
-import {isAbsolute, join} from 'node:path';
+import {isAbsolute, join, resolve} from 'node:path';
+import {UsageError} from './errors.ts';
+import {shellQuote} from './platform.ts';
 import {attempt} from './system-errors.ts';
 
 const defaultPaths = {
@@ -9,13 +12,20 @@ const defaultPaths = {
 	STATE: '.local/state',
 } as const;
 
-/** Returns the program's per-user directory of this kind, following the XDG Base Directory Specification. */
+const ifAbsolute = (path: string | undefined): string | undefined =>
+	path && isAbsolute(path) ? path : undefined;
+
+/**
+ * Returns the program's per-user directory of this kind. As the XDG Base Directory Specification demands, relative
+ * paths are ignored, so the result never depends on the working directory.
+ */
 export const userDirectory = (
 	kind: keyof typeof defaultPaths,
 	environment: Readonly<NodeJS.ProcessEnv> = process.env,
 ): string =>
 	join(
-		environment[`XDG_${kind}_HOME`] || join(environment.HOME || homeOrRoot(), defaultPaths[kind]),
+		ifAbsolute(environment[`XDG_${kind}_HOME`]) ??
+			join(ifAbsolute(environment.HOME) ?? homeOrRoot(), defaultPaths[kind]),
 		'paxos-chat',
 	);
 
@@ -23,14 +33,22 @@ export const userDirectory = (
  * Returns the user's home directory, or `/` for a user who has no passwd entry, as under systemd's
  * `DynamicUser` without nss-systemd.
  */
-const homeOrRoot = (): string => attempt(homedir) ?? '/';
+const homeOrRoot = (): string =>
+	ifAbsolute(attempt(homedir)) ?? ifAbsolute(attempt(() => userInfo().homedir)) ?? '/';
 
 /**
- * Like `userDirectory('DATA')`, but ignores relative paths, as the specification demands, so that the result does not
- * depend on the working directory. Throws if the user has no home directory.
+ * Throws a UserError if a relative XDG_DATA_HOME or HOME leads to one of these entries of a data directory. Earlier
+ * releases followed such a path, so ignoring it silently would turn the user into another person, or select another chat.
  */
-export function absoluteDataDirectory(): string {
-	const {HOME = '', XDG_DATA_HOME = ''} = process.env;
-	if (isAbsolute(XDG_DATA_HOME)) return userDirectory('DATA', {XDG_DATA_HOME});
-	return userDirectory('DATA', {HOME: isAbsolute(HOME) ? HOME : userInfo().homedir});
+export function refuseIgnoredData(...entries: readonly string[]): void {
+	const {HOME, XDG_DATA_HOME} = process.env;
+	const base = XDG_DATA_HOME || (HOME && join(HOME, defaultPaths.DATA));
+	if (!base || isAbsolute(base)) return;
+	const ignored = join(base, 'paxos-chat');
+	if (!entries.some(entry => existsSync(join(ignored, entry)))) return;
+	const used = userDirectory('DATA');
+	if (realpathSync(ignored) === attempt(() => realpathSync(used))) return;
+	throw new UsageError(
+		`${XDG_DATA_HOME ? 'XDG_DATA_HOME' : 'HOME'} is ignored because it is a relative path, but it leads to keys or chats: to keep them, set XDG_DATA_HOME=${shellQuote(resolve(base))}; to use ${used} instead, move ${resolve(ignored)} aside`,
+	);
 }

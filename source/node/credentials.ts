@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {ensureAccountKey} from '../common/account-key.ts';
 import {messageOf} from '../common/errors.ts';
 import {createCertificate, deriveKey, pemOf} from '../common/sockets/self-signed.ts';
-import {absoluteDataDirectory} from '../common/user-directory.ts';
+import {userDirectory} from '../common/user-directory.ts';
 import {refusal} from './node-errors.ts';
 import type {NodeOptions} from './options.ts';
 
@@ -41,7 +41,7 @@ async function deriveTls(secret: Buffer): Promise<{readonly key: string; readonl
 
 function accountSecret(): string {
 	try {
-		return ensureAccountKey(join(absoluteDataDirectory(), 'node-key')).toString('hex');
+		return ensureAccountKey(join(userDirectory('DATA'), 'node-key')).toString('hex');
 	} catch (error) {
 		throw refusal(
 			'MISCONFIGURED',

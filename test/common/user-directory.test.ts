@@ -14,4 +14,12 @@ describe('userDirectory', () => {
 	test('falls back to / for a user with neither HOME nor a passwd entry', () => {
 		expect(userDirectory('DATA', {})).toBe('/.local/share/paxos-chat');
 	});
+
+	test.each(['CACHE', 'CONFIG', 'DATA', 'STATE'] as const)('ignores relative paths for %s', kind => {
+		const variable = `XDG_${kind}_HOME`;
+		expect(userDirectory(kind, {HOME: '/ann', [variable]: '/own'})).toBe('/own/paxos-chat');
+		for (const path of ['own', './own', '~/own'])
+			expect(userDirectory(kind, {HOME: '/ann', [variable]: path})).toMatch(/^\/ann\/\./);
+		expect(userDirectory(kind, {HOME: 'ann'})).toBe(userDirectory(kind, {}));
+	});
 });

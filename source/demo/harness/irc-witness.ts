@@ -1,5 +1,5 @@
 import {appendFileSync, existsSync, readFileSync} from 'node:fs';
-import {delimiter, join} from 'node:path';
+import {delimiter, join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {loadRoom} from '../../chat/state/rooms.ts';
 import type {Operation} from '../../load/operation-log.ts';
@@ -29,7 +29,7 @@ export class IrcWitness implements Witness {
 			.split(delimiter)
 			.some(folder => existsSync(join(folder, 'ii')));
 		if (!isInstalled) return undefined;
-		const witness = new IrcWitness(join(cluster.files.directory, 'irc'), cluster.programs);
+		const witness = new IrcWitness(resolve(cluster.files.directory, 'irc'), cluster.programs);
 		await cluster.waitUntil('an IRC client has joined', () => witness.#isListening, {seconds: 30});
 		return witness;
 	}
