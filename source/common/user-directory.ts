@@ -20,7 +20,7 @@ const ifAbsolute = (path: string | undefined): string | undefined =>
  * paths are ignored, so the result never depends on the working directory.
  */
 export const userDirectory = (
-	kind: keyof typeof defaultPaths,
+	kind: keyof typeof defaultPaths = 'DATA',
 	environment: Readonly<NodeJS.ProcessEnv> = process.env,
 ): string =>
 	join(

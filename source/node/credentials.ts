@@ -41,7 +41,7 @@ async function deriveTls(secret: Buffer): Promise<{readonly key: string; readonl
 
 function accountSecret(): string {
 	try {
-		return ensureAccountKey(join(userDirectory('DATA'), 'node-key')).toString('hex');
+		return ensureAccountKey(join(userDirectory(), 'node-key')).toString('hex');
 	} catch (error) {
 		throw refusal(
 			'MISCONFIGURED',

@@ -1,3 +1,5 @@
+import {hasTrueColorConsole} from '../../../source/common/platform.ts';
+
 /** The colours that a terminal can show, numbered as by chalk: 1 for 16, 2 for 256, and 3 for 24 bits. */
 export type ColorLevel = 1 | 2 | 3;
 
@@ -12,7 +14,7 @@ export function colorLevelOf(environment: Readonly<NodeJS.ProcessEnv>): ColorLev
 	const {COLORTERM = '', FORCE_COLOR = '', TERM = '', TERM_PROGRAM} = environment;
 	if (/^[1-3]$/.test(FORCE_COLOR)) return Number(FORCE_COLOR) as ColorLevel;
 	if (/^(?:truecolor|24bit)$/.test(COLORTERM) || trueColorTerminals.test(TERM)) return 3;
-	if (TERM_PROGRAM === 'iTerm.app' || process.platform === 'win32') return 3;
+	if (TERM_PROGRAM === 'iTerm.app' || hasTrueColorConsole) return 3;
 	return TERM.includes('-256') || TERM_PROGRAM === 'Apple_Terminal' ? 2 : 1;
 }
 
