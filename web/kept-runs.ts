@@ -9,7 +9,7 @@ const runSchema = v.object({
 });
 const storedSchema = v.pipe(v.string(), v.parseJson(), v.array(runSchema));
 
-export type KeptRun = v.InferOutput<typeof runSchema>;
+type KeptRun = v.InferOutput<typeof runSchema>;
 
 /**
  * The reader's runs of one challenge, or of the real chat. They are kept in the tab's session storage, so they
