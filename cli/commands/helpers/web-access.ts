@@ -1,5 +1,6 @@
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {deriveWord} from '../../../source/chat/client/invitation.ts';
+import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {newWord} from '../../../source/chat/protocol/identity.ts';
 import {messageOf} from '../../../source/common/errors.ts';
 import {programName} from '../../../source/common/program-name.ts';
@@ -24,14 +25,17 @@ export type WebAccess = {
 /** Decides on the link. It is the previous one, unless that was revoked, has expired, or has another --expires. */
 export async function accessTo(context: Context): Promise<WebAccess> {
 	const {cluster, flags} = context;
-	const guest: Credentials = {...newCredentials(), secret: await secretOf(context), isGuest: true};
+	const secret = await secretOf(context);
+	const guest: Credentials = {...newCredentials(), secret, isGuest: true};
 	const invited = (invitation: string): WebAccess => ({
 		credentials: {...guest, invitation},
 		key: deriveWord('web', invitation),
 	});
 	if (cluster.open) return {credentials: guest, key: null};
 	if (cluster.invitation) return invited(cluster.invitation.word);
-	const link = cluster.isPersonal ? personalLink(context) : await invitedLink(context);
+	const link = cluster.isPersonal
+		? personalLink(context, secret ? clusterIdOf(secret) : null)
+		: await invitedLink(context);
 	const until = link.expiresAt === null ? '' : ` until ${new Date(link.expiresAt).toLocaleString()}`;
 	const isStored = () => readLink(context)?.word === link.word;
 	const wasStored = isStored();
@@ -47,9 +51,10 @@ export async function accessTo(context: Context): Promise<WebAccess> {
 }
 
 /** Returns the link to a chat that admits only this account, to which a browser cannot prove that it belongs. */
-function personalLink(context: Context): WebLink {
+function personalLink(context: Context, cluster: string | null): WebLink {
 	const previous = previousLink(context);
-	return previous?.listedExpiry === null ? previous : newLink(context, context.flags.expires ?? null);
+	const isCurrent = previous?.listedExpiry === null && (cluster === null || cluster === previous.cluster);
+	return isCurrent ? previous : newLink(context, context.flags.expires ?? null, cluster);
 }
 
 /** Returns the link to a closed chat, whose word is that of a read-only invitation. */
@@ -73,8 +78,13 @@ function previousLink(context: Context): WebLink | undefined {
 	return link && !hasExpired(link) && (context.flags.expires ?? link.days) === link.days ? link : undefined;
 }
 
-function newLink(context: Context, days: number | null): WebLink {
-	const terms = {days, expiresAt: days === null ? null : Date.now() + days * dayMs, listedExpiry: null};
+function newLink(context: Context, days: number | null, cluster: string | null = null): WebLink {
+	const terms = {
+		days,
+		expiresAt: days === null ? null : Date.now() + days * dayMs,
+		listedExpiry: null,
+		cluster,
+	};
 	try {
 		return createLink(context, terms);
 	} catch (error) {

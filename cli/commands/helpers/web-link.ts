@@ -21,6 +21,8 @@ const termsSchema = v.object({
 	expiresAt: v.nullable(v.number()),
 	/** The expiry by the cluster's clock, which identifies the invitation in its list; null if there is none. */
 	listedExpiry: v.nullable(v.number()),
+	/** The id of the cluster, if its secret was at hand. A later chat may have the same addresses, and so this folder. */
+	cluster: v.nullable(v.string()),
 });
 export type LinkTerms = v.InferOutput<typeof termsSchema>;
 /** `word` is the secret behind the link, which viewers never see. */
@@ -52,8 +54,8 @@ export function createLink(place: Place, terms: LinkTerms): WebLink {
 	return link;
 }
 
-export function saveTerms(place: Place, {days, expiresAt, listedExpiry}: LinkTerms): void {
-	writeUserFile(termsPath(place), `${JSON.stringify({days, expiresAt, listedExpiry})}\n`);
+export function saveTerms(place: Place, {days, expiresAt, listedExpiry, cluster}: LinkTerms): void {
+	writeUserFile(termsPath(place), `${JSON.stringify({days, expiresAt, listedExpiry, cluster})}\n`);
 }
 
 /** Ends the stored link for good. Throws the system's error. */

@@ -1,6 +1,6 @@
 import {X509Certificate} from 'node:crypto';
 import {once} from 'node:events';
-import {chmodSync, existsSync, globSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
+import {chmodSync, existsSync, globSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
 import {get} from 'node:https';
 import {join} from 'node:path';
 import {connect} from 'node:tls';
@@ -75,7 +75,8 @@ describe.each([
 ])('the link to %s', (_, config) => {
 	async function startChat() {
 		const directory = await TestDirectory.create(0, config);
-		await directory.start(['cluster']).untilListening();
+		const cluster = directory.start(['cluster']);
+		await cluster.untilListening();
 		const launch = (args: readonly string[], account = 'own') => {
 			const environment = {XDG_DATA_HOME: join(directory.path, account)};
 			const command = new TestProcess(args, {cwd: directory.path, environment});
@@ -96,7 +97,7 @@ describe.each([
 			return link.href;
 		};
 		const stored = (name: string) => globSync(join(directory.path, 'own/**', name))[0]!;
-		return {launch, serve, nextLink, stored};
+		return {directory, cluster, launch, serve, nextLink, stored};
 	}
 
 	test('survives a restart, but not a revocation', async () => {
@@ -121,6 +122,15 @@ describe.each([
 		writeFileSync(stored('web-link.json'), JSON.stringify({...terms, expiresAt: 8e12}));
 		links.push(await nextLink());
 		expect(new Set(links).size).toBe(links.length);
+	}, 120_000);
+
+	test('does not open a later chat at the same addresses', async () => {
+		const {directory, cluster, nextLink} = await startChat();
+		const first = await nextLink();
+		await cluster.stop('SIGTERM');
+		rmSync(join(directory.path, 'data'), {recursive: true});
+		await directory.start(['cluster']).untilListening();
+		expect(await nextLink()).not.toBe(first);
 	}, 120_000);
 
 	test('is not used again after its expiry', async () => {
