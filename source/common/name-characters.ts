@@ -52,6 +52,8 @@ export function namePattern(maxLength: number, start: string, asciiStart = start
 	return {test: text => ascii.test(text) || full().test(text)};
 }
 
+export const nickPattern = namePattern(maxNickLength, '(?=.*[\\p{L}\\p{N}])', '(?=.*[A-Za-z0-9])');
+
 /** Describes `namePattern` for error messages, including the first character of `name` that breaks the rule. */
 export function nameRule(maxLength: number, name: string): string {
 	const rule = `1 to ${maxLength} letters, digits, _ or -`;

@@ -48,6 +48,11 @@ export type ClientOptions = LogReadsOptions & {
 	 * Also pass edits, deletions and reactions to `onMessages`; see `isAmendment` and `amend`. Default: false.
 	 */
 	readonly withAmendments?: boolean;
+	/**
+	 * Also receive and send the messages of groups: private conversations of more than two people. Default: false,
+	 * because a program may assume that only the author reads its answer to a private message.
+	 */
+	readonly withGroups?: boolean;
 	/** Called with redacted messages, including some that were redacted before this client connected. */
 	readonly onRedacted?: (redactions: Redactions) => void;
 	/** Called when the connection's state or description changes. */

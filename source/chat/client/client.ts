@@ -3,7 +3,7 @@ import {type Clock, randomId} from '../../replication/index.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../protocol/events.ts';
 import {createIdentity, newWord} from '../protocol/identity.ts';
-import {maxSessionsPerConnection} from '../protocol/limits.ts';
+import {checkedNamePattern, maxSessionsPerConnection} from '../protocol/limits.ts';
 import {applyRedactions, isAmendment} from '../state/amendments.ts';
 import type {LoggedFounding} from '../state/foundings.ts';
 import {privately} from '../state/rooms.ts';
@@ -111,6 +111,7 @@ export class Client {
 		this.#sessionClient = {
 			store: this.store,
 			word: credentials.identity.word,
+			withGroups: options.withGroups,
 			newNonce: () => randomId(environment),
 			outbox: this.outbox,
 			sendRequest: session => this.#requests.send(session),
@@ -253,7 +254,9 @@ export class Client {
 	 * Publishes this user's read positions. The highest position per room wins; the store merges all devices.
 	 */
 	setReadMarks(marks: ReadMarks): void {
-		this.#readMarks.set(marks.toSorted(([, one], [, other]) => other - one));
+		// A replica would close the connection. Groups go by `Correspondents.markNameOf`.
+		const valid = marks.filter(([room]) => checkedNamePattern.test(room));
+		this.#readMarks.set(valid.sort(([, one], [, other]) => other - one));
 		this.#ticker.wake();
 	}
 

@@ -21,7 +21,7 @@ const minReportedMs = 300;
 
 type FailoverOptions = Pick<
 	ClientOptions,
-	'cluster' | 'via' | 'minSlot' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
+	'cluster' | 'via' | 'minSlot' | 'withGroups' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
 > & {
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
@@ -77,6 +77,7 @@ export class Failover {
 			environment: options.environment,
 			cluster: () => this.#cluster,
 			credentials: options.credentials,
+			withGroups: options.withGroups,
 			via: options.via ?? 0,
 			minSlot: options.minSlot ?? (() => 0),
 			needsEnd: options.needsEnd,

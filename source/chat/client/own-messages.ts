@@ -1,5 +1,6 @@
 import {programName} from '../../common/program-name.ts';
 import type {MessageRange} from '../protocol/events.ts';
+import {namesOf, namesSeveral} from '../state/group-names.ts';
 import {isLoad} from '../state/rooms.ts';
 import type {ChatMessage, ClientMessage, Destination} from '../state/types.ts';
 import type {ClientLimits} from './limits.ts';
@@ -10,6 +11,13 @@ import type {ClientLimits} from './limits.ts';
  */
 export const mayBeWithheld = (target: Destination | undefined): boolean =>
 	target?.reference !== undefined || target?.room?.startsWith('@') === true;
+
+/** The log drops the sender's own names and repeated people from a private room. */
+const isSameRoom = (requested = '', logged = ''): boolean =>
+	requested === logged ||
+	(namesSeveral(requested) &&
+		logged.startsWith('@') &&
+		namesOf(logged).every(name => namesOf(requested).includes(name)));
 
 /**
  * Checks this client's acknowledged messages against the log at the same positions, so that an impostor
@@ -71,7 +79,7 @@ export class OwnMessages {
 			// the room.
 			(target?.reference
 				? target.reference.position === message.target?.reference?.position
-				: target?.room === message.target?.room);
+				: isSameRoom(target?.room, message.target?.room));
 		if (isSame) return;
 		this.#onMismatch(
 			`#${position} is not the message that was acknowledged there: a replica is faulty or an impostor; compare the logs with ${programName} verify`,

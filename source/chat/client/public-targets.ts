@@ -1,6 +1,7 @@
 /** The targets of the client library. Unlike those of the protocol, they always name their room, even #main. */
 
 import * as v from 'valibot';
+import {isGroup, namesOf} from '../state/group-names.ts';
 import {isPrivate, mainRoom, roomOf} from '../state/rooms.ts';
 import type {ChatMessage, Destination, Reference} from '../state/types.ts';
 import {messageArgument} from './public-arguments.ts';
@@ -21,7 +22,7 @@ type PublicKind = {
 /** Where a message goes. The `target` of a received message is not one; use `replyTo`. */
 export type PublicDestination = PublicKind &
 	Pick<Destination, 'recipient' | 'readers'> & {
-		/** A room such as `#main`, or a person such as `@bob`. */
+		/** A room such as `#main`, a person such as `@bob` or, with `withGroups`, several such as `@ann,bob`. */
 		readonly room: string;
 	};
 
@@ -36,7 +37,7 @@ export const withRoom = (message: ChatMessage): ChatMessage =>
 	message.target?.room === undefined ? {...message, target: {...message.target, room: mainRoom}} : message;
 
 /**
- * Returns the target for an answer: the same room, or the author of a private message. Throws a TypeError unless
+ * Returns the target for an answer: the same room, the author of a private message, or a whole group. Throws a TypeError unless
  * `message` is a whole message of this library, which may have been stored as JSON.
  */
 export function replyTo(message: ChatMessage): PublicDestination {
@@ -44,5 +45,10 @@ export function replyTo(message: ChatMessage): PublicDestination {
 		throw new TypeError(
 			'replyTo: the argument must be one whole message from `onMessages` or `read`, with its `target`; for any other, use session.reply(position, text)',
 		);
+	if (isGroup(message))
+		return {
+			room: `@${[message.nick, ...namesOf(roomOf(message))].join(',')}`,
+			recipient: message.target.readers!.join(','),
+		};
 	return isPrivate(message) ? {room: `@${message.nick}`, recipient: message.author} : {room: roomOf(message)};
 }

@@ -1,5 +1,7 @@
 import {assert} from '../../consensus/index.ts';
-import type {IndexedResults} from '../protocol/events.ts';
+import type {IndexedResult, IndexedResults} from '../protocol/events.ts';
+import {namesSeveral} from '../state/group-names.ts';
+import {groupsLogVersion} from '../state/log-version.ts';
 import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
 import type {ClientMessage} from '../state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
@@ -216,17 +218,30 @@ export class RequestsInFlight {
 			batch.filter(({index}) => index === null),
 		);
 		const rows: Array<EncodedRequest<number>> = [];
+		const refusals: IndexedResult[] = [];
+		const hasGroups = connection.challenge!.version >= groupsLogVersion;
 		for (const entry of batch) {
 			const {session, index} = entry;
 			// Skip sessions whose result arrived after they were queued.
 			if (session.request === null) continue;
 			assert(index !== null, 'a session is attached before its request is sent');
-			rows.push(encodeRequest(index, session.request));
+			const {request} = session;
+			// An older replica would close the connection, and the session would retry forever.
+			if (!hasGroups && request.type === 'message' && namesSeveral(request.target?.room))
+				refusals.push({
+					status: 'refused',
+					reason: 'groupsUnsupported',
+					sessionIndex: index,
+					session: request.session,
+					sequence: request.sequence,
+				});
+			else rows.push(encodeRequest(index, request));
 			entry.sentAt ??= this.#ticker.now;
 			if (session.onSent(connection.id)) this.#retries++;
 		}
 
 		connection.submit(rows);
+		this.onResults(refusals);
 	}
 
 	#attach(connection: ReplicaConnection, entries: readonly Entry[]): void {

@@ -2,6 +2,7 @@ import {networksOf} from '../../common/local-address.ts';
 import type {ResultRow} from '../protocol/events.ts';
 import {Receipts} from '../protocol/slow-links.ts';
 import {chooseVersion} from '../protocol/versions.ts';
+import {areGroup} from '../state/group-names.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Admission, Visitor} from './admission.ts';
@@ -122,7 +123,17 @@ export class ClientConnection implements ConnectionUsage {
 	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
 	 */
 	mayRead({target}: ChatMessage): boolean {
-		return target?.readers === undefined || target.readers.some(person => this.findPerson(person));
+		return target?.readers === undefined || this.isAmong(target.readers);
+	}
+
+	/** Whether a private message with these readers is for one of this connection's people, in a form that it accepts. */
+	isAmong(readers: readonly string[]): boolean {
+		return (this.withGroups || !areGroup(readers)) && readers.some(person => this.findPerson(person));
+	}
+
+	/** Whether the hello has opted in to groups, for all people on this connection. */
+	get withGroups(): boolean {
+		return this.visitor?.withGroups === true;
 	}
 
 	/** Whether the send queue exceeds a soft limit. */

@@ -330,14 +330,14 @@ class CandidateFinder {
 /** Holds one section of the log at a time, and reuses its memory, since a search reads thousands. */
 class SectionBuffer {
 	readonly #readSection: LogHandlers['readSection'];
-	readonly #isReader: (person: string) => boolean;
+	readonly #mayRead: (readers: readonly string[]) => boolean;
 	#memory: Buffer = Buffer.alloc(0);
 	#section: ReadableSection | undefined;
 	bytesRead = 0;
 
 	constructor(readSection: LogHandlers['readSection'], connection: ClientConnection) {
 		this.#readSection = readSection;
-		this.#isReader = person => connection.findPerson(person) !== undefined;
+		this.#mayRead = readers => connection.isAmong(readers);
 	}
 
 	/** Returns the section that contains `position`, or the last one. It is valid until the next call. */
@@ -346,7 +346,7 @@ class SectionBuffer {
 		if (held && held.after < position && position <= held.end) return held;
 		const {after, end, bytes} = await this.#readSection(position, this.#memory);
 		let lines: ReadableLines | undefined;
-		this.#section = {after, end, lines: () => (lines ??= readableLines(bytes, this.#isReader))};
+		this.#section = {after, end, lines: () => (lines ??= readableLines(bytes, this.#mayRead))};
 		if (bytes.length > this.#memory.length) this.#memory = bytes;
 		this.bytesRead += bytes.length;
 		return this.#section;

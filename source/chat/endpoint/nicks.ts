@@ -23,16 +23,25 @@ export function mayAppearAs(name: Name, members: Members, bearer?: Bearer): bool
 }
 
 /**
- * Whether a claim would give somebody the nick `all`, unless it already has an owner or is the name in the claimant's
- * `invitation`. This goes by spelling, since `Ali` has the same key. The log does not check it, because older logs may
- * have such claims.
+ * Whether a claim would give somebody the nick `all`. This goes by spelling, since `Ali` has the same key. The log does
+ * not check it, because older logs may have such claims.
  */
-export function isReserved({key, nick}: Name, members: Members, invitation: string | null): boolean {
-	if (foldCase(nick) !== everybody) return false;
+export const isReserved = (name: Name, members: Members, invitation: string | null): boolean =>
+	foldCase(name.nick) === everybody && isNew(name, members, invitation);
+
+/** A comma or a plus in a name key, or a letter like them that the table of look-alikes lacks. */
+const separator = /[,+ᐩᕀⵜ]/u;
+
+/** Like `isReserved`, for a nick that looks like the name of a group, as `annꓹbob` and `annᐩbob` do. */
+export const imitatesGroup = (name: Name, members: Members, invitation: string | null): boolean =>
+	separator.test(name.key) && isNew(name, members, invitation);
+
+/** Whether a nick neither has an owner nor is the name in the claimant's `invitation`. */
+function isNew({key, nick}: Name, members: Members, invitation: string | null): boolean {
 	const owner = members.ownerOf(key);
 	if (owner !== undefined) return !isNickOf(members.namesOf(owner), nick);
 	const invited = members.invitationOf(invitation);
-	return !(invited && 'name' in invited && !invited.usedBy && foldCase(invited.name.nick) === everybody);
+	return !(invited && 'name' in invited && !invited.usedBy && foldCase(invited.name.nick) === foldCase(nick));
 }
 
 /**

@@ -19,9 +19,10 @@ import type {
 	Rejection,
 	ResultRow,
 } from './events.ts';
-import {checkedNamePattern, maxTextBytes, sessionIdPattern} from './limits.ts';
+import {isCheckedRoom, maxTextBytes, sessionIdPattern} from './limits.ts';
 import {validateNick} from './nick-validation.ts';
 import {
+	checkedName,
 	count,
 	createDecoder,
 	type Decoder,
@@ -71,7 +72,12 @@ export const decodeDevices = createDecoder(linkedDevices);
 export const decodePeerPeople = createDecoder(peerPeople);
 export const decodeDeviceReadMarks = createDecoder(deviceReadMarks);
 /** Decodes a read request of JSON mode, which has no `id` or `slot`, and may have no unknown key. */
-export const decodeRangeRequest = createDecoder(v.strictObject(rangeRequest));
+export const decodeRangeRequest = createDecoder(
+	v.strictObject({
+		...rangeRequest,
+		room: v.exactOptional(v.union([rangeRequest.room.wrapped, v.pipe(v.string(), v.check(isCheckedRoom))])),
+	}),
+);
 
 // Requests, results and messages are on the hot path, so they are encoded as rows and decoded by hand.
 
@@ -107,14 +113,17 @@ export function encodeResult(sessionIndex: number, result: RequestResult | Rejec
 		case 'expired':
 			return [sessionIndex, session, sequence, status, result.unknownThrough];
 		case 'declined':
-			return [sessionIndex, session, sequence, status, result.denial];
+			return [sessionIndex, session, sequence, status, result.denial, ...nameColumn(result)];
 		case 'gap':
 			return [sessionIndex, session, sequence, status];
 		case 'busy':
 		case 'refused':
-			return [sessionIndex, session, sequence, status, result.reason];
+			return [sessionIndex, session, sequence, status, result.reason, ...nameColumn(result)];
 	}
 }
+
+const nameColumn = ({name}: {readonly status: string; readonly name?: string}): [] | [string] =>
+	name === undefined ? [] : [name];
 
 export function createRejection(
 	request: ClientRequest | SubmittedRequest,
@@ -197,6 +206,13 @@ export function validateRequest(request: ClientRequest, isTrusted = false): stri
 
 const decodeDenial = createDecoder(knownName(denials));
 
+/** Decodes the optional last column of a refusal. Returns undefined if the row is malformed. */
+function decodeNameColumn(row: readonly unknown[]): {readonly name?: string} | undefined {
+	const name = row[5];
+	if (row.length === 5) return {};
+	return row.length === 6 && typeof name === 'string' && v.is(checkedName, name) ? {name} : undefined;
+}
+
 function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 	const [sessionIndex, session, sequence, outcome, detail] = row;
 	if (!isCount(sessionIndex) || !isCount(session) || !isCount(sequence)) return undefined;
@@ -218,17 +234,17 @@ function decodeResult(row: readonly unknown[]): IndexedResult | undefined {
 			if (row.length !== 5 || !isCount(detail)) return undefined;
 			return {status: outcome, sessionIndex, session, sequence, unknownThrough: detail};
 		case 'declined': {
-			const denial = row.length === 5 ? decodeDenial(detail) : undefined;
-			return denial && {status: outcome, sessionIndex, session, sequence, denial};
+			const [denial, named] = [decodeDenial(detail), decodeNameColumn(row)];
+			return denial && named && {status: outcome, sessionIndex, session, sequence, denial, ...named};
 		}
 		case 'gap':
 			return row.length === 4 ? {status: outcome, sessionIndex, session, sequence} : undefined;
 		case 'busy':
 		case 'refused': {
-			const reason = row.length === 5 ? bySchema.refused(detail) : undefined;
-			if (reason === undefined) return undefined;
+			const [reason, named] = [bySchema.refused(detail), decodeNameColumn(row)];
+			if (reason === undefined || !named) return undefined;
 			const denial = outcome === 'refused' ? denialIn(reason) : undefined;
-			return {status: outcome, sessionIndex, session, sequence, reason: denial ?? reason};
+			return {status: outcome, sessionIndex, session, sequence, reason: denial ?? reason, ...named};
 		}
 		default:
 			return typeof outcome === 'string'
@@ -242,7 +258,7 @@ function decodeMessage(row: readonly unknown[]): ChatMessage | null | undefined 
 	if (!message) return message;
 	if (!sessionIdPattern.test(message.client)) return undefined;
 	const {position, slot, sequence, at, text, target} = message;
-	if (text.length > maxTextBytes || (target?.room !== undefined && !checkedNamePattern.test(target.room)))
+	if (text.length > maxTextBytes || (target?.room !== undefined && !isCheckedRoom(target.room)))
 		return undefined;
 	if (target?.reference && target.reference.position >= position) return undefined;
 	const areNumbersValid = [position, slot, sequence].every(isPositiveInteger) && isBoundedCount(at);

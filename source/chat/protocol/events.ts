@@ -62,6 +62,8 @@ export type Rejection = {
 	readonly sequence: number;
 	/** A `Denial` code or a human-readable reason. */
 	readonly reason: string;
+	/** See `Objection`. */
+	readonly name?: string;
 };
 /** A result whose status comes from a later release. The request may or may not have been applied. */
 type UnrecognizedResult = {

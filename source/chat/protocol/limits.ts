@@ -1,8 +1,9 @@
 import {maxNickLength, namePattern, nameRule} from '../../common/name-characters.ts';
+import {namesOf, namesSeveral} from '../state/group-names.ts';
 
 /** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
-export const nickPattern = namePattern(maxNickLength, '(?=.*[\\p{L}\\p{N}])', '(?=.*[A-Za-z0-9])');
+export {nickPattern} from '../../common/name-characters.ts';
 /** Describes `nickPattern` for the error message about a nick. */
 export const nickRule = (nick = ''): string => nameRule(maxNickLength, nick);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
@@ -18,6 +19,10 @@ export const roomRule = (room: string): string => nameRule(maxRoomLength, room.r
  * patterns would be unsafe here, because Node versions disagree on which characters are letters.
  */
 export const checkedNamePattern = /^[#@]?[\w\u00a1-\ud7ff\ue000-\u{10ffff}-]{1,31}$/u;
+/** Like `checkedNamePattern`, but also accepts a room that names several people. */
+export const isCheckedRoom = (room: string): boolean =>
+	checkedNamePattern.test(room) ||
+	(namesSeveral(room) && namesOf(room).every(name => checkedNamePattern.test(`@${name}`)));
 /** The format of a session id; see `sessionIdOf`. */
 export const sessionIdPattern = /^[0-9a-f]{32}$/;
 export const maxUserNameLength = 16;

@@ -14,11 +14,17 @@ type LineHead = {
 	readonly slot: Slot;
 };
 
-type Declined = {readonly client: string; readonly sequence: number; readonly denial: Denial};
+type Declined = {
+	readonly client: string;
+	readonly sequence: number;
+	readonly denial: Denial;
+	readonly name?: string;
+};
 const declinedSchema = v.object({
 	client: v.string(),
 	sequence: v.custom<number>(isCount),
 	denial: v.picklist(denials),
+	name: v.exactOptional(v.string()),
 });
 
 /**

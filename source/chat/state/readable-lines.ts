@@ -11,11 +11,14 @@ const readersKey = Buffer.from('"readers":[');
 const [newline, quote, openingBracket, closingBracket] = [0x0a, 0x22, 0x5b, 0x5d];
 
 /**
- * Leaves out the private messages that have no reader for whom `isReader` holds. Their texts are skipped
+ * Leaves out the private messages for whose readers `mayRead` is false. Their texts are skipped
  * without being decoded, so the time that a search of the result takes cannot depend on them. Overwrites
  * `bytes`, whose memory the result shares.
  */
-export function readableLines(bytes: Buffer, isReader: (person: string) => boolean): ReadableLines {
+export function readableLines(
+	bytes: Buffer,
+	mayRead: (readers: readonly string[]) => boolean,
+): ReadableLines {
 	const hidden = new Set<number>();
 	let [keptBytes, keptFrom] = [0, 0];
 	const keepUntil = (end: number) => {
@@ -27,12 +30,7 @@ export function readableLines(bytes: Buffer, isReader: (person: string) => boole
 		const start = bytes.lastIndexOf(newline, list) + 1;
 		const end = bytes.indexOf(newline, list) + 1 || bytes.length;
 		const head = bytes.toString('latin1', start, bytes.indexOf(closingBracket, list));
-		if (
-			!head
-				.slice(list - start + 1, -1)
-				.split('","')
-				.some(isReader)
-		) {
+		if (!mayRead(head.slice(list - start + 1, -1).split('","'))) {
 			hidden.add(Number(head.slice(lineStart.length, head.indexOf(','))));
 			keepUntil(start);
 			keptFrom = end;

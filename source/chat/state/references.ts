@@ -1,6 +1,8 @@
 import {isAmendment, maxEditsPerMessage, maxReactionsPerMessage} from './amendments.ts';
+import {areGroup, recipientsIn} from './group-names.ts';
+import {addressedTo} from './private-targets.ts';
 import {isLoad, mainRoom, roomOf} from './rooms.ts';
-import type {ChatMessage, Denial, Original, Reaction, Reference, Target} from './types.ts';
+import type {ChatMessage, Denial, Original, Reaction, Reference, RequestTarget, Target} from './types.ts';
 
 /** Maximum total number of reactions. Beyond it, the messages least recently reacted to lose theirs. */
 const maxReactions = 100_000;
@@ -83,7 +85,7 @@ export class References {
 	 * message's room and readers, or the reason for declining it. `original` is the request's stamp.
 	 */
 	resolve(
-		requested: Target,
+		requested: RequestTarget,
 		reference: Reference,
 		original: Original | null,
 		person: string,
@@ -153,7 +155,11 @@ export class References {
  * Returns the room and readers for a reply or amendment to `original`. Returns undefined if `person` may not
  * read the original or addressed a different conversation, so a private reply can never become public.
  */
-function placeOf(original: Original, {room, salt}: Target, person: string): Target | undefined {
+function placeOf(
+	original: Original,
+	{room, salt, withGroups}: RequestTarget,
+	person: string,
+): Target | undefined {
 	const {readers} = original;
 	if (readers === null) {
 		if (room !== undefined && room !== original.room) return undefined;
@@ -161,8 +167,12 @@ function placeOf(original: Original, {room, salt}: Target, person: string): Targ
 	}
 
 	if (!readers.includes(person) || salt === undefined || room?.startsWith('#')) return undefined;
+	if (areGroup(readers) && !withGroups) return undefined;
 	// The first reader of a private message is its author.
-	return readers[0] === person
-		? {room: original.room, readers, salt}
-		: {room: `@${original.nick}`, readers: readers.toReversed(), salt};
+	if (readers[0] === person) return {room: original.room, readers, salt};
+	const people = [
+		{name: original.nick, person: readers[0]!},
+		...recipientsIn({room: original.room, readers}),
+	];
+	return {...addressedTo(people, person), salt};
 }

@@ -8,6 +8,7 @@ import type {LoggedFounding} from './foundings.ts';
 import {encodeLogLine, type LogLine} from './log-lines.ts';
 import {firstLogVersion, lastingChangesLogVersion, spellingLogVersion} from './log-version.ts';
 import {Members, noMembers} from './members.ts';
+import {fieldsOf, objectionToReference, resolvePrivate} from './private-targets.ts';
 import {noReferences, References} from './references.ts';
 import {noChange, ReplicaList} from './replica-list.ts';
 import {requestFunctions} from './requests.ts';
@@ -19,6 +20,7 @@ import type {
 	ChatValue,
 	Denial,
 	MessageRequest,
+	Objection,
 	Request,
 	RequestResult,
 	SessionlessRequest,
@@ -290,8 +292,8 @@ export class ReplicatedState {
 		const author = authorOf(session);
 		const isLoadSession = session.writer.kind === 'load';
 		const target = isLoadSession && !isPlainLoad(request) ? 'loadOnly' : this.#targetOf(request, author);
-		if (typeof target === 'string')
-			return {position: this.#position, slot, declined: {client, sequence, denial: target}};
+		if (typeof target === 'string' || (target && 'denial' in target))
+			return {position: this.#position, slot, declined: {client, sequence, ...fieldsOf(target)}};
 		const position = this.#position + 1;
 		const nick = isLoadSession ? labelOf(request.nick) : request.nick;
 		// Avoid object spread, which is slower on this hot path.
@@ -304,21 +306,15 @@ export class ReplicatedState {
 	#targetOf(
 		{target: requested, original = null}: MessageRequest,
 		author: string,
-	): Target | Denial | undefined {
+	): Target | Objection | undefined {
 		if (!requested?.reference && !requested?.readers) return requested;
-		const {nameKey, recipient, ...rest} = requested;
-		const {reference} = rest;
-		const target = reference
-			? this.references.resolve(rest, reference, original, author)
-			: readableBy(author, rest);
+		const {reference} = requested;
+		if (!reference) return resolvePrivate(requested, author, this.members);
+		const target = this.references.resolve(requested, reference, original, author);
 		if (typeof target === 'string' || !target.readers) return target;
-		// These carry no text, and must remain possible after the other person has left.
-		if (reference?.kind === 'delete' || reference?.kind === 'react') return target;
-		const reader = target.readers.at(-1)!;
-		const isNamed = nameKey === undefined || this.members.ownerOf(nameKey) === reader;
-		if (!isNamed || (recipient ?? reader) !== reader)
-			return reference ? 'otherConversation' : 'recipientChanged';
-		return reference && this.members.namesOf(reader).nick === null ? 'nameUnknown' : target;
+		// These carry no text, and must remain possible after somebody has left.
+		if (reference.kind === 'delete' || reference.kind === 'react') return target;
+		return objectionToReference(requested, target, this.members) ?? target;
 	}
 
 	/**
@@ -344,7 +340,8 @@ export class ReplicatedState {
 			const session = this.#sessions.get(line.endSession);
 			if (session) this.#sessions.use(line.endSession, {...session, ...noRights});
 		} else if ('declined' in line) {
-			const {client, sequence, denial} = line.declined;
+			const {client, sequence, denial: code, name} = line.declined;
+			const denial = name === undefined ? code : {denial: code, name};
 			const session = this.#sessions.get(client);
 			if (session) this.#sessions.use(client, Object.assign(session, {sequence, slot: line.slot, denial}));
 		} else if ('evicted' in line) for (const client of line.evicted) this.#sessions.forget(client);
@@ -542,16 +539,6 @@ const isPlainLoad = (request: MessageRequest): boolean =>
 /** Returns the name under which a load session's messages appear. No nick can contain brackets. */
 const labelOf = rememberLast((nick: string) => `[${nick}]`);
 
-/**
- * Makes the author the first reader of a private message. The replica that added the readers may not have
- * known yet which person the sender's device belongs to.
- */
-function readableBy(author: string, target: Target): Target {
-	const readers = target.readers!;
-	if (author === '' || readers[0] === author) return target;
-	return {...target, readers: [...new Set([author, ...readers.slice(-1)])]};
-}
-
 const openedResult = (client: string, {session, nonce, sequence}: SessionEntry): RequestResult => ({
 	status: 'opened',
 	client,
@@ -567,4 +554,4 @@ const storedResult = (
 ): RequestResult =>
 	denial === null
 		? {status: 'ok', client, session, sequence, position, slot}
-		: {status: 'declined', client, session, sequence, denial};
+		: {status: 'declined', client, session, sequence, ...fieldsOf(denial)};

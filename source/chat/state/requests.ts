@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
 import {foundingIdSchema} from './foundings.ts';
+import {maxPeople, namesSeveral} from './group-names.ts';
 import {latestLogVersion} from './log-version.ts';
 import {
 	type ChatValue,
@@ -274,11 +275,22 @@ const referenceSchema = v.variant('kind', [
 	}),
 ]);
 
+const fitsRoom = (room: string): boolean =>
+	room.length <= maxRoomLength * (namesSeveral(room) ? maxPeople : 1);
+/** The format of `Target.recipient`. */
+export const recipientPattern = new RegExp(
+	`^(?=.)(?:[0-9a-f]{32})?(?:,(?:[0-9a-f]{32})?){0,${maxPeople - 1}}$`,
+);
+
 export const targetSchema = v.object({
-	room: v.exactOptional(v.pipe(v.string(), v.maxLength(maxRoomLength))),
-	recipient: v.exactOptional(hash),
-	nameKey: v.exactOptional(nameKey),
-	readers: v.exactOptional(v.pipe(v.array(hash), v.maxLength(2))),
+	room: v.exactOptional(v.pipe(v.string(), v.check(fitsRoom))),
+	recipient: v.exactOptional(v.pipe(v.string(), v.regex(recipientPattern))),
+	nameKey: v.exactOptional(
+		v.union([nameKey, v.pipe(v.array(nameKey), v.maxLength(maxPeople), v.readonly())]),
+	),
+	// In a request, the sender may be among the names as well.
+	readers: v.exactOptional(v.pipe(v.array(hash), v.maxLength(maxPeople + 1))),
+	withGroups: v.exactOptional(v.literal(true)),
 	salt: v.exactOptional(hash),
 	isTopic: v.exactOptional(v.literal(true)),
 	isNotice: v.exactOptional(v.literal(true)),
@@ -294,5 +306,5 @@ const originalSchema = v.nullable(
 	}),
 );
 
-/** A target as clients may send it. Only the replica may set `nameKey`, `readers` and `salt`. */
-export const clientTargetSchema = v.omit(targetSchema, ['nameKey', 'readers', 'salt']);
+/** A target as clients may send it. Only the replica may set the other fields. */
+export const clientTargetSchema = v.omit(targetSchema, ['nameKey', 'readers', 'salt', 'withGroups']);

@@ -1,5 +1,5 @@
 import {assert, type Slot} from '../../consensus/index.ts';
-import type {Denial, DeviceSender} from './types.ts';
+import type {DeviceSender, Objection} from './types.ts';
 
 /** Who writes in a session. `person` is whom the device acted as when the session was opened. */
 export type Writer =
@@ -34,7 +34,7 @@ export type SessionState = {
 	readonly position: number;
 	readonly slot: Slot;
 	/** Why the last request was declined, stored to answer retries; null if it was not declined. */
-	readonly denial: Denial | null;
+	readonly denial: Objection | null;
 };
 
 export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};

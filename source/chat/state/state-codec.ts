@@ -100,7 +100,7 @@ const sessionSchema = v.pipe(
 		text,
 		writerSchema,
 		v.boolean(),
-		v.nullish(v.picklist(denials), null),
+		v.nullish(v.union([v.picklist(denials), v.object({denial: v.picklist(denials), name: text})]), null),
 	]),
 	v.transform(([client, session, nonce, sequence, position, slot, ...opener]): SessionState => {
 		const [nick, writer, isRegular, denial] = opener;

@@ -100,15 +100,16 @@ type FillSlotRequest = {readonly type: 'fillSlot'; readonly slot: Slot};
 
 /** The destination and kind of a message. */
 export type Target = {
-	/** A room such as `#ops`, or `@bob` for a private message. Absent for #main. */
+	/** A room such as `#ops`, or `@bob` or `@ann,bob` for a private message. Absent for #main. */
 	readonly room?: string;
 	/**
 	 * The id of the person whom the sender means by `@bob`. The message is declined if the name belongs to
-	 * somebody else. Only requests have it.
+	 * somebody else. For several names, it has one comma-separated entry each, which is empty if the person is
+	 * unknown. Only requests have it.
 	 */
 	readonly recipient?: string;
 	/**
-	 * The ids of the people who may read a private message: its author and its recipient.
+	 * The ids of the people who may read a private message: its author, and then those whom `room` names, in order.
 	 */
 	readonly readers?: readonly string[];
 	/**
@@ -124,8 +125,13 @@ export type Target = {
 	readonly reference?: Reference;
 };
 
-/** A target as it is replicated. `nameKey` is the key of the name in a room such as `@bob`. */
-export type RequestTarget = Target & {readonly nameKey?: string};
+/** A target as it is replicated. */
+export type RequestTarget = Target & {
+	/** The key of the name in a room such as `@bob`. Several names have a list, since a key may contain a comma. */
+	readonly nameKey?: string | readonly string[];
+	/** Set in a reference from a connection that has opted in to groups. */
+	readonly withGroups?: true;
+};
 
 /** The reactions that can be added to a message, by name. */
 export const emojiNames = ['+1', '-1', 'heart', 'joy', 'tada', 'eyes'] as const;
@@ -262,6 +268,10 @@ export const denials = [
 	'recipientChanged',
 	/** A reply or an edit names a different person than the private conversation that it belongs to. */
 	'otherConversation',
+	/** A private message would have more than `maxPeople` readers. */
+	'groupTooLarge',
+	/** The chat has not reached `groupsLogVersion`. */
+	'groupsUnsupported',
 	/** A load session sent something other than a plain message to #load. */
 	'loadOnly',
 	'notMember',
@@ -303,6 +313,8 @@ export const denials = [
 ] as const;
 /** Only clients use `unrecognized`, for a denial from a later release. It is invalid in the log. */
 export type Denial = (typeof denials)[number] | 'unrecognized';
+/** Why a message is not accepted. One to several people also has the name that is at fault. */
+export type Objection = Denial | {readonly denial: Denial; readonly name: string};
 
 /**
  * The consensus core's value type, with chat requests as commands. The aliases below follow the same pattern.
@@ -369,6 +381,8 @@ export type RequestResult =
 			readonly session: Slot;
 			readonly sequence: number;
 			readonly denial: Denial;
+			/** See `Objection`. */
+			readonly name?: string;
 	  }
 	/**
 	 * The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier.

@@ -17,7 +17,9 @@ test("readableLines removes exactly other people's private messages, whatever te
 			const messages = all.map(({readers, ...rest}, index) =>
 				messageAt(index + 1, {...rest, ...(readers.length > 0 && {target: {room: '@[bob]', readers}})}),
 			);
-			const {bytes, hidden} = readableLines(Buffer.from(encode(messages)), person => person === 'eve');
+			const {bytes, hidden} = readableLines(Buffer.from(encode(messages)), readers =>
+				readers.includes('eve'),
+			);
 			expect(bytes.toString()).toBe(encode(messages.filter(message => !isHidden(message))));
 			expect([...hidden]).toEqual(messages.filter(isHidden).map(({position}) => position));
 		}),
