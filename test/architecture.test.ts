@@ -325,6 +325,7 @@ describe('the screen', () => {
 		'source/chat/argument-types.ts',
 		'source/chat/cluster.ts',
 		'source/chat/state/amendments.ts',
+		'source/chat/state/group-names.ts',
 		'source/chat/state/period.ts',
 		'source/chat/state/rooms.ts',
 		'source/chat/state/types.ts',

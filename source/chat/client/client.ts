@@ -254,7 +254,7 @@ export class Client {
 	 * Publishes this user's read positions. The highest position per room wins; the store merges all devices.
 	 */
 	setReadMarks(marks: ReadMarks): void {
-		// A replica would close the connection. Groups go by `Correspondents.markNameOf`.
+		// A replica would close the connection. Groups go by their `groupKey`.
 		const valid = marks.filter(([room]) => checkedNamePattern.test(room));
 		this.#readMarks.set(valid.sort(([, one], [, other]) => other - one));
 		this.#ticker.wake();

@@ -4,6 +4,7 @@ import {Session, type SessionClient, type SessionOptions} from '../../../source/
 import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
 import type {MessageRange} from '../../../source/chat/protocol/events.ts';
 import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {groupsLogVersion} from '../../../source/chat/state/log-version.ts';
 import type {Members} from '../../../source/chat/state/members.ts';
 import {toOriginal} from '../../../source/chat/state/references.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
@@ -88,12 +89,22 @@ export class ManualChat {
 	/** Applies all queued requests of a person, as a replica would. */
 	applyRequests(person: string, invitation: string | null = null): void {
 		const session = this.#sessionOf(person);
-		const sender = {device: personOf(person), invitation, isTrusted: false};
+		const sender = {device: personOf(person), invitation, isTrusted: false, withGroups: true} as const;
+		const chat = {
+			members: this.members,
+			writerOf: this.#state.writerOf.bind(this.#state),
+			logVersion: {version: groupsLogVersion, slot: 0},
+		};
 		while (session.request !== null) {
 			session.onSent(0);
-			let request = completeRequest(session.request, sender, this.#state, true, newNonce);
+			let request = completeRequest(session.request, sender, chat, true, newNonce);
 			if (typeof request === 'string') {
 				this.refuseRequest(person, request);
+				continue;
+			}
+
+			if ('denial' in request) {
+				this.refuseRequest(person, request.denial, request.name);
 				continue;
 			}
 
@@ -111,10 +122,16 @@ export class ManualChat {
 		}
 	}
 
-	refuseRequest(person: string, reason: string): void {
+	refuseRequest(person: string, reason: string, name?: string): void {
 		const session = this.#sessionOf(person);
 		if (session.request !== null)
-			session.onResult({...resultIdOf(session.request), status: 'refused', reason, sessionIndex: 0});
+			session.onResult({
+				...resultIdOf(session.request),
+				status: 'refused',
+				reason,
+				...(name && {name}),
+				sessionIndex: 0,
+			});
 	}
 
 	/** Sends alice the messages after a position. She has to read any earlier ones that she lacks. */
@@ -138,6 +155,7 @@ export class ManualChat {
 const sessionClientOf = (person: string, store: ClientStore): SessionClient => ({
 	store,
 	newNonce,
+	withGroups: true,
 	personOf: () => personOf(person),
 	sendRequest: () => {},
 	onSessionIdChanged: () => {},
