@@ -31,8 +31,10 @@ describe('the test environment', () => {
 			.flatMap(path => textOf(path).match(reads) ?? [])
 			.flatMap(read => read.match(/\b[A-Z][A-Z\d_]+\b/g) ?? []);
 		expect(names).toContain('REQUIRE_TOOLS');
-		// exits.e2e.test.ts sets these two itself, for the script that reads them.
-		expect(names.filter(isUnknown)).toEqual(['EXIT_KIND', 'PROJECT']);
+		// The tests that read these also set them.
+		expect(new Set(names.filter(isUnknown))).toEqual(
+			new Set(['EXIT_KIND', 'FORCE_COLOR', 'PROJECT', 'VISUAL']),
+		);
 	});
 
 	test('has an empty home directory, which child processes inherit', () => {

@@ -97,8 +97,11 @@ describe('paxos-chat', () => {
 });
 
 describe('imports', () => {
-	test('load only meow for help', () => {
-		expect(packagesOf('cli/main.ts').filter(name => !name.startsWith('node:'))).toEqual(['meow']);
+	test('load only meow and the text decoder for help', () => {
+		expect(packagesOf('cli/main.ts').filter(name => !name.startsWith('node:'))).toEqual([
+			'meow',
+			'@exodus/bytes/encoding-lite.js',
+		]);
 	});
 
 	test('load Ink only for the TUI', () => {
