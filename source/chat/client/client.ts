@@ -118,7 +118,7 @@ export class Client {
 			onSessionIdChanged: (session, oldId) => this.#requests.onSessionIdChanged(session, oldId),
 			personOf: session => this.personOf(session),
 			readCorrespondents: options.readsCorrespondents
-				? (session, room) => this.#readCorrespondents(session, room)
+				? (session, names) => Promise.all(names.map(name => this.#readCorrespondent(session, name)))
 				: undefined,
 		};
 		this.#failover = new Failover({
@@ -302,17 +302,17 @@ export class Client {
 	}
 
 	/** See `SessionClient.readCorrespondents`. It searches the log only if the name may have changed hands. */
-	async #readCorrespondents(session: Session, room: string): Promise<void> {
+	async #readCorrespondent(session: Session, name: string): Promise<void> {
 		const user = session.credentials ?? this;
 		if (!this.#privateReads.has(user)) {
 			// Ask for the last known message, so that a replica answers only once it has caught up with this client.
 			const known = this.#knownPosition;
 			const range = known > 0 ? {after: known - 1, before: known + 1} : {after: 0};
-			const {onlyOwner} = await this.store.read({...range, by: 1, limit: 1, name: room.slice(1)});
+			const {onlyOwner} = await this.store.read({...range, by: 1, limit: 1, name});
 			if (onlyOwner === null) return;
 			const person = this.personOf(session);
 			// The name may change hands before the message is applied, or may have done so beyond this replica's log.
-			if (onlyOwner && person) return this.store.correspondents.bind(person, room, onlyOwner);
+			if (onlyOwner && person) return this.store.correspondents.bind(person, `@${name}`, onlyOwner);
 		}
 
 		await this.#readPrivateMessages(user);
