@@ -1,4 +1,4 @@
-/** The names of private conversations, such as `@bob` and `@ann,bob`. See "Private messages" in docs/chat-protocol.md. */
+/** The names of private conversations, such as `@bob` and `@ann,bob`. See "Rooms and private messages" in docs/chat-protocol.md. */
 
 import {nickPattern} from '../../common/name-characters.ts';
 import {toRoomName} from './rooms.ts';
