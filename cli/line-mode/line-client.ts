@@ -16,6 +16,7 @@ export type LineClientOptions = Pick<
 	| 'onRedacted'
 	| 'outbox'
 	| 'subscribeFrom'
+	| 'withGroups'
 >;
 
 export const uncertainAtExit = 'exited before the message was acknowledged: it may or may not be in the chat';

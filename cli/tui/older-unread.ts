@@ -4,9 +4,10 @@ import {readMentions, readRoomMentions} from '../../source/chat/client/mentions.
 import {mainRoom, privately} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
-import {conversationOf, isByUser} from '../../source/screen/conversations.ts';
+import {isByUser} from '../../source/screen/conversations.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
+import {markNameOf} from '../../source/screen/update/unread.ts';
 
 /** The maximum number of unread messages that are fetched for each room, and for all private conversations. */
 const limit = 500;
@@ -31,7 +32,7 @@ export async function readOlderUnread(
 		marks.set(name, Math.max(position, marks.get(name) ?? 0));
 	for (const [room, position] of input.client.readMarks) mark(state.renames.conversationOf(room), position);
 	const isUnread = (message: ChatMessage) =>
-		isWanted(message) && message.position > (marks.get(conversationOf(message, state)) ?? 0);
+		isWanted(message) && message.position > (marks.get(markNameOf(message, state)) ?? 0);
 	const rooms = joinedRooms(state).filter(room => marks.has(room));
 	for (const room of rooms)
 		found.push(...(await readRoomMentions(read, room, marks.get(room)!, through, isUnread)));
@@ -41,7 +42,7 @@ export async function readOlderUnread(
 	}
 
 	for (const message of found)
-		if (isByUser(message, state, input)) mark(conversationOf(message, state), message.position);
+		if (isByUser(message, state, input)) mark(markNameOf(message, state), message.position);
 	const unique = new Map(found.filter(isUnread).map(message => [message.position, message]));
 	return [...unique.values()].sort((one, other) => one.position - other.position);
 }

@@ -9,6 +9,7 @@ import {
 	positiveInteger,
 	validItems,
 } from '../../source/chat/protocol/schema-parts.ts';
+import {namesSeveral} from '../../source/chat/state/group-names.ts';
 import {clientTargetSchema} from '../../source/chat/state/requests.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
 import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/common/device-file.ts';
@@ -37,7 +38,7 @@ type LockedFile = OutboxFile & {readonly unlock: Unlock};
 
 /**
  * Opens a window's outbox, which takes over the messages of all closed windows if it `adopts`. It is a file
- * `N.json` in `directory`, guarded by `N.lock`. Problems go to `onProblem`, and if the directory is unusable,
+ * `N.json` in `directory`, with `N.groups.json` for groups, guarded by `N.lock`. Problems go to `onProblem`, and if the directory is unusable,
  * the result is undefined. Rejects with a TooNewError if a newer release has left a file there.
  */
 export async function openOutbox(
@@ -77,20 +78,25 @@ async function claimFile(
 	adopts: boolean,
 ): Promise<LockedFile> {
 	const names = readdirSync(directory);
-	const highest = Math.max(0, ...names.map(name => Number(/^(\d{1,4})\.json/.exec(name)?.[1] ?? 0)));
+	const highest = Math.max(
+		0,
+		...names.map(name => Number(/^(\d{1,4})\.(?:groups\.)?json/.exec(name)?.[1] ?? 0)),
+	);
 	const files: OutboxFile[] = [];
 	const unlocks: Unlock[] = [];
 	try {
 		for (let number = 1; number <= highest || files.length === 0; number++) {
-			if (!adopts && names.includes(`${number}.json`)) continue;
+			const pair = [`${number}.json`, `${number}.groups.json`] as const;
+			if (!adopts && pair.some(name => names.includes(name))) continue;
 			// Lock files are never deleted, since another process may have them open.
 			const unlock = await lockDirectory(directory, {name: `${number}.lock`});
 			if (!unlock) continue;
 			unlocks.push(unlock);
 			// A process that is killed while writing leaves texts in a temporary file.
 			for (const name of names)
-				if (name.startsWith(`${number}.json.`)) rmSync(join(directory, name), {force: true});
-			files.push(await readFile(join(directory, `${number}.json`), onProblem));
+				if (pair.some(each => name.startsWith(`${each}.`))) rmSync(join(directory, name), {force: true});
+			const read = (name: string) => readFile(join(directory, name), onProblem);
+			files.push(joinFiles(await read(pair[0]), await read(pair[1])));
 		}
 
 		const own = files.shift()!;
@@ -100,6 +106,16 @@ async function claimFile(
 		for (const unlock of unlocks) await unlock();
 	}
 }
+
+/** Keeps messages to groups apart, because a window of the previous release would set their whole file aside as damaged. */
+const joinFiles = (main: OutboxFile, groups: OutboxFile): OutboxFile => ({
+	entries: [...main.entries, ...groups.entries],
+	write(entries) {
+		const isToGroup = ({target}: OutboxEntry) => namesSeveral(target?.room);
+		main.write(entries.filter(entry => !isToGroup(entry)));
+		groups.write(entries.filter(isToGroup));
+	},
+});
 
 async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
 	const bytes = (await unlessMissing(readRegularFile(path, maxDeviceFileBytes)))?.bytes ?? Buffer.from('[]');

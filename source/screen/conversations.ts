@@ -6,13 +6,8 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {
-	type Addressed,
-	includesName,
-	labelOf,
-	type Renames,
-	toConversationName,
-} from '../chat/client/names.ts';
+import {type Addressed, includesName, labelOf, type Renames} from '../chat/client/names.ts';
+import {namesOf, privateRoom} from '../chat/state/group-names.ts';
 import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {rememberLast} from '../common/remember-last.ts';
@@ -24,20 +19,42 @@ import type {NotifyLevel, Reader, UiState} from './state.ts';
 
 /**
  * Returns the conversation that a message belongs to: `#ops`, or `@bob` for private messages to and from the
- * person who is now called bob. Returns null for a private message between other names, such as one that
- * the user received under a name that they have since lost.
+ * person who is now called bob, or `@ann,bob` for a group. Returns null for a private message between other names,
+ * such as one that the user received under a name that they have since lost.
  */
 export function conversationOf(message: Addressed, {ownNicks, renames}: Reader): string | null {
 	const room = message.target?.room ?? mainRoom;
 	if (!room.startsWith('@')) return room;
-	const [author, recipient] = [renames.authorOf(message), renames.recipientOf(message)];
-	if (!('author' in message) || includesName(ownNicks, author)) return toConversationName(`@${recipient}`);
-	return includesName(ownNicks, recipient) ? toConversationName(`@${author}`) : null;
+	const recipients = renames.recipientsOf(message);
+	if (!('author' in message)) return privateRoom(withoutUser(recipients, ownNicks));
+	const people = [renames.authorOf(message), ...recipients];
+	const own = people.findIndex(nick => includesName(ownNicks, nick));
+	return own === -1 ? null : privateRoom(people.toSpliced(own, 1));
+}
+
+/** Drops the user from the names of a private conversation, unless they write only to themselves. */
+export function withoutUser(names: readonly string[], ownNicks: readonly string[]): readonly string[] {
+	const others = names.filter(name => !includesName(ownNicks, name));
+	return others.length > 0 ? others : names.slice(0, 1);
+}
+
+/** Returns the names in a list that the user has typed, such as `ann,@bob`. They may be invalid. */
+export const typedNames = (list: string): readonly string[] =>
+	list.split(',').map(name => name.replace(/^@/, ''));
+
+/** Returns a label for display. The blank after each comma tells a group from a nick with a letter that looks like one. */
+export const spacedLabel = (label: string): string => label.replaceAll(',', ', ');
+
+/** Returns the label of a conversation. The names in `spelling`, such as `@Bob,Ann`, serve where no others are known. */
+export function labelFor(name: string, spelling: string, client: ClientSnapshot): string {
+	if (!name.startsWith('@')) return labelOf(name, client);
+	const spell = (each: string) => namesOf(spelling).find(other => includesName([each], other)) ?? each;
+	return labelOf(`@${namesOf(name).map(spell).join()}`, client);
 }
 
 /** Returns the label of the conversation that a message is in. Its author's spelling serves if no other is known. */
 export const labelFrom = ({nick}: Addressed, name: string, client: ClientSnapshot): string =>
-	labelOf(includesName([name], `@${nick}`) ? `@${nick}` : name, client);
+	labelFor(name, `@${nick}`, client);
 
 /** Whether the user wrote a message, on any device and under any nick. */
 export function isByUser(

@@ -21,7 +21,6 @@ export type Layout = {
 };
 
 const borderRows = 2;
-const maxInputRows = 6;
 /** The rows reserved for the People pane when the room list is long. */
 const minPeopleHeight = 5;
 /** The width that the sidebar must leave to the chat pane: 55 columns of text, with time, nick and border. */
@@ -38,7 +37,7 @@ export function layoutOf(state: UiState, input: ScreenInput): Layout {
 	const height = rows - 2 - (input.monitor.agreement.state === 'diverged' ? 1 : 0);
 	if (!showsChat(view))
 		return {sizes: clusterSizes(view, {width, height}, info.replicaCount), isStacked: true, input: null};
-	const line = inputBox(state, input, width - 2, Math.max(1, Math.min(maxInputRows, height - 6)));
+	const line = inputBox(state, input, width - 2, height - 6);
 	const body = {width, height: height - line.rows.length - borderRows};
 	if (view === 'chat') return {sizes: chatSizes(body, state, input), isStacked: true, input: line};
 	const isStacked = width < sideBySide.columns || rows < sideBySide.rows;

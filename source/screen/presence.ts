@@ -1,12 +1,13 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
-import {toConversationName} from '../chat/client/names.ts';
+import {includesName, labelOf} from '../chat/client/names.ts';
 import type {Presence} from '../chat/protocol/events.ts';
 import {peopleByRoom} from '../chat/protocol/presence-lists.ts';
+import {namesOf, namesSeveral} from '../chat/state/group-names.ts';
 import {mainRoom, toRoomName} from '../chat/state/rooms.ts';
 import {rememberLast} from '../common/remember-last.ts';
 
 /**
- * Returns the people in a room, or the other party of a private conversation; null if presence is unknown.
+ * Returns the people in a room, or the others in a private conversation; null if presence is unknown.
  */
 export function peopleIn(
 	conversation: string,
@@ -22,17 +23,17 @@ const byRoom = rememberLast(peopleByRoom);
 
 /**
  * Returns the nicks of the members who belong to a conversation but are known to be offline. Everybody
- * belongs to #main; which other rooms a person has joined is known only while they are online.
+ * belongs to #main, and a group names its people; which other rooms a person has joined is known only while they are online.
  */
 export function offlineMembersIn(conversation: string, client: ClientSnapshot): readonly string[] {
-	if (conversation !== mainRoom || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];
+	const isListed = conversation === mainRoom || namesSeveral(conversation);
+	if (!isListed || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];
 	const online = new Set(client.people!.map(({nick}) => toRoomName(nick)));
-	return client.members.filter(nick => !online.has(toRoomName(nick)));
+	const nicks = conversation === mainRoom ? client.members : namesOf(labelOf(conversation, client));
+	return nicks.filter(nick => !online.has(toRoomName(nick)));
 }
 
 export const isIn =
 	(conversation: string) =>
 	({nick, rooms}: Presence): boolean =>
-		conversation.startsWith('@')
-			? toConversationName(`@${nick}`) === conversation
-			: rooms.includes(conversation);
+		conversation.startsWith('@') ? includesName(namesOf(conversation), nick) : rooms.includes(conversation);

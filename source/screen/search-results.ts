@@ -1,13 +1,13 @@
 import {localDate} from '../chat/argument-types.ts';
-import {toConversationName} from '../chat/client/names.ts';
 import type {ReadRequest} from '../chat/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/protocol/limits.ts';
+import {namesOf, privateRoom} from '../chat/state/group-names.ts';
 import {isInPeriod, type Period, toPeriod} from '../chat/state/period.ts';
-import {isLoad, loadRoom, privately} from '../chat/state/rooms.ts';
+import {isLoad, loadRoom, privately, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {foldCase, searchable} from '../common/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
-import {conversationOf} from './conversations.ts';
+import {conversationOf, typedNames, withoutUser} from './conversations.ts';
 import type {SearchState, UiState} from './state.ts';
 
 /** What a search asks for. */
@@ -16,7 +16,7 @@ export type SearchQuery = {
 	readonly words: readonly string[];
 	/** The nick after `from:`. */
 	readonly from: string | undefined;
-	/** The conversation after `in:`, such as `#ops` or `@bob`. */
+	/** The conversation after `in:`, such as `#ops`, `@bob` or `@ann,bob`. */
 	readonly conversation: string | undefined;
 	/** The times that `after:` and `before:` select, or null if one of them is not followed by a date. */
 	readonly period: Period | null;
@@ -40,7 +40,12 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	if (words.length === 0 && [from, place, ...dates].every(value => value === undefined)) return null;
 	if (place === undefined)
 		return {words, from, period, conversation: shown === loadRoom ? loadRoom : undefined};
-	return {words, from, period, conversation: toConversationName(place.startsWith('@') ? place : `#${place}`)};
+	return {
+		words,
+		from,
+		period,
+		conversation: place.startsWith('@') ? privateRoom(typedNames(place)) : toRoomName(`#${place}`),
+	};
 }
 
 /** Returns the filter with which a replica finds a query's matches, or null if its room or a date cannot exist. */
@@ -73,7 +78,8 @@ export function resultsOf(
 ): readonly ChatMessage[] {
 	const query = parseQuery(search.query, state.conversation);
 	if (!query?.period) return [];
-	const {period} = query;
+	const {period, conversation: named} = query;
+	const place = named?.startsWith('@') ? privateRoom(withoutUser(namesOf(named), state.ownNicks)) : named;
 	const isByAuthor = createAuthorTest(query.from, client.messages);
 	const candidates = new Map(search.found.map(message => [message.position, message]));
 	// A loaded message is more recent than the replica's answer: it may have been edited or deleted since.
@@ -81,7 +87,7 @@ export function resultsOf(
 		if (candidates.has(message.position) || isByAuthor(message)) candidates.set(message.position, message);
 	const matches = (message: ChatMessage) => {
 		const conversation = conversationOf(message, state);
-		const isInPlace = query.conversation ? conversation === query.conversation : !isLoad(message);
+		const isInPlace = place ? conversation === place : !isLoad(message);
 		if (conversation === null || !isInPlace || !isInPeriod(message, period)) return false;
 		if (message.text === '' || client.redacted.has(message.position)) return false;
 		const text = searchable(message.text);

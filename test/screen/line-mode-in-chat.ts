@@ -2,14 +2,17 @@ import {Draft, type TypedLine} from '../../source/screen/line-mode/draft.ts';
 import type {KeptLines} from '../../source/screen/line-mode/held-lines.ts';
 import {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import type {Effect, UiEvent} from '../../source/screen/state.ts';
+import {visiblePart} from '../chat/client/manual-chat.ts';
 import {screenInputOf} from './fixtures.ts';
-import {WindowInChat} from './window-in-chat.ts';
+import {namesAll, WindowInChat} from './window-in-chat.ts';
 
 /** Line mode for the member alice, with the real draft in place of a terminal. */
 export class LineModeInChat extends WindowInChat {
 	screen!: LineScreen;
 	readonly output: string[] = [];
 	readonly #onEffect: (effect: Effect) => void;
+	/** The conversations of the printed messages. */
+	readonly #printedIn: string[] = [];
 	readonly #draft = new Draft();
 	#kept: readonly KeptLines[] = [];
 	/** The conversation that the lines which have not run yet will lead to. */
@@ -32,6 +35,18 @@ export class LineModeInChat extends WindowInChat {
 
 	hasHeldBack(text: string): boolean {
 		return this.output.some(line => line.startsWith('held back') && line.includes(text));
+	}
+
+	/** A reply to a pair goes to the author of the message that she has picked, which need not have been printed. */
+	hasNamed(conversation: string): boolean {
+		const lines = [...this.output, ...this.#printedIn];
+		return !conversation.includes(',') || lines.some(line => namesAll(line, conversation));
+	}
+
+	override publishMessages(after = this.store.receivedPosition): void {
+		if (!this.isLagging)
+			this.screen.onMessages(visiblePart({after, end: 0, messages: this.log.slice(after)}).messages);
+		super.publishMessages(after);
 	}
 
 	dispatch(event: UiEvent): void {
@@ -72,7 +87,7 @@ export class LineModeInChat extends WindowInChat {
 			cluster: () => cluster,
 			kept: {lines: this.#kept, save},
 			print: line => this.output.push(line),
-			printMessages: () => {},
+			printMessages: messages => this.#printedIn.push(...messages.map(({room}) => room)),
 			printHistory: async () => {},
 			onEffect: this.#onEffect,
 			onWaiting,
@@ -84,7 +99,7 @@ export class LineModeInChat extends WindowInChat {
 
 	#enter(line: TypedLine): void {
 		const [, command, nick] =
-			/^\/(msg (\w+)(?!\S)|join|part|send)/.exec(line.hasStrayKey ? '' : line.text) ?? [];
+			/^\/(msg (\w+(?:,\w+)*)(?!\S)|join|part|send)/.exec(line.hasStrayKey ? '' : line.text) ?? [];
 		if (command) this.#expected = nick ? `@${nick}` : '#anywhere';
 		this.screen.enter(line);
 		queueMicrotask(() => {

@@ -6,7 +6,6 @@ import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {PendingMessage} from '../../source/chat/client/client-store.ts';
-import {describeDenial} from '../../source/chat/protocol/event-text.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
 import {roomOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
@@ -19,13 +18,21 @@ import {noon, paneText, parseKeyScript} from './fixtures.ts';
 import {LineModeInChat} from './line-mode-in-chat.ts';
 import {ScreenInChat} from './screen-in-chat.ts';
 
-const friends = ['bob', 'carol'] as const;
+const others = [
+	'dominique_dale',
+	'evangeline_eve',
+	'ferdinand_frey',
+	'gwendolyn_grey',
+	'henrietta_hale',
+] as const;
+const friends = ['bob', 'carol', ...others] as const;
 type Friend = (typeof friends)[number];
+const everybody = friends.join();
 
 /** An event that the user has not caused. */
 type Incoming =
-	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood' | 'outage'}
-	| {readonly type: 'rename' | 'replace'; readonly friend: Friend}
+	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood' | 'outage' | 'lag'}
+	| {readonly type: 'rename' | 'revoke' | 'replace'; readonly friend: Friend}
 	| {readonly type: 'post'; readonly friend: Friend; readonly room: string}
 	| {readonly type: 'readElsewhere'; readonly room: string; readonly changes: number};
 
@@ -45,10 +52,33 @@ type Step =
 
 const markersIn = (text: string) => new Set(text.match(/\p{Script=Han}/gu));
 /** Returns a conversation's first name. A rename appends a number to the nick. */
-const firstNameOf = (conversation: string) => conversation.replace(/\d+$/, '');
-/** The conversations of the first eight messages. */
-const firstConversations = ['#main', '@bob', '@carol', '@bob', '#main', '@bob', '@carol', '@bob'];
+function firstNameOf(conversation: string): string {
+	if (!conversation.startsWith('@')) return conversation;
+	const names = new Set(conversation.replace(/[@\d]/g, '').split(','));
+	if (names.size > 1) names.delete('alice');
+	return `@${[...names].sort()}`;
+}
+
+/** The first messages: who writes, and to whom. Alice has not loaded the first four. */
+const firstMessages = [
+	['bob', '#main'],
+	['bob', '@alice'],
+	['carol', '@alice'],
+	['carol', '@alice,bob'],
+	['bob', '#main'],
+	['bob', '@alice'],
+	['carol', '@alice'],
+	['alice', '@bob'],
+	['bob', '@alice,carol'],
+	['alice', '@bob,dominique_dale'],
+	['alice', `@${everybody}`],
+] as const;
+const firstConversations = firstMessages.map(([author, room]) =>
+	room === '#main' ? room : firstNameOf(`${room},${author}`),
+);
 const successorOf = (friend: Friend) => `successor of ${friend}`;
+
+type Opener = (onEffect: (effect: Effect) => void) => ScreenInChat | LineModeInChat;
 
 /** Plays steps, and remembers whom each text is meant for. */
 class Run {
@@ -61,23 +91,21 @@ class Run {
 	readonly #mistaken = new Set<string>();
 	/** Whether the event in progress has found /msg in the TUI's input line. */
 	#namesRecipient = false;
+	/** The markers that were sent to a conversation which the screen had not named in full. */
+	readonly #sentBlindly = new Set<string>();
 	#renames = 0;
 	#forgotten: PendingMessage | undefined;
 
-	constructor(Screen: typeof ScreenInChat | typeof LineModeInChat, cover: (situation: string) => void) {
-		this.#chat = new Screen((effect: Effect) => this.#onEffect(effect));
+	constructor(open: Opener, cover: (situation: string) => void) {
+		this.#chat = open(effect => this.#onEffect(effect));
 		this.#cover = cover;
 	}
 
 	async check(steps: readonly Step[]): Promise<void> {
 		const chat = this.#chat;
-		// Messages 1 to 4 are not loaded at first, and 5 to 8 are.
-		for (const text of ['old', 'recent']) {
-			chat.post('bob', '#main', `${text}, @alice`);
-			for (const friend of friends) chat.post(friend, '@alice', text);
-			chat.post('alice', '@bob', text);
-		}
-
+		for (const friend of friends) chat.open(friend, friend);
+		for (const [author, room] of firstMessages) chat.post(author, room, 'hello, @alice');
+		expect(chat.log).toHaveLength(firstMessages.length);
 		chat.publishMessages(4);
 		try {
 			await this.#play([{type: 'tick'}, "'/msg carol' enter '/msg bob' enter"]);
@@ -93,8 +121,13 @@ class Run {
 		const audience = this.#audienceOf(message);
 		return [...markersIn(message.text)].flatMap(marker => {
 			const {via, meantFor} = this.#origins.get(marker)!;
+			if (this.#sentBlindly.has(marker)) return [`text reached ${audience}, whom the screen did not name`];
 			if (!meantFor[0]!.startsWith('@')) return [];
 			const kind = message.target?.reference?.kind ?? 'message';
+			if (audience.includes(',')) this.#cover(`${kind} in a group`);
+			if (audience === `@${everybody}`) this.#cover('sent to seven people');
+			if (/\d,/.test(roomOf(message))) this.#cover('sent to a group with a new nick');
+			if (this.#chat.isLagging) this.#cover('sent through a lagging replica');
 			this.#cover(`entered by ${via}`);
 			this.#cover(Buffer.byteLength(message.text) > maxTextBytes - 500 ? `long ${kind}` : kind);
 			if (/\d$/.test(roomOf(message))) this.#cover('sent to a new nick');
@@ -106,18 +139,21 @@ class Run {
 	#audienceOf(message: ChatMessage): string {
 		const {readers, reference} = message.target ?? {};
 		if (readers === undefined) return roomOf(message);
-		for (const friend of friends) {
-			if (readers.includes(personOf(friend))) return `@${friend}`;
-			if (!readers.includes(personOf(successorOf(friend)))) continue;
+		const names = friends.flatMap(friend => {
+			if (readers.includes(personOf(friend))) return friend;
+			const successor = personOf(successorOf(friend));
+			if (!readers.includes(successor)) return [];
 			const wasChosen = this.#chat.log
 				.slice(0, message.position)
-				.some(({target, text}) => text === '!new' && `${target?.readers}` === `${readers}`);
-			if (wasChosen) this.#cover('sent to a chosen new owner');
-			// A reply goes to the author of the message that the user has picked.
-			return wasChosen || reference ? `@${friend}` : `the ${successorOf(friend)}`;
-		}
-
-		return '@alice';
+				.some(
+					({target, text}) => text === '!new' && `${target?.readers}` === `${personOf('alice')},${successor}`,
+				);
+			if (wasChosen) this.#cover(`sent to a chosen new owner${readers.length > 2 ? ' in a group' : ''}`);
+			// A reply goes to the readers of the message that the user has picked.
+			return wasChosen || reference ? friend : `the ${successorOf(friend)}`;
+		});
+		expect(readers).toHaveLength(names.length === 0 ? readers.length : names.length + 1);
+		return `@${names.join() || 'alice'}`;
 	}
 
 	#onEffect(effect: Effect): void {
@@ -131,6 +167,9 @@ class Run {
 		if (failed?.reason?.includes('window closed')) this.#cover('resent after an exit');
 		if (failed?.reason?.includes('restore')) this.#cover('resent after a restore');
 		if (this.#chat.store.connection.state === 'offline') this.#cover('sent in an outage');
+		const room = effect.target?.room ?? '';
+		if (!failed && !this.#namesRecipient && room.startsWith('@') && !this.#chat.hasNamed(room))
+			for (const marker of markersIn(effect.text)) this.#sentBlindly.add(marker);
 		if (!this.#namesRecipient) return;
 		for (const marker of markersIn(effect.text)) this.#origins.get(marker)!.meantFor.push(this.#conversation);
 	}
@@ -144,8 +183,8 @@ class Run {
 		if (!(this.#chat instanceof LineModeInChat)) return undefined;
 		// A key without a function does not count, since /send runs the line without it.
 		const draft = this.#chat.draft.replaceAll('^[', '');
-		const [, nick, position] = /^\s*\/(?:msg (\w+)|(?:reply|edit) (\d)) /.exec(draft) ?? [];
-		if (nick) return `@${nick}`;
+		const [, nick, position] = /^\s*\/(?:msg (\w+(?:,\w+)*)|(?:reply|edit) (\d+)) /.exec(draft) ?? [];
+		if (nick) return firstNameOf(`@${nick}`);
 		return this.#conversation.startsWith('#') ? firstConversations[Number(position) - 1] : undefined;
 	}
 
@@ -179,6 +218,7 @@ class Run {
 			chat instanceof ScreenInChat && /^\s*\/msg /.test(current(chat.screen.state).line.text);
 		chat.dispatch(event);
 		this.#namesRecipient = false;
+		if (chat.screen.state.toast?.text.includes('too small')) this.#cover('refused for lack of room');
 	}
 
 	async #play(steps: readonly Step[]): Promise<void> {
@@ -249,6 +289,12 @@ class Run {
 		switch (event.type) {
 			case 'outage':
 				return chat.setOnline(false);
+			case 'lag':
+				chat.isLagging = !chat.isLagging;
+				chat.publishRoster();
+				return chat.publishMessages();
+			case 'revoke':
+				return chat.revoke(ownerOf(event.friend));
 			case 'apply':
 				chat.setOnline(true);
 				chat.applyRequests('alice');
@@ -283,8 +329,9 @@ class Run {
 	}
 
 	#noteWarnings(): void {
-		for (const {reason} of this.#chat.store.getSnapshot().pending)
-			if (reason === describeDenial('recipientChanged')) this.#cover('declined for a new owner');
+		for (const {reason, target} of this.#chat.store.getSnapshot().pending)
+			if (reason?.includes('!new'))
+				this.#cover(`declined for a new owner${target?.room?.includes(',') ? ' in a group' : ''}`);
 	}
 }
 
@@ -292,20 +339,38 @@ const weighted = <Value>(...choices: ReadonlyArray<readonly [number, fc.Arbitrar
 	fc.oneof(...choices.map(([weight, arbitrary]) => ({weight, arbitrary})));
 const oneOf = fc.constantFrom;
 
-const friend = oneOf(...friends);
-const changeOfName = fc.record({type: oneOf('rename', 'rename', 'replace'), friend});
+const friend = oneOf<Friend[]>('bob', 'bob', 'carol', 'carol', 'dominique_dale');
+const group = oneOf(
+	'bob,carol',
+	'carol,alice,bob',
+	'dominique_dale,bob',
+	'bob,carol,dominique_dale',
+	everybody,
+);
+const changeOfName = fc.record({
+	type: oneOf('rename', 'rename', 'rename', 'replace', 'replace', 'revoke'),
+	friend,
+});
 const incoming = weighted<Incoming>(
 	[60, fc.record({type: oneOf('apply', 'refuse', 'answerReads', 'tick')})],
-	[5, fc.record({type: oneOf('outage')})],
+	[10, fc.record({type: oneOf('outage', 'lag')})],
 	[20, changeOfName],
-	[10, fc.record({type: oneOf('post'), friend, room: oneOf('@alice', '#main', '#ops')})],
+	[
+		10,
+		fc.record({
+			type: oneOf('post'),
+			friend,
+			room: oneOf('@alice', '@alice,bob,carol', '@alice,dominique_dale', '#main', '#ops'),
+		}),
+	],
 	[10, fc.record({type: oneOf('readElsewhere'), room: oneOf('@bob', '#ops'), changes: fc.nat(4)})],
 	[2, fc.record({type: oneOf('flood')})],
 );
-const position = fc.integer({min: 1, max: 8});
+const position = fc.integer({min: 1, max: firstMessages.length});
 const move = weighted<string>(
 	[4, oneOf('alt+1', 'alt+2', 'alt+3', 'alt+up', 'alt+down', 'ctrl+o')],
 	[2, oneOf('msg bob', 'msg carol', 'join #ops', 'part').map(command => `'/${command}' enter`)],
+	[3, group.map(names => `'/msg ${names}' enter`)],
 	[1, position.map(number => `'/goto ${number}' enter`)],
 );
 const anyKey = oneOf(...new Set(bindings.flatMap(({keys}) => keys))).map(key => (key === ' ' ? "' '" : key));
@@ -316,6 +381,7 @@ const start = weighted<string>(
 	[3, oneOf('')],
 	[3, oneOf('shift+up enter', 'shift+up up enter', "'/edit' enter")],
 	[3, oneOf("'/me '", "'/topic '", "'/msg carol '", "' /me '", "ctrl+g 'me '")],
+	[1, group.map(names => `'/msg ${names} '`)],
 	[2, fc.tuple(oneOf('reply', 'edit'), position).map(([name, number]) => `'/${name} ${number} '`)],
 );
 const text = weighted<Step>(
@@ -330,12 +396,26 @@ const end = weighted<string>(
 const again = fc.tuple(oneOf('resend', 'send'), oneOf(1, 2, 3)).map(([name, id]) => `'/${name} ${id}' enter`);
 const mistake = fc.oneof(
 	fc.record({type: oneOf('misread'), key: oneOf('alt+1', 'alt+2', 'alt+3')}),
-	fc.record({type: oneOf('slip'), command: oneOf('/mgs bob', '/msg bob:', '/reply 2', '/reply 6')}),
+	fc.record({
+		type: oneOf('slip'),
+		command: oneOf('/mgs bob', '/msg bob:', '/msg carol, bob', '/reply 2', '/reply 6'),
+	}),
 );
 const recall = oneOf('', 'up', 'up up', 'down', 'ctrl+r enter', 'ctrl+y', 'ctrl+_', "'/resend'");
 /** Uniformly random keys would hardly ever send anything, so most steps come in the order of a real task. */
 const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 	[6, fc.tuple(start, text, interruptions, end, interruptions)],
+	[
+		4,
+		fc.tuple(
+			oneOf("'/msg bob' enter", "'/msg carol,bob' enter", `'/msg ${everybody}' enter`),
+			meanwhile,
+			oneOf('', "'/reply 6 '", "'/reply 9 '", "'/edit #11 '"),
+			fc.record({type: oneOf('type'), bytes}),
+			oneOf('enter'),
+			oneOf({type: 'apply'}),
+		),
+	],
 	[3, fc.tuple(move, recall, oneOf('enter'))],
 	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter", "'/resend ' tab enter"))],
 	[2, fc.tuple(move, mistake, meanwhile)],
@@ -372,6 +452,19 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 		{type: 'answerReads'},
 	],
 	["'%' enter", {type: 'exit'}, "'/resend 1' enter"],
+	["'/join #main' enter '/reply 4 %' enter", {type: 'answerReads'}],
+	["'/msg bob,carol' enter '/reply 9 %' enter", {type: 'restore'}, "'/resend 1' enter"],
+	["'/msg bob,dominique_dale' enter '/edit #10 %' enter"],
+	[`'/msg ${everybody}' enter '%' enter`],
+	[{type: 'lag'}, {type: 'replace', friend: 'carol'}, "'/msg bob,carol' enter '%' enter"],
+	[
+		{type: 'replace', friend: 'bob'},
+		"'/msg bob,carol' enter '%' enter",
+		{type: 'apply'},
+		"'/msg bob' enter '!new' enter",
+		{type: 'apply'},
+		"'/msg bob,carol' enter '/resend' enter",
+	],
 ];
 
 /** What the random scripts must have led to. */
@@ -380,19 +473,29 @@ const onBothScreens = [
 	...['message', 'long message', 'reply', 'long reply', 'edit'],
 	...['resent', 'resent after an exit', 'resent after a restore', 'sent in an outage'],
 	...['sent to a new nick', 'declined for a new owner', 'sent to a chosen new owner'],
+	...['message in a group', 'reply in a group', 'edit in a group', 'sent to a group with a new nick'],
+	...['declined for a new owner in a group', 'sent to a chosen new owner in a group'],
+	'sent through a lagging replica',
 	...['held back after a misread key', 'held back after a slip'],
 ];
 const onlyInTui = ['entered by editor', 'waited for an original', 'reached the conversation limit'];
 
-test.each([
-	['the TUI', ScreenInChat, [...onBothScreens, ...onlyInTui]],
-	['line mode', LineModeInChat, onBothScreens],
-])('text typed in a private conversation of %s reaches nobody else', async (_, Screen, situations) => {
+const inTui = [...onBothScreens, ...onlyInTui];
+
+test.each<[string, Opener, readonly string[]]>([
+	['the TUI at 80 columns', onEffect => new ScreenInChat(onEffect), [...inTui, 'sent to seven people']],
+	[
+		'the TUI at 40 columns',
+		onEffect => new ScreenInChat(onEffect, {columns: 40, rows: 11}),
+		[...inTui, 'refused for lack of room'],
+	],
+	['line mode', onEffect => new LineModeInChat(onEffect), [...onBothScreens, 'sent to seven people']],
+])('text typed in a private conversation of %s reaches only those it names', async (_, open, situations) => {
 	jest.useFakeTimers({now: noon, doNotFake: ['nextTick', 'queueMicrotask', 'setImmediate']});
 	onCleanup(() => void jest.useRealTimers());
 	const covered = new Set<string>();
 	await fc.assert(
-		fc.asyncProperty(scripts, steps => new Run(Screen, situation => covered.add(situation)).check(steps)),
+		fc.asyncProperty(scripts, steps => new Run(open, situation => covered.add(situation)).check(steps)),
 		{numRuns: 250, examples: counterexamples.map(steps => [steps])},
 	);
 	expect(situations.filter(each => !covered.has(each))).toEqual([]);

@@ -3,11 +3,11 @@ import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {type OuterEffect, ScreenController} from '../../source/screen/screen-controller.ts';
-import {current, type UiEvent} from '../../source/screen/state.ts';
+import {current, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import {isUserAction, UserActions} from '../../source/screen/user-actions.ts';
 import {placesOf} from '../chat/client/fixtures.ts';
-import {noon, screenInputOf, uiStateOf} from './fixtures.ts';
-import {WindowInChat} from './window-in-chat.ts';
+import {noon, paneText, screenInputOf, uiStateOf} from './fixtures.ts';
+import {namesAll, WindowInChat} from './window-in-chat.ts';
 
 const frame = drawScreen(uiStateOf(), screenInputOf());
 
@@ -21,10 +21,13 @@ export class ScreenInChat extends WindowInChat {
 	/** The effect that opened the external editor, for as long as that is open. */
 	editor: Extract<OuterEffect, {type: 'edit'}> | undefined;
 	readonly #onEffect: (effect: OuterEffect) => void;
+	readonly #size: {readonly columns: number; readonly rows: number};
 	#actions!: UserActions;
+	#stateBeforeEvent: UiState | undefined;
 
-	constructor(onEffect: (effect: OuterEffect) => void) {
+	constructor(onEffect: (effect: OuterEffect) => void, size = {columns: 80, rows: 12}) {
 		super();
+		this.#size = size;
 		this.#onEffect = onEffect;
 		this.openWindow();
 	}
@@ -43,8 +46,16 @@ export class ScreenInChat extends WindowInChat {
 		return current(this.screen.state).line.text.includes(text);
 	}
 
+	hasNamed(conversation: string): boolean {
+		const {state, input} = this.screen;
+		const seen = this.#stateBeforeEvent?.conversation === state.conversation ? this.#stateBeforeEvent : state;
+		return namesAll(paneText('input', {...seen, view: 'chat'}, input), conversation);
+	}
+
 	dispatch(event: UiEvent): void {
+		this.#stateBeforeEvent = this.screen.state;
 		this.screen.dispatch(event);
+		this.#stateBeforeEvent = undefined;
 	}
 
 	close(): void {
@@ -68,7 +79,7 @@ export class ScreenInChat extends WindowInChat {
 			monitor,
 			info,
 			initialState: uiStateOf({view: 'chat'}),
-			size: () => ({columns: 80, rows: 12}),
+			size: () => this.#size,
 			// Drawing would take most of the time, and has no effect on the state.
 			draw: () => frame,
 			runEffect: effect => {

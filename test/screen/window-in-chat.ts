@@ -13,6 +13,8 @@ import {noon, screenInputOf} from './fixtures.ts';
 export abstract class WindowInChat extends ManualChat {
 	/** The id of the cluster, which changes in a restore. */
 	protected cluster = newNonce();
+	/** While this is set, alice's replica tells her of no new messages or names. */
+	isLagging = false;
 	#reads: Array<() => void> = [];
 	#outbox: Outbox | undefined;
 	#unsent: readonly OutboxEntry[] = [];
@@ -27,6 +29,8 @@ export abstract class WindowInChat extends ManualChat {
 	abstract get draft(): string | undefined;
 	/** Whether the screen has shown her that a text was not sent. */
 	abstract hasHeldBack(text: string): boolean;
+	/** Whether the screen shows her all the people of a private conversation, each name in full. */
+	abstract hasNamed(conversation: string): boolean;
 	abstract dispatch(event: UiEvent): void;
 	abstract close(): void;
 	protected abstract openWindow(): void;
@@ -34,10 +38,19 @@ export abstract class WindowInChat extends ManualChat {
 	/** Closes the window and opens another, optionally after the chat was restored from a complete backup. */
 	reopen(isRestored: boolean): void {
 		this.close();
+		this.isLagging = false;
 		this.#outbox?.close();
 		if (isRestored) this.cluster = newNonce();
 		this.openWindow();
 		this.publishRoster();
+	}
+
+	override publishMessages(after?: number): void {
+		if (!this.isLagging) super.publishMessages(after);
+	}
+
+	override publishRoster(): void {
+		if (!this.isLagging) super.publishRoster();
 	}
 
 	setOnline(isOnline: boolean): void {
@@ -77,4 +90,10 @@ export abstract class WindowInChat extends ManualChat {
 		this.setOnline(true);
 		return session;
 	}
+}
+
+/** Whether a text has all the names of a private conversation, apart from the numbers that renames append. */
+export function namesAll(text: string, conversation: string): boolean {
+	const wordsOf = (each: string): readonly string[] => each.match(/[a-z_…]+/g) ?? [];
+	return wordsOf(conversation).every(name => wordsOf(text).includes(name));
 }

@@ -1,3 +1,4 @@
+import {isGroup} from '../../../source/chat/state/group-names.ts';
 import {isPrivate} from '../../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import type {NotifiedMessage} from '../../../source/screen/state.ts';
@@ -29,7 +30,8 @@ export function notificationOf(message: NotifiedMessage, environment: NodeJS.Pro
 	const {nick, text, target} = message;
 	const {KITTY_WINDOW_ID, TMUX, VTE_VERSION} = environment;
 	const room = target?.room;
-	const place = room === undefined ? '' : isPrivate(message) ? ' to you' : ` in ${safeLine(room)}`;
+	const readers = isGroup(message) ? ' to you and others' : ' to you';
+	const place = room === undefined ? '' : isPrivate(message) ? readers : ` in ${safeLine(room)}`;
 	const title = `${safeNick(nick)}${place}`;
 	const body = Array.from(safeLine(text)).slice(0, maxCharacters).join('');
 	const names = nameVariables.map(name => environment[name]).join(' ');

@@ -2,15 +2,17 @@
  * Everything that line mode does differently from the TUI, as a wrapper around the reducer, which does not know of it.
  * Line mode prints all conversations in one stream, has no keys, and can neither draw a dialog nor take back its output.
  */
+
 import {findOriginal} from '../../chat/client/message-history.ts';
 import {labelOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
+import {isGroup} from '../../chat/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, labelFrom} from '../conversations.ts';
+import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeRenames} from '../panes/participants.ts';
 import {describeChat} from '../slash-commands/chat.ts';
@@ -29,6 +31,7 @@ import {
 } from '../state.ts';
 import {switchingHint} from '../update/conversations.ts';
 import {andThen, withLine} from '../update/results.ts';
+import {markNameOf} from '../update/unread.ts';
 import {update} from '../update/update.ts';
 import {helpLines, type ParsedLine, refersToMessage, settingHelp} from './commands.ts';
 import type {TypedLine} from './draft.ts';
@@ -44,6 +47,11 @@ export type LineResult = UpdateResult & {
 	readonly destination?: 'chosen' | 'doubtful';
 	/** The line to hold back, in the form in which /send enters it. `action` names what that does, if not sending. */
 	readonly held?: {readonly line: TypedLine; readonly action?: string};
+};
+
+export type LineInput = ScreenInput & {
+	/** The groups of which a message was printed, and with it their names; see `markNameOf`. */
+	readonly printedGroups: ReadonlySet<string | null>;
 };
 
 type Command = Extract<ParsedInput, {type: 'command'}>;
@@ -67,7 +75,7 @@ export const isPrinted = (
 
 /** Names a conversation as the destination of a line. */
 export function describeDestination(conversation: string, {client}: ScreenInput): string {
-	const label = labelOf(conversation, client);
+	const label = spacedLabel(labelOf(conversation, client));
 	return conversation.startsWith('@') ? `${label.slice(1)}, privately` : label;
 }
 
@@ -107,7 +115,7 @@ export function onLine(
 	state: UiState,
 	line: TypedLine,
 	parsed: Exclude<ParsedLine, {type: 'own'}>,
-	input: ScreenInput,
+	input: LineInput,
 ): LineResult {
 	if (parsed.type === 'garbled') {
 		const reason = 'the line has a control character, as from an arrow key; edit with Backspace or Ctrl+U';
@@ -159,7 +167,7 @@ function withQuestion(state: UiState, dialog: DialogState, line: TypedLine): Lin
 	return {...refuse(state, `not sent: ${question}`), held: {line: next, action: confirmLabel ?? 'send'}};
 }
 
-function onCommand(state: UiState, line: TypedLine, command: Command, input: ScreenInput): LineResult {
+function onCommand(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {
 	const {name, values} = command;
 	if (refersToMessage(name)) return onReference(state, line, command, input);
 	switch (name) {
@@ -210,7 +218,7 @@ const withoutDoubt = ({destination: _, ...result}: LineResult): LineResult => re
 function withPlace(result: LineResult): LineResult {
 	if (result.destination) return result;
 	const {conversation} = result.state;
-	const {label} = current(result.state);
+	const label = spacedLabel(current(result.state).label);
 	const place = conversation.startsWith('@') ? `to ${label.slice(1)}, privately` : `in ${label}`;
 	const line = `writing ${place}; showing ${joinedRooms(result.state).join(' ')}`;
 	return {...result, output: [line, ...result.output], destination: 'chosen'};
@@ -241,7 +249,7 @@ function onPrivateMessage(
  * Runs a command about a message in that message's conversation, since all are printed together. What it sends thus
  * names that conversation, and stays in it if a restore turns it into an ordinary message.
  */
-function onReference(state: UiState, line: TypedLine, command: Command, input: ScreenInput): LineResult {
+function onReference(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {
 	const {name, values} = command;
 	const position = values.numbers.number;
 	const hasText = name === 'reply' || name === 'edit';
@@ -251,8 +259,9 @@ function onReference(state: UiState, line: TypedLine, command: Command, input: S
 	const conversation = original ? conversationOf(original, state) : state.conversation;
 	if (conversation === null) return refuse(state, `not sent: ${describeDenial('messageUnknown')}`);
 	const isElsewhere = original && conversation !== state.conversation;
-	// A wrong number must not take a text out of a private conversation.
-	if (isElsewhere && hasText && state.conversation.startsWith('@')) {
+	// A wrong number must not take a text out of a private conversation, nor to a group that the user has not seen.
+	const isUnseen = original && isGroup(original) && !input.printedGroups.has(markNameOf(original, state));
+	if (isElsewhere && hasText && (isUnseen || state.conversation.startsWith('@'))) {
 		const label = labelFrom(original, conversation, input.client);
 		const opener = isPrivate(original) ? `/msg ${label.slice(1)}` : `/join ${label}`;
 		return refuse(state, `not sent: #${position} is in another conversation; ${opener} opens it`);

@@ -3,6 +3,7 @@ import type {ClientStore, PendingMessage} from '../../chat/client/client-store.t
 import {findOriginal} from '../../chat/client/message-history.ts';
 import type {Session} from '../../chat/client/session.ts';
 import type {MonitorSnapshot} from '../../chat/monitor/monitor-store.ts';
+import {isGroup} from '../../chat/state/group-names.ts';
 import {isLoad, mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
@@ -10,6 +11,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
+import {markNameOf} from '../update/unread.ts';
 import {performChatAction} from '../user-actions.ts';
 import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
 import {
@@ -69,6 +71,7 @@ export class LineScreen {
 	readonly #tasks = new Set<{readonly type: Task}>();
 	/** The reason that was last printed for each failed message, by its key. */
 	readonly #failures = new Map<number, string | undefined>();
+	readonly #printedGroups = new Set<string | null>();
 	/** Messages that are printed with the next snapshot, so that the bell and the next line know of them. */
 	#arrivals: ChatMessage[] = [];
 	#state: UiState;
@@ -139,6 +142,7 @@ export class LineScreen {
 				? [{...message, room}]
 				: [];
 		});
+		for (const message of shown.filter(isGroup)) this.#printedGroups.add(markNameOf(message, this.#state));
 		if (shown.length > 0) this.#options.printMessages(shown);
 	}
 
@@ -273,7 +277,7 @@ export class LineScreen {
 			this.close();
 			onEffect({type: 'quit'});
 		} else {
-			const result = onLine(this.#state, line, parsed, this.#input);
+			const result = onLine(this.#state, line, parsed, {...this.#input, printedGroups: this.#printedGroups});
 			this.#apply(result);
 			if (result.held) this.#explain(this.#hold(result.held.line), result.held.action);
 			if (result.destination)

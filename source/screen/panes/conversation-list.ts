@@ -1,7 +1,8 @@
+import {namesOf} from '../../chat/state/group-names.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf} from '../conversations.ts';
+import {conversationOf, spacedLabel} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';
 import {type Conversation, current, type UiState} from '../state.ts';
@@ -26,7 +27,7 @@ export function sidebarWidths(
 	const {min, max} = sidebarLimits;
 	const nicks = [...client.members, ...(client.people ?? []).map(({nick}) => nick)];
 	const labels = [
-		...conversations.map(({label}) => `  ${label} 99!`),
+		...conversations.map(({label}) => `  ${spacedLabel(label)} 99!`),
 		...nicks.map(nick => `  ${nick} (away)`),
 	];
 	const widest = labels.reduce((width, label) => Math.max(width, widthOf(label)), 0);
@@ -41,13 +42,13 @@ export function conversationBar(state: UiState, input: ScreenInput, width: numbe
 	const preferredWidth = caption === '' ? width : width - captionWidth - 2;
 	const list = isList
 		? listSpans(state, input, width, preferredWidth)
-		: [span(truncateName(current(state).label, width), 'bold')];
+		: [span(truncateName(spacedLabel(current(state).label), width), 'bold')];
 	const left = width - rowWidth(list) - 2;
 	if (caption === '' || left < Math.min(minCaptionWidth, widthOf(caption))) return list;
 	return [...list, span('  '), span(truncate(safeLine(caption), left), 'dim')];
 }
 
-/** Returns a room's topic or, in a private conversation, the other person's presence; empty if unknown. */
+/** Returns a room's topic or, in a private conversation, the others' presence; empty if unknown. */
 function captionOf({name: conversation, label}: Conversation, {client}: ScreenInput): string {
 	if (conversation.startsWith('@'))
 		return peopleIn(conversation, client) === null ? '' : participantsText(client, label);
@@ -60,7 +61,7 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	const shownIndex = state.conversations.findIndex(({name}) => name === state.conversation);
 	const rows = state.conversations.map((each, index) =>
 		index === shownIndex
-			? selectedRow([span(`${glyphs.selected} ${truncateName(each.label, width - 2)}`)], width)
+			? selectedRow([span(`${glyphs.selected} ${truncateName(spacedLabel(each.label), width - 2)}`)], width)
 			: [span('  '), ...conversationSpans(each, state, input, width - 2)],
 	);
 	const visible = windowOf(rows, shownIndex, height);
@@ -143,7 +144,7 @@ function conversationSpans(
 	{client}: ScreenInput,
 	width: number,
 ): Row {
-	if (name === state.conversation) return [span(`[${truncateName(label, width - 2)}]`, 'bold')];
+	if (name === state.conversation) return [span(`[${truncateName(spacedLabel(label), width - 2)}]`, 'bold')];
 	const hasMention = mentions.length > 0;
 	const hasFailed = client.pending.some(
 		pending => pending.state === 'failed' && conversationOf(pending, state) === name,
@@ -153,11 +154,11 @@ function conversationSpans(
 		...(unreadCount === 0 ? [] : [span(` ${unreadCount}${hasMention ? '!' : ''}`, tone)]),
 		...(hasFailed ? [span(' failed', 'bad')] : []),
 	];
-	return [span(truncateName(label, width - rowWidth(badges)), tone), ...badges];
+	return [span(truncateName(spacedLabel(label), width - rowWidth(badges)), tone), ...badges];
 }
 
 /** Returns the placeholder text for an empty conversation. */
 export const introductionOf = ({label}: Conversation): string =>
 	label.startsWith('@')
-		? `Only you and ${label.slice(1)} receive these messages. They are stored on the servers, so whoever runs one can read them.`
+		? `Only ${['you', ...namesOf(label).slice(0, -1)].join(', ')} and ${namesOf(label).at(-1)} receive these messages. They are stored on the servers, so whoever runs one can read them.`
 		: `No messages in ${label} yet.${label === mainRoom ? '' : ' Your first message creates the room.'}`;

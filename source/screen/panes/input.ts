@@ -1,6 +1,6 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
-import {mainRoom} from '../../chat/state/rooms.ts';
 import {safeNick} from '../../common/safe-text.ts';
+import {promptOf} from '../audience.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';
 import {drawnText, type RowRange} from '../line-editor.ts';
@@ -29,26 +29,18 @@ export type InputBox = {
 	readonly ranges: readonly RowRange[];
 };
 
-/** The widths that the names in the prompt keep in any window. */
-const minNickWidth = 10;
-const minLabelWidth = 12;
+const maxTextRows = 6;
 
-/** Returns the prompt. Its names are cut only if it would take more than a third of the line. */
-function promptOf(state: UiState, {columns, info}: ScreenInput): Row {
-	const {nick, nickTones, conversation} = state;
-	const [label, gap] = conversation === mainRoom ? ['', ''] : [current(state).label, ' '];
-	const available = Math.floor(columns / 3) - widthOf(` ${gap}> `);
-	const name = info.isReadOnly
-		? 'read-only'
-		: truncateName(nick, Math.max(minNickWidth, available - widthOf(label)));
-	const place = truncateName(label, Math.max(minLabelWidth, available - widthOf(name)));
-	return [span(` ${place}${gap}`, 'bold'), span(`${name}> `, nickTone(nick, nickTones))];
-}
-
-/** Returns the wrapped input line: at most `maxInputRows` rows around the cursor. */
-export function inputBox(state: UiState, input: ScreenInput, width: number, maxInputRows: number): InputBox {
+/** Returns the wrapped input line: the rows that name its readers, if any, and those around the cursor that fit in `maxRows`. */
+export function inputBox(state: UiState, input: ScreenInput, width: number, maxRows: number): InputBox {
 	const {line} = current(state);
-	const prompt = promptOf(state, input);
+	const {place, name, rows: readers, namesAll} = promptOf(state, input);
+	const prompt = [
+		span(place === '' ? ' ' : ` ${place} `, 'bold'),
+		span(`${name}> `, nickTone(state.nick, state.nickTones)),
+	];
+	const above = readers.map((text): Row => [span(` ${text}`, namesAll ? 'bold' : 'warn')]);
+	const maxInputRows = Math.max(1, Math.min(maxTextRows, maxRows - above.length));
 	const indent = rowWidth(prompt);
 	const textWidth = Math.max(8, width - indent - 1);
 	const rows: RowRange[] = [];
@@ -77,11 +69,13 @@ export function inputBox(state: UiState, input: ScreenInput, width: number, maxI
 
 	const top = Math.max(0, Math.min(cursor.y - maxInputRows + 1, rows.length - maxInputRows));
 	const tone = line.lastEdit === 'refused' ? 'inverse' : 'plain';
+	// A private prompt names the readers, so it does not scroll away with a long draft.
+	const hasPrompt = top === 0 || state.conversation.startsWith('@');
 	const shown = rows
 		.slice(top, top + maxInputRows)
 		.map(({start, end}) => drawnText(line.text.slice(start, end)))
-		.map((text, index): Row => [...(index === 0 && top === 0 ? prompt : [fill(indent)]), span(text, tone)]);
-	return {rows: shown, cursor: {x: cursor.x, y: cursor.y - top}, ranges: rows};
+		.map((text, index): Row => [...(index === 0 && hasPrompt ? prompt : [fill(indent)]), span(text, tone)]);
+	return {rows: [...above, ...shown], cursor: {x: cursor.x, y: above.length + cursor.y - top}, ranges: rows};
 }
 
 /** Returns the title of the input pane, which names the message that is being edited or replied to. */

@@ -1,7 +1,8 @@
 import type {ClientSnapshot} from '../../chat/client/client-store.ts';
-import {labelOf, toConversationName} from '../../chat/client/names.ts';
+import {includesName, labelOf, toConversationName} from '../../chat/client/names.ts';
 import type {Presence} from '../../chat/protocol/events.ts';
 import {annotatedText} from '../../chat/state/amendments.ts';
+import {namesOf} from '../../chat/state/group-names.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
@@ -21,12 +22,10 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
 	}
 
-	if (conversation.startsWith('@')) {
-		const person = people[0];
-		if (!person) return `${labelOf(conversation, client).slice(1)} is not here`;
-		if (person.away === null) return `${safeNick(person.nick)} is here`;
-		return `${safeNick(person.nick)} is away${person.away && `: ${safeLine(person.away)}`}`;
-	}
+	if (conversation.startsWith('@'))
+		return namesOf(labelOf(conversation, client))
+			.map(name => describePresence(name, people))
+			.join('; ');
 
 	const place = conversation === mainRoom ? 'here' : `in ${conversation}`;
 	const names = people.map(({nick, away}) => {
@@ -37,6 +36,13 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 	const present = people.length === 0 ? `nobody is ${place}` : `${count} ${place}: ${listNames(names)}`;
 	const offline = offlineMembersIn(conversation, client).map(safeNick);
 	return offline.length === 0 ? present : `${present}; offline: ${listNames(offline)}`;
+}
+
+function describePresence(name: string, people: readonly Presence[]): string {
+	const person = people.find(({nick}) => includesName([name], nick));
+	if (!person) return `${name} is not here`;
+	if (person.away === null) return `${safeNick(person.nick)} is here`;
+	return `${safeNick(person.nick)} is away${person.away && `: ${safeLine(person.away)}`}`;
 }
 
 function listNames(names: readonly string[]): string {

@@ -3,7 +3,7 @@ import {countOf} from '../../common/count-of.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {searchable} from '../../common/searchable.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
-import {conversationOf, labelFrom} from '../conversations.ts';
+import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';
 import {historyMatches} from '../input-history.ts';
 import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
@@ -93,7 +93,10 @@ function createLabels(
 ) {
 	const spansOf = (message: ChatMessage) => [
 		span(
-			truncateName(safeLine(labelFrom(message, conversationOf(message, state)!, client)), maxNameWidth),
+			truncateName(
+				safeLine(spacedLabel(labelFrom(message, conversationOf(message, state)!, client))),
+				maxNameWidth,
+			),
 			'accent',
 		),
 		span(safeNick(message.nick), nickTone(message.nick, state.nickTones)),

@@ -1,7 +1,8 @@
 import {type ArgumentType, integer, replicaId} from '../../chat/argument-types.ts';
 import {includesName} from '../../chat/client/names.ts';
+import {namesOf} from '../../chat/state/group-names.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {describeRoom, roomNames} from '../conversations.ts';
+import {describeRoom, roomNames, typedNames} from '../conversations.ts';
 import type {Completion, UiState} from '../state.ts';
 
 /** Argument type for a slot, a count or a message number, which may be written as `#12`. */
@@ -38,10 +39,22 @@ export function nickChoices(
 	const authors = client.messages.flatMap(each =>
 		each.client === info.client ? [] : renames.authorOf(each),
 	);
-	const partners = conversations.flatMap(({label}) => (label.startsWith('@') ? label.slice(1) : []));
+	const partners = conversations.flatMap(({label}) => (label.startsWith('@') ? namesOf(label) : []));
 	const others = [...(client.people ?? []).map(({nick}) => nick), ...client.members, ...partners].filter(
 		nick => !ownNicks.includes(nick),
 	);
 	const unlisted = renames.isKnown(typed) || includesName(ownNicks, typed) ? [typed] : [];
 	return [...new Set([...authors.reverse(), ...others, ...unlisted])].map(nick => choice(nick));
+}
+
+/** Completes the last name of a list such as `ann,b`, with the nicks that the list lacks. */
+export function nickListChoices(
+	state: UiState,
+	input: ScreenInput,
+	[typed = '']: readonly string[],
+): readonly Completion[] {
+	const start = typed.slice(0, typed.lastIndexOf(',') + 1);
+	return nickChoices(state, input, [typed.slice(start.length)])
+		.filter(({text}) => !includesName(typedNames(start), text))
+		.map(each => ({...each, text: start + each.text}));
 }

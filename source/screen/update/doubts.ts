@@ -1,6 +1,8 @@
 /** Signs that a text is not what its writer means to send, or not meant for the conversation that it is in. */
+
 import {foldCase} from '../../common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import {spacedLabel} from '../conversations.ts';
 import {maxDraftLength} from '../line-editor.ts';
 import {current, type UiState} from '../state.ts';
 import {knownNicks} from './people.ts';
@@ -37,7 +39,7 @@ export const startsPrivately = (line: string): boolean =>
 /** Returns the label of the private conversation that the input line is for, if any. */
 export function privateDestinationOf(state: UiState): string | null {
 	const {label, line} = current(state);
-	if (state.conversation.startsWith('@')) return label;
+	if (state.conversation.startsWith('@')) return spacedLabel(label);
 	return findPrivateCommand(line.text) === undefined ? null : 'a private message';
 }
 

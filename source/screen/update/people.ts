@@ -1,5 +1,5 @@
 import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
-import {labelOf, nicksOf} from '../../chat/client/names.ts';
+import {nicksOf} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
 import {everybody} from '../../chat/state/rooms.ts';
@@ -8,7 +8,7 @@ import {safeLine} from '../../common/safe-text.ts';
 import {foldCase} from '../../common/searchable.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {renameLevels} from '../conversations.ts';
+import {labelFor, renameLevels} from '../conversations.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
 import {type Conversation, current, type Effect, type UiState, withCurrent} from '../state.ts';
@@ -99,7 +99,11 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	const conversation = renames.conversationOf(state.conversation);
 	const conversations = Array.from(
 		Map.groupBy(state.conversations, ({name}) => renames.conversationOf(name)),
-		([name, same]) => ({...same.reduce(mergeConversations), name, label: labelOf(same[0]!.label, client)}),
+		([name, same]) => ({
+			...same.reduce(mergeConversations),
+			name,
+			label: labelFor(name, same[0]!.label, client),
+		}),
 	);
 	const notices = state.notices.map(each => ({
 		...each,

@@ -1,19 +1,20 @@
 import type {ReadMarks} from '../../chat/protocol/events.ts';
 import {roomPattern} from '../../chat/protocol/limits.ts';
 import {mainRoom} from '../../chat/state/rooms.ts';
+import type {ChatMessage} from '../../chat/state/types.ts';
 import {isCountable} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import {joinedRooms, newConversation, type UiState} from '../state.ts';
 import {conversationsAfterLeaving} from './conversations.ts';
-import {readPositionsOf} from './unread.ts';
+import {markNameOf, readPositionsOf} from './unread.ts';
 
 /**
  * Returns the last read position per conversation, and the rooms that the user is in. Messages that arrived
  * after the user's last input count as unread.
  */
 export function readMarksOf(state: UiState, input: ScreenInput): ReadMarks {
-	const positions = new Map<string, number>();
+	const lastRead = new Map<string, ChatMessage>();
 	const conversations = conversationsAfterLeaving(state, input);
 	const unreadFrom = new Map(
 		conversations.map(({name, firstUnread}) => [name, firstUnread ?? Number.POSITIVE_INFINITY]),
@@ -22,10 +23,10 @@ export function readMarksOf(state: UiState, input: ScreenInput): ReadMarks {
 	for (const message of input.client.messages) {
 		if (message.position > used) break;
 		const name = conversationOf(message, state);
-		if (name !== null && message.position < (unreadFrom.get(name) ?? 0))
-			positions.set(name, message.position);
+		if (name !== null && message.position < (unreadFrom.get(name) ?? 0)) lastRead.set(name, message);
 	}
 
+	const positions = new Map(Array.from(lastRead.values(), each => [markNameOf(each, state)!, each.position]));
 	const changes = new Map([...joinedRooms(state).map(room => [room, 1] as const), ...state.roomChanges]);
 	changes.delete(mainRoom);
 	return Array.from(new Set([...positions.keys(), ...changes.keys()]), name => {
@@ -63,7 +64,7 @@ export function withReadElsewhere(before: UiState, input: ScreenInput): UiState 
 	const state = withRoomsOf(readMarks, before);
 	const marks = readPositionsOf(state, input);
 	const conversations = state.conversations.map(each => {
-		const position = marks.get(each.name) ?? 0;
+		const position = marks.get(each.key ?? each.name) ?? 0;
 		const mentions = each.mentions.filter(({since}) => since > position);
 		if (each.name === state.conversation || each.firstUnread === null || each.firstUnread > position)
 			return {...each, mentions};

@@ -1,5 +1,7 @@
 /** Counts unread messages and mentions, and decides which message the user is notified of. */
+
 import {messageAt} from '../../chat/client/message-history.ts';
+import {groupKey, isGroup} from '../../chat/state/group-names.ts';
 import {isPrivate} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
 import {isCountable, mentionsUser, opensConversation} from '../attention.ts';
@@ -20,7 +22,11 @@ type Arrivals = {
 	readonly isWatching?: boolean;
 };
 
-/** Returns the position up to which the user's devices have reported each conversation as read. */
+/** Returns the name of a message's conversation in read marks. A group's names would be too long. */
+export const markNameOf = (message: ChatMessage, state: UiState): string | null =>
+	isGroup(message) ? groupKey(message.target!.readers!) : conversationOf(message, state);
+
+/** Returns the position up to which the user's devices have reported each conversation as read; see `markNameOf`. */
 export function readPositionsOf({renames}: UiState, {client}: ScreenInput): Map<string | null, number> {
 	const positions = new Map<string | null, number>();
 	for (const [room, position] of client.readMarks) {
@@ -34,10 +40,10 @@ export function readPositionsOf({renames}: UiState, {client}: ScreenInput): Map<
 /** Returns the arrivals from other people that the user has neither read nor answered in another client. */
 function unreadAmong({messages, edited = []}: Arrivals, state: UiState, input: ScreenInput): ChatMessage[] {
 	const positions = readPositionsOf(state, input);
-	const readUpTo = (message: ChatMessage) => positions.get(conversationOf(message, state)) ?? 0;
+	const readUpTo = (message: ChatMessage) => positions.get(markNameOf(message, state)) ?? 0;
 	for (const message of messages)
 		if (isByUser(message, state, input) && message.client !== input.info.client)
-			positions.set(conversationOf(message, state), Math.max(message.position, readUpTo(message)));
+			positions.set(markNameOf(message, state), Math.max(message.position, readUpTo(message)));
 	return [
 		...edited.filter(each => each.lastEdit! > readUpTo(each)),
 		...messages.filter(each => each.position > readUpTo(each) && isCountable(each, state, input)),
@@ -58,7 +64,11 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 		if (!open.has(name) && !opensConversation(message, state)) return;
 		const known = open.get(name) ?? {...newConversation(name), isJoined: false};
 		const labeled = isPrivate(message)
-			? {...known, label: labelFrom(message, known.label, input.client)}
+			? {
+					...known,
+					label: labelFrom(message, known.label, input.client),
+					...(isGroup(message) && {key: markNameOf(message, state)!}),
+				}
 			: known;
 		let counted: Conversation | undefined = labeled;
 		if (isByUser(message, state, input)) counted = withOwnMessage(labeled, message, since, state);

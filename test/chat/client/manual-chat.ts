@@ -68,12 +68,16 @@ export class ManualChat {
 		this.publishRoster();
 	}
 
-	/** Revokes a person, and invites `successor` under the same nick. */
-	replace(person: string, successor: string): void {
+	revoke(person: string): void {
 		const {nick} = this.#sessionOf(person);
 		void this.#sessionOf(`revoker of ${person}`, nick).change({type: 'revoke'});
 		this.applyRequests(`revoker of ${person}`);
-		this.invite(successor, nick);
+	}
+
+	/** Revokes a person, and invites `successor` under the same nick. */
+	replace(person: string, successor: string): void {
+		this.revoke(person);
+		this.invite(successor, this.#sessionOf(person).nick);
 	}
 
 	invite(person: string, nick: string): void {

@@ -108,6 +108,18 @@ describe('openOutbox', () => {
 			expect(readFileSync(join(directory, name), 'utf8')).toBe(text);
 	});
 
+	test('keeps messages to groups out of the file that the previous release reads', async () => {
+		const {directory, open, dataFiles} = setUp();
+		const [toPair, toGroup] = [entryOf('pair'), {...entryOf('group'), target: {room: '@ann,bob'}}];
+		const [first, second] = [await open(), await open()];
+		first.write([toPair]);
+		second.write([toGroup]);
+		for (const file of [first, second]) await file.unlock();
+		expect((await open()).entries).toEqual([toPair, toGroup]);
+		expect(dataFiles()).toEqual(['1.groups.json', '1.json']);
+		expect(JSON.parse(readFileSync(join(directory, '1.json'), 'utf8'))).toEqual([toPair]);
+	});
+
 	test('keeps the other messages of a file with one bad entry', async () => {
 		const {directory, open, problems} = setUp();
 		const entry = entryOf('good');
