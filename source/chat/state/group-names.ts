@@ -7,6 +7,11 @@ import type {Target} from './types.ts';
 /** How many people may read a private message, including its author. */
 export const maxPeople = 8;
 
+/** The format of `Target.recipient`. */
+export const recipientPattern = new RegExp(
+	`^(?=.)(?:[0-9a-f]{32})?(?:,(?:[0-9a-f]{32})?){0,${maxPeople - 1}}$`,
+);
+
 /** Returns the names in a private room. Never fold a room first: the valid nick `ann🄂bob` folds to `ann1,bob`. */
 export const namesOf = (room: string): string[] => room.slice(1).split(',');
 

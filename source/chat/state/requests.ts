@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {type CommandFunctions, type Slot, sizeOfValue} from '../../consensus/index.ts';
 import {foundingIdSchema} from './foundings.ts';
-import {maxPeople, namesSeveral} from './group-names.ts';
+import {maxPeople, namesSeveral, recipientPattern} from './group-names.ts';
 import {latestLogVersion} from './log-version.ts';
 import {
 	type ChatValue,
@@ -277,10 +277,6 @@ const referenceSchema = v.variant('kind', [
 
 const fitsRoom = (room: string): boolean =>
 	room.length <= maxRoomLength * (namesSeveral(room) ? maxPeople : 1);
-/** The format of `Target.recipient`. */
-export const recipientPattern = new RegExp(
-	`^(?=.)(?:[0-9a-f]{32})?(?:,(?:[0-9a-f]{32})?){0,${maxPeople - 1}}$`,
-);
 
 export const targetSchema = v.object({
 	room: v.exactOptional(v.pipe(v.string(), v.check(fitsRoom))),
