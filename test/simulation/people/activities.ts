@@ -8,7 +8,7 @@ import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
 import {intrude, monitor, skipHello} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
-import {demand, type Entry, isFor, isShown, isTopic} from './transcript.ts';
+import {demand, type Entry, type Intent, isFor, isInGroup, isShown, isTopic} from './transcript.ts';
 
 const rooms = ['#main', '#运维组', '#运维组2'];
 const words = ['red', '狐🦊', 'naïve', '"quoted"', '[x]'];
@@ -19,6 +19,10 @@ type Activity = (community: Community, seat: Seat, random: Random) => unknown;
 export const activities: Readonly<Record<string, readonly [weight: number, activity: Activity]>> = {
 	post: [10, post],
 	whisper: [14, whisper],
+	'talk to a group': [10, talkToGroup],
+	'refer within a group': [10, referWithinGroup],
+	'revoke amid group talk': [1, amidGroupTalk((community, {device}) => community.revoke(device.person))],
+	'rename amid group talk': [1, amidGroupTalk(rename)],
 	'everybody talks': [
 		2,
 		(community, _seat, random) =>
@@ -92,17 +96,51 @@ function pasteDocument(_community: Community, seat: Seat): Promise<unknown> {
 
 function whisper({people}: Community, seat: Seat, random: Random): Promise<unknown> {
 	const nick = random.pick(random.pick(people).nicks);
-	return seat.terminal.say(seat, {kind: 'private', nick, known: seat.contacts.get(nick)}, randomText(random));
+	return seat.terminal.say(seat, privateIntent(seat, [nick]), randomText(random));
+}
+
+function privateIntent({contacts}: Seat, nicks: readonly string[]): Intent {
+	return {kind: 'private', to: nicks.map(nick => ({nick, known: contacts.get(nick)}))};
+}
+
+/** Writes to several names. They may repeat a person, include the sender, or belong to nobody. */
+function talkToGroup({people}: Community, seat: Seat, random: Random): Promise<unknown> {
+	const candidates = people.filter(({isRevoked}) => !isRevoked || random.chance(0.3));
+	const nicks = Array.from({length: random.between(2, 5)}, () => random.pick(random.pick(candidates).nicks));
+	if (random.chance(0.05)) nicks[random.below(nicks.length)] = 'nobody';
+	return seat.terminal.say(seat, privateIntent(seat, nicks), randomText(random));
+}
+
+function referWithinGroup(community: Community, seat: Seat, random: Random): unknown {
+	const kind = random.pick(['reply', 'reply', 'edit', 'delete', 'react'] as const);
+	return refer(kind, isInGroup)(community, seat, random);
+}
+
+/** Lets people write to groups while a change is under way, so that some replicas have applied it and others not. */
+function amidGroupTalk(change: Activity): Activity {
+	return async (community, seat, random) => {
+		community.start(change(community, seat, random));
+		for (let count = 0; count < 4; count++) {
+			await sleep(community, random.between(1, 10));
+			community.start(
+				random.pick([talkToGroup, referWithinGroup])(community, random.pick(community.seats), random),
+			);
+		}
+	};
+}
+
+function sleep({simulation}: Community, units: number): Promise<void> {
+	return new Promise(resolve => simulation.eventQueue.schedule(units, resolve));
 }
 
 /** Refers to an earlier message, and now and then to one that the person has no right to. */
-function refer(kind: 'reply' | 'edit' | 'delete' | 'react'): Activity {
+function refer(kind: 'reply' | 'edit' | 'delete' | 'react', isEligible = (_entry: Entry) => true): Activity {
 	return ({transcript}, seat, random) => {
 		const {person} = seat.device;
 		const isAllowed = (entry: Entry) =>
 			kind === 'edit' || kind === 'delete' ? entry.author === person : isFor(entry, person);
 		const candidates = transcript.entries.filter(
-			entry => isShown(entry) && (isAllowed(entry) || random.chance(0.1)),
+			entry => isShown(entry) && isEligible(entry) && (isAllowed(entry) || random.chance(0.1)),
 		);
 		const original = random.pick(random.chance(0.5) ? candidates.slice(0, 2) : candidates);
 		if (!original || transcript.isAmending(person, original)) return undefined;
@@ -116,9 +154,7 @@ function refer(kind: 'reply' | 'edit' | 'delete' | 'react'): Activity {
 
 async function quitWhileSending(community: Community, seat: Seat, random: Random): Promise<void> {
 	community.start(random.pick([post, whisper, refer('reply'), refer('edit')])(community, seat, random));
-	await new Promise<void>(resolve =>
-		community.simulation.eventQueue.schedule(random.between(1, 10), resolve),
-	);
+	await sleep(community, random.between(1, 10));
 	if (seat.terminal.seats.has(seat)) await community.restart(seat);
 }
 

@@ -30,7 +30,7 @@ test('a message that a busy replica still holds is not reported as failed when a
 	// The first message overdraws the write budget, so the second is answered with `busy` and stays queued.
 	await simulation.perform(terminal.say(seat, {kind: 'public', room: '#main'}, textOfBytes(4000)));
 	simulation.coverage.clear();
-	const result = terminal.say(seat, {kind: 'private', nick: '王小明', known: undefined}, '你好');
+	const result = terminal.say(seat, {kind: 'private', to: [{nick: '王小明'}]}, '你好');
 	community.start(result);
 	await simulation.until(() => simulation.coverage.has('a person exhausted their write budget'));
 
@@ -50,7 +50,7 @@ test('no key of a revoked person reads their private messages in an open chat', 
 	const seatsOf = (nick: string) => community.seats.filter(({device}) => device.person.nick === nick);
 	const [zoë, bob] = [seatsOf('zoë')[0]!, seatsOf('bob')[0]!];
 	await simulation.perform(community.link(bob));
-	await simulation.perform(zoë.terminal.say(zoë, {kind: 'private', nick: 'bob', known: undefined}, 'psst'));
+	await simulation.perform(zoë.terminal.say(zoë, {kind: 'private', to: [{nick: 'bob'}]}, 'psst'));
 	await simulation.perform(community.revoke(bob.device.person));
 	for (const seat of seatsOf('bob')) await simulation.perform(community.restart(seat));
 

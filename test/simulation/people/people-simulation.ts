@@ -16,7 +16,7 @@ import {Community} from './community.ts';
 import {bringTooManyPeople, excesses} from './excesses.ts';
 import {checkRestore} from './restore-check.ts';
 import {evictsSessions, type Terminal} from './terminal.ts';
-import {demand, isTopic} from './transcript.ts';
+import {demand, type Entry, isFor, isInGroup, isTopic, peopleOf} from './transcript.ts';
 
 /** Faults that mostly leave a majority at work, so that clients meet replicas which have fallen behind. */
 const faults: FaultProfile = {
@@ -90,7 +90,7 @@ export class PeopleSimulation extends Simulation {
 			},
 		);
 		this.#hasSmallBudgets = hasSmallBudgets;
-		this.community = new Community(this);
+		this.community = new Community(this, seed);
 		this.onApplied = (...applied) => this.#onApplied(...applied);
 	}
 
@@ -174,10 +174,32 @@ export class PeopleSimulation extends Simulation {
 				if (request.type === 'redact') this.checker.onErased(request.position);
 			}
 
-			for (const message of messages) transcript.onLogged(message);
+			for (const message of messages) this.#coverGroup(transcript.onLogged(message));
 		} catch (error) {
 			this.fail(error as Error);
 		}
+	}
+
+	#coverGroup(entry: Entry): void {
+		const {addressees, intent} = entry;
+		if (!isInGroup(entry)) {
+			if (addressees.size > 1) this.cover('several names meant fewer than three people');
+			return;
+		}
+
+		const people = peopleOf(entry);
+		const overlaps = (other: Entry) => {
+			const shared = people.filter(person => isFor(other, person)).length;
+			return shared > 1 && shared < people.length;
+		};
+		this.cover(
+			'original' in intent ? `a group logged a reference: ${intent.kind}` : 'a group logged a message',
+		);
+		if (this.community.transcript.entries.filter(isInGroup).some(overlaps))
+			this.cover('a group overlapped another');
+		if ([...addressees].some(([nick, person]) => nick !== person.nick))
+			this.cover('a group was addressed by a former nick');
+		if (people.some(({revokedAt}) => revokedAt)) this.cover('a group was amended after a revocation');
 	}
 
 	async #chatAmidFaults(): Promise<void> {
@@ -260,7 +282,7 @@ export class PeopleSimulation extends Simulation {
 		const {community, eventQueue} = this;
 		const startedAt = eventQueue.now;
 		for (const seat of community.seats)
-			community.start(seat.terminal.say(seat, {kind: 'private', nick: 'root', known: undefined}, 'bye'));
+			community.start(seat.terminal.say(seat, {kind: 'private', to: [{nick: 'root'}]}, 'bye'));
 		for (const terminal of this.#openTerminals) {
 			const check = (isAnswered: boolean) =>
 				demand(isAnswered || this.#isLockedOut(terminal), 'liveness', () => `${terminal.name} cannot read`);

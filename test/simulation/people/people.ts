@@ -30,9 +30,16 @@ export class Person {
 		return this.nicks.at(-1)!;
 	}
 
-	addDevice(credentials: Credentials): Device {
-		const id = deviceIdOf(credentials.identity.publicKey);
-		const device = {id, person: this, credentials, isThreatened: false, lostAt: undefined, outbox: []};
+	addDevice(credentials: Credentials, withGroups: boolean): Device {
+		const device = {
+			id: deviceIdOf(credentials.identity.publicKey),
+			person: this,
+			credentials,
+			withGroups,
+			isThreatened: false,
+			lostAt: undefined,
+			outbox: [],
+		};
 		this.devices.push(device);
 		return device;
 	}
@@ -43,6 +50,8 @@ export type Device = {
 	readonly id: string;
 	readonly person: Person;
 	readonly credentials: Credentials;
+	/** Whether the device's own terminals opt in to groups. A gateway decides that for all of its people. */
+	readonly withGroups: boolean;
 	/** Set if the device's requests may fail, because it has no right to write or is about to lose it. */
 	isThreatened: boolean;
 	/** The slot in which the device lost access. */

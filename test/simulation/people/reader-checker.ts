@@ -8,7 +8,9 @@ import {
 	demand,
 	type Entry,
 	finalReactions,
+	hasTrueReaders,
 	isFor,
+	isInGroup,
 	isShown,
 	type Transcript,
 	textsSince,
@@ -24,6 +26,7 @@ export class ReaderChecker {
 	readonly #transcript: Transcript;
 	readonly #isOpen: boolean;
 	readonly #withAmendments: boolean;
+	readonly #withGroups: boolean;
 	readonly #maxEntries: number;
 	/** The position that the subscription has reached; undefined until it has started. */
 	#position: number | undefined;
@@ -31,12 +34,13 @@ export class ReaderChecker {
 	constructor(
 		name: string,
 		transcript: Transcript,
-		options: {isOpen: boolean; withAmendments: boolean; maxEntries: number},
+		options: {isOpen: boolean; withAmendments: boolean; withGroups: boolean; maxEntries: number},
 	) {
 		this.#name = name;
 		this.#transcript = transcript;
 		this.#isOpen = options.isOpen;
 		this.#withAmendments = options.withAmendments;
+		this.#withGroups = options.withGroups;
 		this.#maxEntries = options.maxEntries;
 	}
 
@@ -163,6 +167,7 @@ export class ReaderChecker {
 			typeof audience === 'string' ? room === audience : room[0] === '@',
 			`has #${position} in ${room}`,
 		);
+		this.#demand(hasTrueReaders(entry, target), `has #${position} with the wrong readers`);
 		const original = 'original' in intent ? intent.original.position : undefined;
 		this.#demand(reference?.position === original, `has #${position} with a wrong reference`);
 		return entry;
@@ -170,6 +175,7 @@ export class ReaderChecker {
 
 	#mayRead(entry: Entry, slot: Slot): boolean {
 		if (this.#isOpen && typeof entry.audience === 'string') return true;
+		if (isInGroup(entry) && !this.#withGroups) return false;
 		return [...this.devices].some(
 			device => isFor(entry, device.person) && isAttachedAt(device, Math.max(slot, entry.slot)),
 		);
@@ -178,6 +184,7 @@ export class ReaderChecker {
 	#isOwed(entry: Entry): boolean {
 		// Subscriptions and searches leave out load tests unless they ask for them.
 		if (typeof entry.audience === 'string') return entry.audience !== loadRoom;
+		if (isInGroup(entry) && !this.#withGroups) return false;
 		return [...this.owedAfter].some(
 			([device, after]) =>
 				isAttachedAt(device, Number.POSITIVE_INFINITY) &&

@@ -1,5 +1,30 @@
+/** The coverage points for private conversations of three or more people. */
+export const groupSituations = [
+	'a group logged a message',
+	'a group logged a reference: reply',
+	'a group logged a reference: edit',
+	'a group logged a reference: delete',
+	'a group logged a reference: react',
+	'a group overlapped another',
+	'a group was addressed by a former nick',
+	'a group was addressed through a replica that had missed a change of names',
+	'a group was amended after a revocation',
+	'several names meant fewer than three people',
+	'a group with an unknown name was declined',
+	'a group with a retired or reissued name was declined',
+	'a text for a group with a revoked person was declined',
+	'a reference to a group of others was declined',
+	'a connection that had not opted in could not address a group',
+	'a connection that had not opted in could not refer to a group',
+	'a group message reached a person behind a gateway',
+	'a group message was withheld from somebody else',
+	'a group message was withheld from a connection that had not opted in',
+	'a search found a group message',
+] as const;
+
 /** The coverage points of the `people` profile. */
 export const peopleSituations = [
+	...groupSituations,
 	'people met in an open chat',
 	'people met in a closed chat',
 	'a chat was closed while its guests were writing',

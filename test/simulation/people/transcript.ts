@@ -1,15 +1,17 @@
 import type {SubmitResult} from '../../../source/chat/client/session.ts';
 import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import type {ChatMessage, EmojiName, SessionlessRequest} from '../../../source/chat/state/types.ts';
+import type {ChatMessage, EmojiName, SessionlessRequest, Target} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Device, isAttachedAt, type Person} from './people.ts';
 
+/** `known` is the person whom the sender knows by the nick. Without one, the nick's owner is meant. */
+export type Addressee = {readonly nick: string; readonly known?: Person | undefined};
+
 /** What a user wants to say, and to whom. */
 export type Intent =
 	| {readonly kind: 'public'; readonly room: string; readonly isTopic?: true}
-	/** `known` is the person whom the sender knows by that nick. Without one, the nick's owner is meant. */
-	| {readonly kind: 'private'; readonly nick: string; readonly known: Person | undefined}
+	| {readonly kind: 'private'; readonly to: readonly Addressee[]}
 	| {readonly kind: 'reply' | 'edit' | 'delete'; readonly original: Entry}
 	| {readonly kind: 'react'; readonly original: Entry; readonly emoji: EmojiName};
 
@@ -21,6 +23,8 @@ export type Submission = {
 	readonly text: string;
 	/** Whether every replica already knew that the device may not write. */
 	readonly isForbidden: boolean;
+	/** Whether the sender's connection has opted in to groups. */
+	readonly withGroups: boolean;
 	result?: SubmitResult;
 	entry?: Entry;
 };
@@ -30,8 +34,10 @@ export type Entry = Pick<Submission, 'intent' | 'text'> & {
 	readonly position: number;
 	readonly slot: Slot;
 	readonly author: Person;
-	/** A room, or the sender and the recipient of a private message. */
+	/** A room, or the people of a private conversation, each of them once. */
 	readonly audience: string | readonly Person[];
+	/** The person behind each name of a private intent. */
+	readonly addressees: ReadonlyMap<string, Person>;
 	/** The edits, deletions and reactions that refer to this entry, in order. */
 	readonly amendments: Entry[];
 	isRedacted: boolean;
@@ -54,6 +60,29 @@ export const editCountOf = ({amendments}: Entry): number =>
 
 export const isFor = ({audience}: Entry, person: Person): boolean =>
 	typeof audience === 'string' || audience.includes(person);
+
+export const isInGroup = ({audience}: Entry): boolean => typeof audience !== 'string' && audience.length > 2;
+
+/** Returns the people of a private conversation, or none for a room. */
+export const peopleOf = ({audience}: Entry): readonly Person[] =>
+	typeof audience === 'string' ? [] : audience;
+
+/**
+ * Whether a target's readers are exactly the entry's audience, with the author first, and its room names the
+ * others in the same order.
+ */
+export function hasTrueReaders(entry: Entry, {readers = [], room = ''}: Target = {}): boolean {
+	const people = peopleOf(entry);
+	if (`${readers.toSorted()}` !== `${people.map(({id}) => id).toSorted()}`) return false;
+	if (people.length === 0) return true;
+	const named = readers.length > 1 ? readers.slice(1) : readers;
+	const names = room.slice(1).split(',');
+	return (
+		readers[0] === entry.author.id &&
+		names.length === named.length &&
+		named.every((reader, index) => people.find(({id}) => id === reader)!.nicks.includes(names[index]!))
+	);
+}
 
 const isErased = ({amendments, isRedacted}: Entry): boolean =>
 	isRedacted || amendments.some(({intent}) => intent.kind === 'delete');
@@ -88,6 +117,8 @@ export class Transcript {
 	readonly interrupted = new Set<string>();
 	/** The nonces that clients have sent, in order. */
 	readonly sentNonces: string[] = [];
+	/** The slot of the latest rename or revocation. */
+	namesChangedAt: Slot = 0;
 	/** For each session, the highest index in `sentNonces` of an opening that has succeeded. */
 	readonly #openings = new Map<string, number>();
 	/** The slot that first held each change, by nonce, whether it was granted or denied. */
@@ -107,10 +138,17 @@ export class Transcript {
 	}
 
 	/** Records a submission. Its text starts with a unique mark, by which it is recognized anywhere. */
-	submit(device: Device, intent: Intent, words: string): Submission {
+	submit(device: Device, intent: Intent, words: string, withGroups: boolean): Submission {
 		const number = this.#submissions.length;
 		const text = intent.kind === 'delete' || intent.kind === 'react' ? '' : `<${number}> ${words}`;
-		const submission = {number, device, intent, text, isForbidden: this.#forbidden.has(device.id)};
+		const submission = {
+			number,
+			device,
+			intent,
+			text,
+			isForbidden: this.#forbidden.has(device.id),
+			withGroups,
+		};
 		this.#submissions.push(submission);
 		return submission;
 	}
@@ -145,7 +183,7 @@ export class Transcript {
 		);
 	}
 
-	onLogged({author, position, slot, target, text}: ChatMessage): void {
+	onLogged({author, position, slot, target, text}: ChatMessage): Entry {
 		const [submission = this.#findTextless(author, target?.reference?.position)] = this.quotedIn(text);
 		demand(submission, 'delivery', () => `nobody has asked for #${position}`);
 		const {device, intent, number, result} = submission;
@@ -154,20 +192,38 @@ export class Transcript {
 		demand(result?.status !== 'failed', 'delivery', () => `<${number}> has failed, but is in the chat`);
 		demand(isAttachedAt(device, slot), 'privacy', () => `<${number}> is from a device without access`);
 		demand(!submission.isForbidden, 'rights', () => `<${number}> was sent without the right to write`);
+		const addressees = this.#addresseesOf(submission);
 		const entry = {
 			intent,
 			text: submission.text,
 			position,
 			slot,
 			author: person,
-			audience: this.#audienceOf(submission),
+			audience: audienceOf(submission, addressees),
+			addressees,
 			amendments: [],
 			isRedacted: false,
 		};
 		submission.entry = entry;
 		this.entries.push(entry);
 		demand(isFor(entry, person), 'privacy', () => `<${number}> intrudes on a private conversation`);
-		if (!('original' in intent) || intent.kind === 'reply') return;
+		demand(
+			hasTrueReaders(entry, target),
+			'privacy',
+			() =>
+				`<${number}> is meant for [${peopleOf(entry).map(({id}) => id)}], but has ${JSON.stringify(target)}`,
+		);
+		demand(
+			submission.withGroups || !isInGroup(entry),
+			'privacy',
+			() => `<${number}> is in a group without opting in`,
+		);
+		demand(
+			submission.text === '' || peopleOf(entry).every(({revokedAt = slot}) => slot <= revokedAt),
+			'delivery',
+			() => `<${number}> cannot reach everybody, because one of its people was revoked`,
+		);
+		if (!('original' in intent) || intent.kind === 'reply') return entry;
 		const mayAmend = intent.kind === 'react' || intent.original.author === person;
 		demand(mayAmend, 'delivery', () => `<${number}> changes somebody else's message`);
 		intent.original.amendments.push(entry);
@@ -176,6 +232,7 @@ export class Transcript {
 			'delivery',
 			() => `<${number}> is one edit too many`,
 		);
+		return entry;
 	}
 
 	/** Records the meaning of a request other than a message, which has succeeded in `slot`. */
@@ -201,6 +258,7 @@ export class Transcript {
 		else if (request.type === 'revoke') {
 			const person = this.ownerOf(request.nick)!;
 			person.revokedAt = slot;
+			this.namesChangedAt = slot;
 			// In an open chat, the devices read on as guests.
 			if (!this.#isOpen) lockOut(person.devices);
 		} else if (request.type === 'invite' && request.access === 'recovery') {
@@ -211,6 +269,7 @@ export class Transcript {
 		} else if (request.type === 'openSession' && request.opener?.intent === 'rename') {
 			const {person} = devices.find(({id}) => id === request.opener?.device)!;
 			person.nicks.push(request.nick);
+			this.namesChangedAt = slot;
 		}
 	}
 
@@ -236,9 +295,19 @@ export class Transcript {
 		);
 	}
 
-	#audienceOf({device, intent}: Submission): Entry['audience'] {
-		if (intent.kind === 'public') return intent.room;
-		if (intent.kind === 'private') return [device.person, intent.known ?? this.ownerOf(intent.nick)!];
-		return intent.original.audience;
+	#addresseesOf({intent, number}: Submission): Entry['addressees'] {
+		const addressees = new Map<string, Person>();
+		for (const {nick, known = this.ownerOf(nick)} of intent.kind === 'private' ? intent.to : []) {
+			demand(known, 'delivery', () => `<${number}> is in the chat, although nobody is called ${nick}`);
+			addressees.set(nick, known);
+		}
+
+		return addressees;
 	}
+}
+
+function audienceOf({device, intent}: Submission, addressees: Entry['addressees']): Entry['audience'] {
+	if (intent.kind === 'public') return intent.room;
+	if (intent.kind === 'private') return [...new Set([device.person, ...addressees.values()])];
+	return intent.original.audience;
 }
