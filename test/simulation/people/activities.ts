@@ -8,7 +8,16 @@ import {scheduleFault} from '../fault-schedule.ts';
 import type {Community} from './community.ts';
 import {intrude, monitor, skipHello} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';
-import {demand, type Entry, type Intent, isFor, isInGroup, isShown, isTopic} from './transcript.ts';
+import {
+	type Addressee,
+	demand,
+	type Entry,
+	isFor,
+	isInGroup,
+	isShown,
+	isTopic,
+	peopleOf,
+} from './transcript.ts';
 
 const rooms = ['#main', '#运维组', '#运维组2'];
 const words = ['red', '狐🦊', 'naïve', '"quoted"', '[x]'];
@@ -20,7 +29,8 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 	post: [10, post],
 	whisper: [14, whisper],
 	'talk to a group': [10, talkToGroup],
-	'refer within a group': [10, referWithinGroup],
+	'refer within a group': [12, referWithinGroup],
+	'reply by name': [4, replyByName],
 	'revoke amid group talk': [1, amidGroupTalk((community, {device}) => community.revoke(device.person))],
 	'rename amid group talk': [1, amidGroupTalk(rename)],
 	'everybody talks': [
@@ -96,24 +106,41 @@ function pasteDocument(_community: Community, seat: Seat): Promise<unknown> {
 
 function whisper({people}: Community, seat: Seat, random: Random): Promise<unknown> {
 	const nick = random.pick(random.pick(people).nicks);
-	return seat.terminal.say(seat, privateIntent(seat, [nick]), randomText(random));
+	return seat.terminal.say(seat, {kind: 'private', to: addresseesOf(seat, [nick])}, randomText(random));
 }
 
-function privateIntent({contacts}: Seat, nicks: readonly string[]): Intent {
-	return {kind: 'private', to: nicks.map(nick => ({nick, known: contacts.get(nick)}))};
+function addresseesOf({contacts}: Seat, nicks: readonly string[]): readonly Addressee[] {
+	return nicks.map(nick => ({nick, known: contacts.get(nick)}));
 }
 
 /** Writes to several names. They may repeat a person, include the sender, or belong to nobody. */
 function talkToGroup({people}: Community, seat: Seat, random: Random): Promise<unknown> {
 	const candidates = people.filter(({isRevoked}) => !isRevoked || random.chance(0.3));
-	const nicks = Array.from({length: random.between(2, 5)}, () => random.pick(random.pick(candidates).nicks));
+	const nicks = Array.from({length: random.between(2, 6)}, () => random.pick(random.pick(candidates).nicks));
 	if (random.chance(0.05)) nicks[random.below(nicks.length)] = 'nobody';
-	return seat.terminal.say(seat, privateIntent(seat, nicks), randomText(random));
+	return seat.terminal.say(seat, {kind: 'private', to: addresseesOf(seat, nicks)}, randomText(random));
 }
 
 function referWithinGroup(community: Community, seat: Seat, random: Random): unknown {
 	const kind = random.pick(['reply', 'reply', 'edit', 'delete', 'react'] as const);
 	return refer(kind, isInGroup)(community, seat, random);
+}
+
+/** Replies in a group and names its people, as a screen does. Now and then it drops a name or adds one. */
+function replyByName({people, transcript}: Community, seat: Seat, random: Random): unknown {
+	const {person} = seat.device;
+	const original = random.pick(
+		transcript.entries.filter(entry => isShown(entry) && isInGroup(entry) && isFor(entry, person)),
+	);
+	if (!original) return undefined;
+	const named = peopleOf(original).filter(each => each !== person);
+	if (random.chance(0.2)) named.splice(random.below(named.length), 1);
+	if (random.chance(0.2)) named.push(random.pick(people));
+	const to = addresseesOf(
+		seat,
+		named.map(({nicks}) => random.pick(nicks)),
+	);
+	return seat.terminal.say(seat, {kind: 'reply', original, to}, randomText(random));
 }
 
 /** Lets people write to groups while a change is under way, so that some replicas have applied it and others not. */

@@ -199,6 +199,7 @@ export class PeopleSimulation extends Simulation {
 			this.cover('a group overlapped another');
 		if ([...addressees].some(([nick, person]) => nick !== person.nick))
 			this.cover('a group was addressed by a former nick');
+		if (intent.kind === 'reply' && intent.to) this.cover('a reply named the people of its group');
 		if (people.some(({revokedAt}) => revokedAt)) this.cover('a group was amended after a revocation');
 	}
 

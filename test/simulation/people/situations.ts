@@ -13,6 +13,8 @@ export const groupSituations = [
 	'a group with an unknown name was declined',
 	'a group with a retired or reissued name was declined',
 	'a text for a group with a revoked person was declined',
+	'a reply named the people of its group',
+	'a reply that named other people than its group was declined',
 	'a reference to a group of others was declined',
 	'a connection that had not opted in could not address a group',
 	'a connection that had not opted in could not refer to a group',

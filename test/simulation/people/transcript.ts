@@ -12,7 +12,9 @@ export type Addressee = {readonly nick: string; readonly known?: Person | undefi
 export type Intent =
 	| {readonly kind: 'public'; readonly room: string; readonly isTopic?: true}
 	| {readonly kind: 'private'; readonly to: readonly Addressee[]}
-	| {readonly kind: 'reply' | 'edit' | 'delete'; readonly original: Entry}
+	/** A reply may name the people whom the sender believes to be in the conversation. */
+	| {readonly kind: 'reply'; readonly original: Entry; readonly to?: readonly Addressee[]}
+	| {readonly kind: 'edit' | 'delete'; readonly original: Entry}
 	| {readonly kind: 'react'; readonly original: Entry; readonly emoji: EmojiName};
 
 /** One call of `submit`. */
@@ -36,7 +38,7 @@ export type Entry = Pick<Submission, 'intent' | 'text'> & {
 	readonly author: Person;
 	/** A room, or the people of a private conversation, each of them once. */
 	readonly audience: string | readonly Person[];
-	/** The person behind each name of a private intent. */
+	/** The person behind each name in the intent. */
 	readonly addressees: ReadonlyMap<string, Person>;
 	/** The edits, deletions and reactions that refer to this entry, in order. */
 	readonly amendments: Entry[];
@@ -66,6 +68,10 @@ export const isInGroup = ({audience}: Entry): boolean => typeof audience !== 'st
 /** Returns the people of a private conversation, or none for a room. */
 export const peopleOf = ({audience}: Entry): readonly Person[] =>
 	typeof audience === 'string' ? [] : audience;
+
+/** Whether `named` are the people of the entry's conversation, apart from their order and repetitions. */
+export const namesExactly = (named: ReadonlyArray<Person | undefined>, entry: Entry): boolean =>
+	new Set(named).size === peopleOf(entry).length && peopleOf(entry).every(person => named.includes(person));
 
 /**
  * Whether a target's readers are exactly the entry's audience, with the author first, and its room names the
@@ -208,6 +214,11 @@ export class Transcript {
 		this.entries.push(entry);
 		demand(isFor(entry, person), 'privacy', () => `<${number}> intrudes on a private conversation`);
 		demand(
+			addressees.size === 0 || namesExactly([person, ...addressees.values()], entry),
+			'privacy',
+			() => `<${number}> names other people than those who read it`,
+		);
+		demand(
 			hasTrueReaders(entry, target),
 			'privacy',
 			() =>
@@ -297,7 +308,7 @@ export class Transcript {
 
 	#addresseesOf({intent, number}: Submission): Entry['addressees'] {
 		const addressees = new Map<string, Person>();
-		for (const {nick, known = this.ownerOf(nick)} of intent.kind === 'private' ? intent.to : []) {
+		for (const {nick, known = this.ownerOf(nick)} of ('to' in intent && intent.to) || []) {
 			demand(known, 'delivery', () => `<${number}> is in the chat, although nobody is called ${nick}`);
 			addressees.set(nick, known);
 		}
