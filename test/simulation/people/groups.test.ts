@@ -1,9 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import {Random} from '../../../source/simulation/random.ts';
+import type {CoveragePoint} from '../coverage.ts';
 import {heal} from '../fault-injector.ts';
-import {simulate} from '../run.ts';
+import {type RunReport, simulate} from '../run.ts';
 import {PeopleSimulation} from './people-simulation.ts';
-import {groupSituations} from './situations.ts';
 import type {Seat} from './terminal.ts';
 import type {Intent} from './transcript.ts';
 
@@ -80,20 +80,25 @@ describe.each([
 	);
 });
 
-test('random runs are rich in groups', async () => {
-	const counts = new Map<string, number>();
-	for (let seed = 1; seed <= 12; seed++) {
-		const {coverage, failure} = await simulate({seed, profile: 'people'});
-		expect(failure).toBeNull();
-		for (const name of groupSituations) counts.set(name, (counts.get(name) ?? 0) + (coverage[name] ?? 0));
-	}
-
-	const minimums: Partial<Record<(typeof groupSituations)[number], number>> = {
-		'a group logged a message': 30,
-		'a group overlapped another': 30,
-		'a group logged a reference: reply': 10,
-		'a group message was withheld from somebody else': 100,
-		'a group message was withheld from a connection that had not opted in': 20,
-	};
-	expect(groupSituations.filter(name => counts.get(name)! < (minimums[name] ?? 1))).toEqual([]);
+test('random runs often reach the main situations of a group', async () => {
+	// Any change to the code shifts the counts, which are about three times as high. See simulation.test.ts for the rest.
+	const minimums: ReadonlyArray<readonly [situation: CoveragePoint, count: number]> = [
+		['a group logged a message', 25],
+		['a group logged a reference: reply', 8],
+		['a group logged a reference: edit', 2],
+		['a group logged a reference: delete', 2],
+		['a group logged a reference: react', 2],
+		['a group overlapped another', 25],
+		['a group was addressed by a former nick', 6],
+		['a group with a retired or reissued name was declined', 5],
+		['a group message was withheld from somebody else', 80],
+		['a group message was withheld from a connection that had not opted in', 25],
+		['a search found a group message', 4],
+	];
+	const reports: RunReport[] = [];
+	for (let seed = 1; seed <= 12; seed++) reports.push(await simulate({seed, profile: 'people'}));
+	expect(reports.flatMap(({failure}) => failure ?? [])).toEqual([]);
+	const countOf = (situation: string) =>
+		reports.reduce((sum, {coverage}) => sum + (coverage[situation] ?? 0), 0);
+	expect(minimums.filter(([situation, count]) => countOf(situation) < count)).toEqual([]);
 }, 600_000);

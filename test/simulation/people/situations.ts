@@ -1,5 +1,5 @@
 /** The coverage points for private conversations of three or more people. */
-export const groupSituations = [
+const groupSituations = [
 	'a group logged a message',
 	'a group logged a reference: reply',
 	'a group logged a reference: edit',
