@@ -99,6 +99,7 @@ export class SimulatedReplica {
 		const visitor = {device: person, isTrusted: true, invitation: null};
 		const completed = completeRequest(request, visitor, this.chat.state, true, newNonce);
 		if (typeof completed === 'string') return [createRejection(request, 'refused', completed)];
+		if ('denial' in completed) return [createRejection(request, 'refused', completed.denial)];
 		const {results} = this.chat.submit([completed]);
 		this.status.counts.retriesAnswered += results.length;
 		return results;
