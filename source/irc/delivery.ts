@@ -1,5 +1,6 @@
 import type {Renames} from '../chat/client/names.ts';
 import type {Session} from '../chat/client/session.ts';
+import {groupKey, isGroup} from '../chat/state/group-names.ts';
 import {isPrivate, privately, roomOf, toRoomName} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {countOf} from '../common/count-of.ts';
@@ -11,8 +12,18 @@ import type {IrcConnection} from './irc-connection.ts';
 import {formatLine} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 import {MentionNotices} from './mention-notices.ts';
-import {maskOf, serverName, toHistoryLines, toLines} from './messages.ts';
+import {
+	type Envelope,
+	groupEnvelopeOf,
+	groupMaskOf,
+	maskOf,
+	roomEnvelopeOf,
+	serverName,
+	toHistoryLines,
+	toLines,
+} from './messages.ts';
 import {Progress} from './progress.ts';
+import {fitsQuery, moveQuery, nicksIn, pseudoNickOf} from './pseudo-nicks.ts';
 import {WrittenLines} from './written-lines.ts';
 
 /** Number of recent messages replayed to a device that joins a room for the first time. */
@@ -49,8 +60,8 @@ export type DeliveryHost = {
 	readonly position: number;
 	/** Whether a message is arriving late because the gateway was disconnected from the cluster. */
 	isLate(message: ChatMessage): boolean;
-	/** Returns the current nick of a private message's recipient, as they spell it. */
-	recipientOf(message: ChatMessage): string;
+	/** Returns the current nicks of a private message's readers after the author, as they spell them. */
+	recipientsOf(message: ChatMessage): readonly string[];
 	/** Returns the current nick of the owner of `name`, as they spell it if that is known. */
 	currentNickOf(name: string): string;
 	/** Returns a client's nick, and the other nicks of its person. */
@@ -314,8 +325,9 @@ export class Delivery {
 	sendPrivate(message: ChatMessage): void {
 		if (!this.isCurrent(privately) || !this.#isWanted(privately, message)) return;
 		const {enabled, tags} = this.#connection;
+		this.#updateQuery(message);
 		if (!enabled.has('echo-message') && this.#isOwn(message)) return;
-		const lines = toLines(this.#addressed(message), tags, this.#maskOf(message));
+		const lines = toLines(message, tags, this.#envelopeOf(message));
 		if (this.canSend(privately, message, Buffer.byteLength(lines))) this.#connection.deliver(lines);
 	}
 
@@ -444,7 +456,8 @@ export class Delivery {
 			if (groups.at(-1)?.target !== target) groups.push({target, batch: this.#newBatch(), lines: []});
 			const {batch, lines} = groups.at(-1)!;
 			const toText = isNew ? toLines : toHistoryLines;
-			lines.push(toText(this.#addressed(message), {...tags, batch: batch.id}, this.#maskOf(message)));
+			this.#updateQuery(message);
+			lines.push(toText(message, {...tags, batch: batch.id}, this.#envelopeOf(message)));
 			bytes += Buffer.byteLength(lines.at(-1)!);
 			count++;
 		}
@@ -461,18 +474,21 @@ export class Delivery {
 	}
 
 	/**
-	 * Starts a CHATHISTORY reply for a room's canonical name, or for a nick in any spelling. `linesOf` formats a message,
+	 * Starts a CHATHISTORY reply for a room's canonical name, or for a query in any spelling. `linesOf` formats a message,
 	 * and `send` sends the selected lines in a batch, which names its target canonically.
 	 */
 	beginHistory(target: string) {
 		const {enclose, id} = this.#newBatch();
 		const tags = {...this.#connection.tags, batch: id};
-		let name = target.startsWith('#') ? target : this.#host.currentNickOf(target);
+		let name = target.startsWith('#')
+			? target
+			: pseudoNickOf(nicksIn(target).map(nick => this.#host.currentNickOf(nick)));
 		return {
 			linesOf: (message: ChatMessage): readonly string[] => {
 				// Only their own messages tell how a guest who has left spells their nick.
 				if (!this.#isFromSelf(message)) name = this.bufferOf(message);
-				return toHistoryLines(this.#addressed(message), tags, this.#maskOf(message)).split(/(?<=\n)/);
+				this.#updateQuery(message);
+				return toHistoryLines(message, tags, this.#envelopeOf(message)).split(/(?<=\n)/);
 			},
 			send: (lines: readonly string[]): void =>
 				this.#connection.write(enclose(`chathistory ${name}`, lines.join(''))),
@@ -483,10 +499,11 @@ export class Delivery {
 	sendTargets(targets: ReadonlyArray<readonly [target: string, at: number]>): void {
 		const {enclose, id} = this.#newBatch();
 		const tag = id === undefined ? '' : `@batch=${id} `;
-		const lines = targets.map(
-			([target, at]) =>
-				`${tag}:${serverName} CHATHISTORY TARGETS ${target} ${new Date(at).toISOString()}\r\n`,
-		);
+		const lines = targets.map(([target, at]) => {
+			// The longest pseudo-nicks leave no room for the source, which is optional.
+			const source = fitsQuery(target) ? `:${serverName} ` : '';
+			return `${tag}${source}CHATHISTORY TARGETS ${target} ${new Date(at).toISOString()}\r\n`;
+		});
 		this.#connection.write(enclose('draft/chathistory-targets', lines.join('')));
 	}
 
@@ -531,39 +548,41 @@ export class Delivery {
 	}
 
 	/**
-	 * Readdresses a private message to its recipient's current nick, under which the client files it.
+	 * Whether a message belongs to this person's query with `target`, a nick or a pseudo-nick, or to any of their
+	 * queries if it is null.
 	 */
-	#addressed(message: ChatMessage): ChatMessage {
-		if (!isPrivate(message)) return message;
-		const nick = this.#isFromSelf(message) ? this.#host.recipientOf(message) : this.#connection.nick;
-		return {...message, target: {...message.target, room: `@${nick}`}};
-	}
-
-	/**
-	 * Whether a message belongs to this person's private conversation with `nick`, or with anyone if `nick` is
-	 * null.
-	 */
-	isWith(nick: string | null, message: ChatMessage): boolean {
+	isWith(target: string | null, message: ChatMessage): boolean {
 		if (!this.#isWanted(privately, message)) return false;
-		return (
-			nick === null || toRoomName(this.bufferOf(message)) === toRoomName(this.#host.renames.nickOf(nick))
-		);
+		if (target === null) return true;
+		const wanted = pseudoNickOf(nicksIn(target).map(nick => this.#host.renames.nickOf(nick)));
+		return toRoomName(this.bufferOf(message)) === toRoomName(wanted);
 	}
 
-	/** Returns the buffer in which a client displays a message: the room, or the other party's current nick. */
+	/** Returns the buffer in which a client displays a message: the room, or the query with the other readers. */
 	bufferOf(message: ChatMessage): string {
 		if (!isPrivate(message)) return roomOf(message);
-		const {renames} = this.#host;
-		return safeNick(this.#isFromSelf(message) ? this.#host.recipientOf(message) : renames.authorOf(message));
+		const author = this.#host.renames.authorOf(message);
+		if (!isGroup(message) && !this.#isFromSelf(message)) return safeNick(author);
+		const own = message.target!.readers!.indexOf(this.speaker.person);
+		return pseudoNickOf([author, ...this.#host.recipientsOf(message)].toSpliced(own, 1).map(safeNick));
 	}
 
-	/**
-	 * Returns the sender's mask. Private messages get their author's current nick, so that the client files
-	 * them in the right conversation.
-	 */
-	#maskOf(message: ChatMessage): string {
-		const {renames} = this.#host;
-		if (this.#isFromSelf(message)) return maskOf(safeNick(this.#connection.nick!));
-		return maskOf(safeNick(isPrivate(message) ? renames.authorOf(message) : message.nick));
+	/** Addresses a message. A private one gets current nicks, so that the client files it in the right query. */
+	#envelopeOf(message: ChatMessage): Envelope {
+		if (!isPrivate(message)) return roomEnvelopeOf(message);
+		const [nick, query] = [safeNick(this.#connection.nick!), this.bufferOf(message)];
+		const isFromSelf = this.#isFromSelf(message);
+		if (!isGroup(message))
+			return isFromSelf ? {mask: maskOf(nick), to: query} : {mask: maskOf(query), to: nick};
+		const author = isFromSelf ? undefined : safeNick(this.#host.renames.authorOf(message));
+		return groupEnvelopeOf(groupKey(message.target!.readers!), query, nick, author);
+	}
+
+	/** Renames the client's query with a message's group, if one of its people has a new nick. */
+	#updateQuery(message: ChatMessage): void {
+		if (!isGroup(message) || this.#state === 'closed') return;
+		const [key, query] = [groupKey(message.target!.readers!), this.bufferOf(message)];
+		const former = fitsQuery(query) && moveQuery(this.device.queries, key, query);
+		if (former) this.#connection.write(`:${groupMaskOf(former, key)} NICK :${query}\r\n`);
 	}
 }

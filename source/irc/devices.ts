@@ -21,6 +21,8 @@ export type Device = {
 	mentionsConfirmed?: number | undefined;
 	/** The session ids that the device used recently, for recognizing its own messages; see `ChatMessage`. */
 	readonly clients: string[];
+	/** The keys of the groups that the device has been shown, by pseudo-nick; see `moveQuery`. */
+	readonly queries: Map<string, string>;
 	/** The warning that the device has yet to acknowledge. */
 	warning?: LossWarning | undefined;
 	/** The connections whose lines would be in doubt if the gateway were killed now; see `WrittenLines`. */
@@ -76,6 +78,7 @@ const laterFields = v.object({
 	joined: v.array(v.string()),
 	mentionsConfirmed: v.optional(count),
 	warningSince: v.optional(count),
+	queries: v.optional(v.array(v.tuple([v.string(), v.string()]))),
 });
 /** A device's record in the devices file: its key, rooms, clients, the text of its warning if any, and later fields. */
 const deviceLine = v.tuple([
@@ -178,6 +181,7 @@ export class Devices {
 			this.#devices.set(key, {
 				...newDevice(key),
 				clients,
+				queries: new Map(later?.queries),
 				warning,
 				...(valid && progressOf(line, valid, chat)),
 			});
@@ -263,6 +267,7 @@ const newDevice = (key: string): Device => ({
 	rooms: new Map(),
 	joined: [],
 	clients: [],
+	queries: new Map(),
 	writers: new Set(),
 });
 
@@ -295,7 +300,7 @@ function progressOf([, rows, , , later]: DeviceLine, last: SentLine, chat: Curre
 const lastConfirmed = ({rooms}: Device): number =>
 	Math.max(0, ...Array.from(rooms.values(), ({confirmed}) => confirmed));
 
-function toLine({key, rooms, clients, joined, mentionsConfirmed, warning, writers}: Device): string {
+function toLine({key, rooms, clients, joined, mentionsConfirmed, queries, warning, writers}: Device): string {
 	let afterKill = warning;
 	for (const {unsettledSince} of writers)
 		afterKill = addWarning(afterKill, 'the gateway was interrupted', unsettledSince);
@@ -303,7 +308,12 @@ function toLine({key, rooms, clients, joined, mentionsConfirmed, warning, writer
 		rooms,
 		([room, {confirmed, sent, state}]): RoomRow => [room, confirmed, sent, state],
 	);
-	const later = {joined: [...joined], mentionsConfirmed, warningSince: afterKill?.since};
+	const later = {
+		joined: [...joined],
+		mentionsConfirmed,
+		warningSince: afterKill?.since,
+		...(queries.size > 0 && {queries: [...queries]}),
+	};
 	return `${JSON.stringify([key, rows, clients, afterKill?.text ?? '', later] satisfies DeviceLine)}\n`;
 }
 

@@ -1,11 +1,13 @@
 import {roomPattern} from '../chat/protocol/limits.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
 import type {LoggedFounding} from '../chat/state/foundings.ts';
+import {groupKey, isGroup, maxPeople} from '../chat/state/group-names.ts';
 import {isPrivate, roomOf} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
 import {safeNick} from '../common/safe-text.ts';
 import {excerptOf, ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
+import {fitsQuery} from './pseudo-nicks.ts';
 
 /** The IRCv3 capabilities that clients may request. */
 export const capabilities = [
@@ -35,6 +37,38 @@ export const hostOf = (nick: string): string => `paxos/${nick}`;
 /** Returns a nick's `nick!user@host` prefix (RFC 2812, section 2.3.1), such as `ann!chat@paxos/ann`. */
 export const maskOf = (nick: string): string => `${nick}!${maskUser}@${hostOf(nick)}`;
 
+/** Returns a pseudo-nick's mask. No two groups share a host, because irssi would take one for the other renamed. */
+export const groupMaskOf = (pseudoNick: string, key: string): string =>
+	`${pseudoNick}!${maskUser}@group/${key}`;
+
+/** Whom a message's lines are from and to, as one client is told. */
+export type Envelope = {
+	readonly mask: string;
+	/** A room, a nick or a pseudo-nick. */
+	readonly to: string;
+	/** The nick with which every line begins, if the mask is not the author's. */
+	readonly author?: string;
+	/** Precedes `author` if the lines are notices from the server, and names their group. */
+	readonly heading?: string;
+};
+
+/** Returns the envelope of a message in a room. */
+export const roomEnvelopeOf = (message: ChatMessage): Envelope => ({
+	mask: maskOf(safeNick(message.nick)),
+	to: ircText(roomOf(message)),
+});
+
+/** Returns the envelope in which the client `to` gets a message of a group. `author` is omitted for its own. */
+export function groupEnvelopeOf(key: string, pseudoNick: string, to: string, author?: string): Envelope {
+	if (!fitsQuery(pseudoNick)) {
+		const heading = `[${excerptOf(pseudoNick, reservedPseudoNickBytes)}] `;
+		return {mask: serverName, to, author: author ?? to, heading};
+	}
+
+	if (author === undefined) return {mask: maskOf(to), to: pseudoNick};
+	return {mask: groupMaskOf(pseudoNick, key), to, author};
+}
+
 /** The tags that a client has negotiated: `time` (IRCv3 server-time) and `msgid` (message-tags). */
 export type TagOptions = {
 	readonly hasTime: boolean;
@@ -46,12 +80,13 @@ export type TagOptions = {
 /**
  * Formats a chat message as CRLF-terminated IRC lines: one per line of text, or more if a line is too long.
  */
-export function toLines(message: ChatMessage, tags: TagOptions, mask: string): string {
+export function toLines(message: ChatMessage, tags: TagOptions, envelope: Envelope): string {
 	const {nick, target, text} = message;
+	const {mask, to} = envelope;
 	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags);
 	if (target?.isTopic) {
 		// A second line would replace the topic, so one that does not fit is cut.
-		const command = `TOPIC ${nameOf(message)} :`;
+		const command = `TOPIC ${to} :`;
 		const maxBytes = maxLineBytes - Buffer.byteLength(`:${mask} ${command}\r\n`);
 		return format([command + excerptOf(ircText(text.trim()), maxBytes)]);
 	}
@@ -61,13 +96,13 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 		return format(
 			toTextCommands(
 				{...message, text: describeAmendment(message), target: {...target, isNotice: true}},
-				mask,
+				envelope,
 			),
 		);
-	const [, invitedTo = ''] = (isPrivate(message) && invitation.exec(text)) || [];
+	const [, invitedTo = ''] = (isPrivate(message) && !isGroup(message) && invitation.exec(text)) || [];
 	if (roomPattern.test(invitedTo) && text.startsWith(actionOf(nick)))
-		return format([`INVITE ${nameOf(message)} ${invitedTo}`]);
-	return format(toTextCommands(message, mask));
+		return format([`INVITE ${to} ${invitedTo}`]);
+	return format(toTextCommands(message, envelope));
 }
 
 /**
@@ -77,17 +112,18 @@ export function toLines(message: ChatMessage, tags: TagOptions, mask: string): s
 export function toHistoryLines(
 	message: ChatMessage,
 	{batch, ...tags}: TagOptions & {readonly batch: string | undefined},
-	mask: string,
+	envelope: Envelope,
 ): string {
 	const {nick, target, text} = message;
 	const shown = target?.isTopic
 		? {...message, text: `${actionOf(nick)}set the topic: ${text.trim()}`}
 		: message;
-	const format = (commands: readonly string[]) => formatLines(message, commands, mask, tags, batch);
-	if (batch !== undefined || tags.hasTime) return format(toTextCommands(shown, mask));
-	const author = shown.text.startsWith(actionOf(nick)) ? '' : `<${safeNick(nick)}> `;
+	const format = (commands: readonly string[]) => formatLines(message, commands, envelope.mask, tags, batch);
+	if (batch !== undefined || tags.hasTime) return format(toTextCommands(shown, envelope));
+	const isNamed = envelope.author !== undefined || shown.text.startsWith(actionOf(nick));
+	const author = isNamed ? '' : `<${safeNick(nick)}> `;
 	const notice = {...shown, target: {...target, isNotice: true}} as const;
-	return format(toTextCommands(notice, mask, `[${timeOf(message)}] ${author}`));
+	return format(toTextCommands(notice, envelope, `[${timeOf(message)}] ${author}`));
 }
 
 const timeOf = ({at}: ChatMessage): string =>
@@ -115,9 +151,6 @@ function formatLines(
 	return lines.join('');
 }
 
-const nameOf = (message: ChatMessage): string =>
-	isPrivate(message) ? safeNick(roomOf(message).slice(1)) : ircText(roomOf(message));
-
 /** Returns the prefix that marks a chat message as an action (`/me`). */
 const actionOf = (nick: string): string => `* ${nick} `;
 
@@ -128,28 +161,41 @@ const actionOf = (nick: string): string => `* ${nick} `;
  */
 const reservedNickBytes = 16;
 const reservedMaskBytes = maskOf('n'.repeat(reservedNickBytes)).length;
+const reservedPseudoNickBytes = (maxPeople - 1) * (reservedNickBytes + 1) - 1;
+/** Likewise for a group: the bytes of its mask, the target, and the author in front of the text. */
+const reservedGroupBytes =
+	groupMaskOf('', groupKey([])).length + reservedPseudoNickBytes + 2 * reservedNickBytes + '<> '.length;
 
 /**
- * Splits a message into PRIVMSG or NOTICE commands. If `label` is given, it prefixes each line, and `/me`
- * actions are sent as plain text.
+ * Splits a message into PRIVMSG or NOTICE commands. If `label` or the envelope's author is given, it prefixes each
+ * line, and `/me` actions are sent as plain text.
  */
-function toTextCommands(message: ChatMessage, mask: string, label = ''): readonly string[] {
-	const {nick, target} = message;
+function toTextCommands(message: ChatMessage, envelope: Envelope, label = ''): readonly string[] {
+	const {author, heading, mask, to} = envelope;
 	const text = annotatedText(message);
-	const action = actionOf(nick);
-	const isAction = label === '' && text.startsWith(action);
-	const [open, close] = isAction ? ['\u0001ACTION ', '\u0001'] : [label, ''];
-	const command = target?.isNotice ? 'NOTICE' : 'PRIVMSG';
-	const name = nameOf(message);
-	const maxBytes =
-		maxLineBytes -
-		Math.max(reservedMaskBytes, Buffer.byteLength(mask)) -
-		Math.max(reservedNickBytes, Buffer.byteLength(name)) -
-		Buffer.byteLength(`: ${command}  :${open}${close}\r\n`);
+	const action = actionOf(message.nick);
+	const isAction = (label === '' || author !== undefined) && text.startsWith(action);
+	const [open, close] = marksOf(envelope, isAction);
+	const command = message.target?.isNotice || heading !== undefined ? 'NOTICE' : 'PRIVMSG';
+	const addressBytes = isGroup(message)
+		? Math.max(reservedGroupBytes + 'PRIVMSG'.length, Buffer.byteLength(mask + command + to + open + close))
+		: Math.max(reservedMaskBytes, Buffer.byteLength(mask)) +
+			Math.max(reservedNickBytes, Buffer.byteLength(to)) +
+			Buffer.byteLength(command + open + close);
+	const maxBytes = maxLineBytes - addressBytes - Buffer.byteLength(`:   :${label}\r\n`);
 	return (isAction ? text.slice(action.length) : text)
 		.split(/\r?\n/)
 		.flatMap(row => splitText(ircText(row), maxBytes))
-		.map(part => `${command} ${name} :${open}${part === '' ? ' ' : part}${close}`);
+		.map(part => `${command} ${to} :${label}${open}${part === '' ? ' ' : part}${close}`);
+}
+
+/** Returns what encloses the text in each line of a message. */
+function marksOf(
+	{author, heading = ''}: Envelope,
+	isAction: boolean,
+): readonly [open: string, close: string] {
+	if (author !== undefined) return [heading + (isAction ? actionOf(author) : `<${author}> `), ''];
+	return isAction ? ['\u0001ACTION ', '\u0001'] : ['', ''];
 }
 
 /**

@@ -16,7 +16,9 @@ test('a redacted text is not sent to IRC clients that connect later', () => {
 	store.append({after: 0, end: 2, messages});
 	store.onServerEvent({name: 'redacted', data: [[2, 'root']]});
 	const tags = {hasTime: true, hasIds: false, foundings: [], batch: undefined};
-	const lines = history.latest(0)!.map(each => toHistoryLines(each, tags, 'ann!ann@chat'));
+	const lines = history
+		.latest(0)!
+		.map(each => toHistoryLines(each, tags, {mask: 'ann!ann@chat', to: '#main'}));
 	expect(lines.map(line => line.replace(/^.* PRIVMSG /, ''))).toEqual([
 		'#main :hello\r\n',
 		'#main :(removed)\r\n',

@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {maxLineBytes, parseLine, splitText} from '../../source/irc/line.ts';
-import {invitationTo, toLines, toText} from '../../source/irc/messages.ts';
+import {invitationTo, roomEnvelopeOf, type TagOptions, toLines, toText} from '../../source/irc/messages.ts';
 import {SharedLines} from '../../source/irc/shared-lines.ts';
 
 test.each([
@@ -47,26 +47,27 @@ const messageOf = (text: string) => ({
 	at: Date.UTC(2026, 0, 2),
 });
 
-const mask = 'alice!chat@paxos/alice';
 const plain = {hasTime: false, hasIds: false, foundings: []};
+const linesOf = (message: ChatMessage, tags: TagOptions = plain) =>
+	toLines(message, tags, roomEnvelopeOf(message));
 
 test('a message keeps the joiners that spell its words', () => {
 	const text = 'نامه\u200cای ශ්\u200dරී';
-	expect(toLines(messageOf(text), plain, mask)).toContain(text);
+	expect(linesOf(messageOf(text))).toContain(text);
 });
 
 test('a message becomes valid IRC lines, with a time tag for clients that request it', () => {
-	expect(toLines(messageOf('one\ntwo'), plain, mask)).toBe(
+	expect(linesOf(messageOf('one\ntwo'))).toBe(
 		':alice!chat@paxos/alice PRIVMSG #main :one\r\n:alice!chat@paxos/alice PRIVMSG #main :two\r\n',
 	);
-	expect(toLines(messageOf('hi'), {hasTime: true, hasIds: true, foundings: []}, mask)).toMatch(
+	expect(linesOf(messageOf('hi'), {hasTime: true, hasIds: true, foundings: []})).toMatch(
 		/^@time=2026-01-02T00:00:00\.000Z;msgid=1 :alice!/,
 	);
-	expect(toLines(messageOf('* alice waves'), plain, mask)).toContain(':\u0001ACTION waves\u0001\r\n');
-	const hostile = toLines(messageOf('a\r\u0000b\u0001\nQUIT\n'), plain, mask);
+	expect(linesOf(messageOf('* alice waves'))).toContain(':\u0001ACTION waves\u0001\r\n');
+	const hostile = linesOf(messageOf('a\r\u0000b\u0001\nQUIT\n'));
 	for (const line of hostile.split('\r\n').slice(0, -1)) expect(line).toMatch(/^:alice!.* PRIVMSG #main :/);
 	expect(hostile).not.toMatch(/[\u0000\u0001]/);
-	for (const line of toLines(messageOf('é'.repeat(2048)), plain, mask).split('\r\n'))
+	for (const line of linesOf(messageOf('é'.repeat(2048))).split('\r\n'))
 		expect(Buffer.byteLength(line) + 2).toBeLessThanOrEqual(maxLineBytes);
 });
 
@@ -78,17 +79,17 @@ test("a CTCP ACTION is converted to the chat's action format", () => {
 
 test('a cleared topic is sent as empty', () => {
 	const message = {...messageOf(' '), target: {room: '#ops', isTopic: true}} as const;
-	expect(toLines(message, plain, mask)).toBe(':alice!chat@paxos/alice TOPIC #ops :\r\n');
+	expect(linesOf(message)).toBe(':alice!chat@paxos/alice TOPIC #ops :\r\n');
 });
 
 test('invitations and notices are sent as INVITE and NOTICE', () => {
 	const invitation = {...messageOf(invitationTo('alice', '#ops')), target: {room: '@bob', readers: []}};
-	expect(toLines(invitation, plain, mask)).toBe(':alice!chat@paxos/alice INVITE bob #ops\r\n');
-	expect(toLines({...invitation, target: {room: '#dev'}}, plain, mask)).toContain(
-		'ACTION invites you to #ops',
+	expect(toLines(invitation, plain, {...roomEnvelopeOf(invitation), to: 'bob'})).toBe(
+		':alice!chat@paxos/alice INVITE bob #ops\r\n',
 	);
+	expect(linesOf({...invitation, target: {room: '#dev'}})).toContain('ACTION invites you to #ops');
 	const notice = {...messageOf('done'), target: {isNotice: true}} as const;
-	expect(toLines(notice, plain, mask)).toBe(':alice!chat@paxos/alice NOTICE #main :done\r\n');
+	expect(linesOf(notice)).toBe(':alice!chat@paxos/alice NOTICE #main :done\r\n');
 });
 
 test("SharedLines formats messages once and omits each client's own", () => {

@@ -1,0 +1,30 @@
+import {toRoomName} from '../chat/state/rooms.ts';
+
+/**
+ * The length in bytes above which a group is not shown as a query. A NICK line must have room for two pseudo-nicks
+ * and a host.
+ */
+const maxPseudoNickBytes = 230;
+/** Maximum number of group queries remembered per device. The least recently used are evicted first. */
+const keptQueries = 20;
+
+/** Returns the nicks in a message's target: two for the group `ann+bob`. Split before folding, which can add a `+`. */
+export const nicksIn = (target: string): readonly string[] => target.split('+');
+
+/** Returns the name of the query with these people: `ann+bob` for a group, and the nick itself for one person. */
+export const pseudoNickOf = (nicks: readonly string[]): string =>
+	nicks.toSorted((one, other) => (toRoomName(one) < toRoomName(other) ? -1 : 1)).join('+');
+
+export const fitsQuery = (pseudoNick: string): boolean => Buffer.byteLength(pseudoNick) <= maxPseudoNickBytes;
+
+/**
+ * Records that a client shows the group `key` as `pseudoNick` from now on. `queries` maps the pseudo-nicks that it has
+ * seen to the groups that they last stood for. Returns the group's previous pseudo-nick, if that was another.
+ */
+export function moveQuery(queries: Map<string, string>, key: string, pseudoNick: string): string | undefined {
+	const [former = pseudoNick] = [...queries].find(([, each]) => each === key) ?? [];
+	queries.delete(former);
+	queries.set(pseudoNick, key);
+	if (queries.size > keptQueries) queries.delete(queries.keys().next().value!);
+	return former === pseudoNick ? undefined : former;
+}
