@@ -72,15 +72,22 @@ describe.each([
 		expect(chat.screen.state.conversations).toHaveLength(1);
 	});
 
-	test.each(['ann, bob', 'ann,', ',ann', 'ann,,bob', 'alice,', 'ann，bob', `${longNicks},ann`])(
-		'is not opened by /msg %s, and nothing is sent',
-		async names => {
-			const {chat, effects, enter} = open();
-			await enter(`/msg ${names} hello`);
-			expect(chat.screen.state.conversation).toBe('#main');
-			expect(effects.filter(({type}) => type === 'say')).toEqual([]);
-		},
-	);
+	test.each([
+		'ann, bob',
+		'ann ,bob',
+		'ann , bob',
+		'ann,',
+		',ann',
+		'ann,,bob',
+		'alice,',
+		'ann，bob',
+		`${longNicks},ann`,
+	])('is not opened by /msg %s, and nothing is sent', async names => {
+		const {chat, effects, enter} = open();
+		await enter(`/msg ${names} hello`);
+		expect(chat.screen.state.conversation).toBe('#main');
+		expect(effects.filter(({type}) => type === 'say')).toEqual([]);
+	});
 
 	test('rings the bell, unless its level is never or the author is ignored', async () => {
 		const {chat, effects, enter, post, settle} = open();

@@ -39,8 +39,9 @@ export class LineModeInChat extends WindowInChat {
 
 	/** A reply to a pair goes to the author of the message that she has picked, which need not have been printed. */
 	hasNamed(conversation: string): boolean {
-		const lines = [...this.output, ...this.#printedIn];
-		return !conversation.includes(',') || lines.some(line => namesAll(line, conversation));
+		const opened = this.output.flatMap(line => /^writing to (.*), privately/.exec(line)?.[1] ?? []);
+		const isSame = (names: string) => namesAll(names, conversation) && namesAll(conversation, names);
+		return !conversation.includes(',') || [...opened, ...this.#printedIn].some(isSame);
 	}
 
 	override publishMessages(after = this.store.receivedPosition): void {

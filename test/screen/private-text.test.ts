@@ -64,7 +64,7 @@ const firstMessages = [
 	['bob', '#main'],
 	['bob', '@alice'],
 	['carol', '@alice'],
-	['carol', '@alice,bob'],
+	['carol', '@alice,dominique_dale'],
 	['bob', '#main'],
 	['bob', '@alice'],
 	['carol', '@alice'],
