@@ -242,6 +242,88 @@ testWithClients('irssi', 'tmux')(
 	},
 );
 
+testWithClients(
+	'irssi',
+	'weechat-headless',
+	'tmux',
+)(
+	'irssi and WeeChat keep a pair and two overlapping groups in three windows, across a rename and a reconnection',
+	async () => {
+		const {directory, startGateway, startClient, contentOf} = await startReplicas(0);
+		const [port] = await freePorts(1);
+		const gateway = await startGateway(String(port));
+		const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n carl`, {
+			columns: 100,
+			rows: 50,
+		});
+		await irssi.waitUntil(/Welcome/);
+		irssi.sendKeys('/set server_reconnect_time 1', 'Enter', '/join #main', 'Enter');
+		await irssi.waitUntil(/has joined/);
+		const commands = [
+			'/set logger.file.flush_delay 0',
+			'/set irc.server_default.autoreconnect_delay 1',
+			`/server add chat 127.0.0.1/${port} -nossl -nicks=carl -username=carl@weechat -autojoin=#main`,
+			'/connect chat',
+		];
+		const home = join(directory.path, 'weechat');
+		startClient('weechat-headless', '-d', home, ...commands.flatMap(command => ['-r', command]));
+		const weechatLog = (buffer: string) => contentOf('weechat', 'logs', `irc.chat.${buffer}.weechatlog`);
+		await waitUntil(() => weechatLog('#main').includes('carl'), 'WeeChat to join');
+		const pipe = join(home, readdirSync(home).find(name => name.startsWith('weechat_fifo'))!);
+		for (const nick of ['bob', 'eve']) await new TestIrcClient(port!).join(nick);
+		const windows = [
+			{place: 'pair', others: ''},
+			{place: 'first', others: 'bob+'},
+			{place: 'second', others: 'eve+'},
+		];
+		const sayAll = async (author: TestIrcClient, phase: string, lastQuery: string) => {
+			author.send(...windows.map(({others, place}) => `PRIVMSG ${others}carl :${phase} 0 in ${place}`));
+			await waitUntil(() => weechatLog(lastQuery).includes(`${phase} 0`), `WeeChat to get ${phase}`);
+		};
+
+		// Without a password, a new nick would be another person.
+		const invited = await directory.run(['invite', 'ann']);
+		const password = /invitation-\w+/.exec(invited.stdout + invited.stderr)![0];
+		const logIn = (nick: string) => {
+			const client = new TestIrcClient(port!);
+			client.send(`PASS ${password}`);
+			return client.join(nick);
+		};
+		const ann = await logIn('ann');
+		await sayAll(ann, 'before', 'ann+eve');
+		const queries = ['zoe', 'bob+zoe', 'eve+zoe'];
+		ann.send('NICK zoe');
+		await sayAll(ann, 'during', 'eve+zoe');
+		await gateway.stop('SIGTERM');
+		await startGateway(String(port));
+		await sayAll(await logIn('zoe'), 'after', 'eve+zoe');
+
+		const log = () => contentOf('data', 'replica-0', 'chat.jsonl').split('\n');
+		const expectAnswer = async (text: string, query: string) => {
+			const answer = () => log().find(line => line.includes(`"${text}"`));
+			await waitUntil(() => answer() !== undefined, text);
+			expect(answer()).toContain(`"@${query.replace('+', ',')}"`);
+		};
+		for (const [index, {place}] of windows.entries()) {
+			const texts = ['before', 'during', 'after'].map(phase => `${phase} 0 in ${place}`);
+			irssi.sendKeys(`/window ${3 + index}`, 'Enter');
+			const shown = await irssi.waitUntil(text => text.includes(texts[2]!));
+			expect(textsIn(shown, '\\w+')).toEqual(texts);
+			irssi.sendKeys(`irssi to ${place}`, 'Enter');
+			await expectAnswer(`irssi to ${place}`, queries[index]!);
+			// WeeChat begins a new log file when it renames a buffer.
+			expect(textsIn(weechatLog(queries[index]!), '\\w+')).toEqual(expect.arrayContaining(texts.slice(1)));
+			appendFileSync(pipe, `irc.chat.${queries[index]} *WeeChat to ${place}\n`);
+			await expectAnswer(`WeeChat to ${place}`, queries[index]!);
+		}
+
+		appendFileSync(pipe, 'core.weechat */buffer list\n');
+		const core = () => contentOf('weechat', 'logs', 'core.weechat.weechatlog');
+		await waitUntil(() => /\].*eve\+zoe/.test(core()), 'the list of buffers');
+		expect(core().match(/(?<=\[\d\].*chat\.)[\w+]+/g)).toEqual(queries);
+	},
+);
+
 testWithClients('catgirl', 'tmux')(
 	'catgirl connects over TLS with an invitation as its password, and gets missed messages',
 	async () => {
