@@ -186,6 +186,21 @@ describe('a group', () => {
 		expect(chat.cluster.messages(0)).toEqual([]);
 	});
 
+	test("does not reach a name's new owner until the writer has sent them !new", async () => {
+		const {chat, logIn, sessionOf} = await startChat();
+		await positionOf(sessionOf('ann').submit('earlier', targetOf('@bob,cat')));
+		await chat.change('operator', client => client.administer({type: 'revoke'}, 'bob'));
+		await chat.invite('bob');
+		await chat.join('bob');
+		const [cat, bob] = [await logIn('cat@laptop', 'draft/chathistory'), await logIn('bob@laptop')];
+		expect(await ask(cat, 'PRIVMSG ann+bob :refused')).toMatch(/NOTICE cat :not sent: .*bob/);
+		await ask(cat, 'PRIVMSG bob :!new');
+		await ask(cat, 'PRIVMSG ann+bob :welcome');
+		await bob.waitFor(/<cat> welcome/);
+		await ask(bob, 'CHATHISTORY LATEST ann+cat * 100');
+		expect(bob.text).not.toMatch(/earlier|refused/);
+	});
+
 	test('renames a query that lists its people differently, so that the answers arrive in it', async () => {
 		const {logIn} = await startChat();
 		const cat = await logIn('cat@laptop', 'echo-message');

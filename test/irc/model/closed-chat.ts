@@ -31,7 +31,7 @@ export class ClosedChat {
 		return chat;
 	}
 
-	/** Invites a person, whose laptop has only the invitation's password. */
+	/** Invites a person, whose laptop has only the invitation's password. The nick may be a retired one. */
 	async invite(nick: string, access: Access = 'write'): Promise<void> {
 		const word = newWord();
 		const invite = {
@@ -39,6 +39,7 @@ export class ClosedChat {
 			invitation: invitationHashOf(word),
 			access,
 			validForMs: 3_600_000,
+			reissues: true,
 		} as const;
 		await this.change('operator', client => client.administer(invite, nick));
 		this.keys.set(`${nick}@laptop`, {identity: identityOfInvitation(word), invitation: word});
@@ -74,7 +75,11 @@ export class ClosedChat {
 		device: NamedDevice | 'operator',
 		use: (client: Client) => Promise<Result>,
 	): Promise<Result> {
-		const client = new Client({cluster: this.cluster.config, credentials: this.keys.get(device)!});
+		const client = new Client({
+			cluster: this.cluster.config,
+			credentials: this.keys.get(device)!,
+			withGroups: true,
+		});
 		return use(client).finally(() => client.close());
 	}
 
