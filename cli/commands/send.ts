@@ -1,6 +1,7 @@
 import type {Client} from '../../source/chat/client/client.ts';
 import {choosesNewOwner} from '../../source/chat/client/correspondents.ts';
 import type {SubmitResult} from '../../source/chat/client/session.ts';
+import {namesSeveral} from '../../source/chat/state/group-names.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
 import {CredentialFinder} from '../../source/chat/text/invitations.ts';
 import {splitMessage} from '../../source/chat/text/split-message.ts';
@@ -47,6 +48,7 @@ export async function send([name = '', ...words]: readonly string[], flags: Flag
 			(...access) => Promise.race([post(...access), failOnShutdown()]),
 			{
 				readsCorrespondents: true,
+				withGroups: true,
 			},
 		);
 		return exitCodes.success;
@@ -69,7 +71,7 @@ function partsOf(text: string, room: string, {code, force}: Flags): readonly str
 	const refusal = new CredentialFinder().check(text, isPrivate);
 	if (refusal !== undefined) throw new UserError(refusal);
 	const parts = splitMessage(text, {isCode: code});
-	if (isPrivate && !force && parts.some(choosesNewOwner))
+	if (isPrivate && !namesSeveral(room) && !force && parts.some(choosesNewOwner))
 		throw new UsageError(
 			`the message "!new" accepts whoever has the name ${room} now: add --force if you mean that`,
 		);

@@ -1,5 +1,5 @@
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
-import {nicksOf, toConversationName} from '../../source/chat/client/names.ts';
+import {type Addressed, nicksOf, toConversationName} from '../../source/chat/client/names.ts';
 import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
@@ -12,7 +12,10 @@ import {ignoreInput} from './input-lines.ts';
 import type {ScriptMessage} from './json-lines.ts';
 import {LineClient, type LineClientOptions} from './line-client.ts';
 
-type ScriptOptions = Pick<LineClientOptions, 'credentials' | 'onConnectionStatus' | 'onRedacted'> & {
+type ScriptOptions = Pick<
+	LineClientOptions,
+	'credentials' | 'onConnectionStatus' | 'onRedacted' | 'withGroups'
+> & {
 	readonly print: (messages: readonly ShownMessage[]) => void;
 	readonly onRenamed?: () => void;
 };
@@ -89,7 +92,7 @@ export class ScriptClient {
 	}
 
 	/** See the function `conversationOf`. */
-	conversationOf(message: ChatMessage): string | null {
+	conversationOf(message: Addressed): string | null {
 		const ownNicks = [...(this.#profile ? nicksOf(this.#profile) : []), this.session.nick];
 		return conversationOf(message, {ownNicks, renames: this.connection.client.store.renames});
 	}

@@ -3,7 +3,7 @@ import {validateTarget} from '../../../source/chat/protocol/target-validation.ts
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import {UsageError} from '../../../source/common/errors.ts';
 
-/** Parses a ROOM argument such as `ops`, `#ops` or `@bob`. Throws a UserError if no conversation can have that name. */
+/** Parses a ROOM argument such as `ops`, `#ops`, `@bob` or `@ann,bob`. Throws a UserError if it is invalid. */
 export function parseConversation(name: string): string {
 	const conversation = toConversationName(/^[#@]/.test(name) ? name : `#${name}`);
 	const problem = validateTarget(targetOf(conversation) ?? {}, '');
