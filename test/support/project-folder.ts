@@ -10,9 +10,9 @@ export function createProject(directory: string): void {
 	writeFileSync(join(directory, 'package.json'), '{}');
 }
 
-/** Lets the scripts in a folder import this checkout as paxos-chat. */
-export function linkCheckout(directory: string): void {
+/** Lets the scripts in a folder import a checkout, by default this one, as paxos-chat. */
+export function linkCheckout(directory: string, checkout = root): void {
 	createProject(directory);
 	mkdirSync(join(directory, 'node_modules'));
-	symlinkSync(root, join(directory, 'node_modules/paxos-chat'));
+	symlinkSync(checkout, join(directory, 'node_modules/paxos-chat'));
 }
