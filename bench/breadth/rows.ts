@@ -29,8 +29,13 @@ async function measureJob(stage: Stage, library: string, job: string, argument: 
 }
 
 /** Measures requests to `paxos-chat --json`, each of which must get this answer. */
-async function measureJson(stage: Stage, requests: readonly object[], answer: RegExp): Promise<Cost> {
-	const program = stage.start(['--json', ...asUser]);
+async function measureJson(
+	stage: Stage,
+	requests: readonly object[],
+	answer: RegExp,
+	flags: readonly string[] = [],
+): Promise<Cost> {
+	const program = stage.start(['--json', ...flags, ...asUser]);
 	await program.expect(/"state":"online"/);
 	return stage.measureDuring(program, async () => {
 		program.send(...requests.map(request => JSON.stringify(request)));
@@ -103,6 +108,29 @@ async function measureScreen(
 			await screen.waitUntil(shown ?? (text => text !== before));
 		}
 	});
+}
+
+/** Returns the rows for a private conversation with `others` people, or with everybody in a smaller chat. */
+function privateRows(name: string, others: number, flags: readonly string[] = []): readonly Row[] {
+	const roomOf = ({workload}: Stage) =>
+		`@${Array.from({length: Math.min(others, workload.size.people)}, (_, index) => `person${index}`).join()}`;
+	const send = (stage: Stage) => {
+		const requests = stage.workload.texts.map(text => ({text, room: roomOf(stage)}));
+		return measureJson(stage, requests, /"status":"ok"/, flags);
+	};
+	return [
+		[`json send, ${name}`, ['append'], send],
+		[
+			`command send, ${name}`,
+			['start'],
+			stage => stage.measureCommand(['send', roomOf(stage), 'hello', ...asUser]),
+		],
+		[
+			`command export, ${name}`,
+			['start', 'grep'],
+			stage => stage.measureCommand(['export', roomOf(stage), ...asUser]),
+		],
+	];
 }
 
 /** All rows, in the order in which they run. Those that add messages come last, so the others read the same log. */
@@ -204,6 +232,9 @@ export const rows: readonly Row[] = [
 				/"status":"ok"/,
 			),
 	],
+	...privateRows('2 people', 1),
+	...privateRows('3 people', 2, ['--groups']),
+	...privateRows('8 people', 7, ['--groups']),
 	['irc send', ['append'], measureIrcMessages],
 	[
 		'tui receive',
