@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {GatewayRun, type GatewayStep, missedMessages} from './gateway-run.ts';
-import {type DeviceName, devices, people, rooms} from './model.ts';
+import {type DeviceName, devices, groups, people, rooms} from './model.ts';
 
 const runs = Number(process.env.GATEWAY_RUNS ?? 60);
 /** How long a line may take. It is shorter while a failure is being shrunk, since most attempts then wait in vain. */
@@ -14,7 +14,7 @@ const weighted = <Value>(...choices: ReadonlyArray<readonly [number, fc.Arbitrar
 
 /** Two devices take most of the steps, so that things happen to them more than once. */
 const device = weighted<DeviceName>([1, oneOf('ann@laptop', 'owner@laptop')], [1, oneOf(...devices)]);
-const addressee = fc.oneof(oneOf(...rooms, 'ann'), oneOf(...people));
+const addressee = fc.oneof(oneOf(...rooms, 'ann'), oneOf(...people), oneOf(...groups));
 const step = weighted<GatewayStep>(
 	[16, fc.tuple(oneOf('login'), device, oneOf('own', 'first'))],
 	[5, fc.tuple(oneOf('login'), oneOf(...devices), oneOf(...people))],
@@ -75,6 +75,7 @@ test(
 			'no longer have access',
 			'belongs to',
 			' NICK :',
+			'@group/',
 		];
 		expect(situations.filter(text => !transcripts.some(each => each.includes(text)))).toEqual([]);
 	},

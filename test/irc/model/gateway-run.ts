@@ -12,6 +12,7 @@ import {
 	isRoom,
 	type Message,
 	type PersonName,
+	peopleIn,
 	personOfDevice,
 	type RoomName,
 	rooms,
@@ -252,7 +253,7 @@ export class GatewayRun {
 		const connection = this.#online.get(device);
 		// As in the TUI, the secret gives a revoked operator a new nick.
 		if (this.#hasSecret(device) && model.nicks.owner.length === 0) await this.#rename(device);
-		const target = isRoom(to) ? to : model.nickOf(to);
+		const target = model.targetOf(to);
 		if (connection) {
 			if (isRoom(to)) await this.#changeRooms('join', device, to);
 			await this.#ask(
@@ -260,7 +261,7 @@ export class GatewayRun {
 				`PRIVMSG ${target} :${model.write(person, to, hasEcho(device) ? undefined : device)}`,
 			);
 		} else if (this.#mayUseReplica(device)) {
-			const destination = targetOf(isRoom(to) ? to : `@${target}`);
+			const destination = targetOf(isRoom(to) ? to : `@${target.replaceAll('+', ',')}`);
 			await this.#chat.withClient(device, client =>
 				client.session(model.nickOf(person)).submit(model.write(person, to), destination),
 			);
@@ -295,14 +296,11 @@ export class GatewayRun {
 			.slice(-limit)
 			.map(({text}) => text);
 		// A revoked person's nicks no longer lead to each other, so only privacy is checked for them.
-		const isPromised = isRoom(target) || !model.revocations.has(target);
+		const isPromised = peopleIn(target).every(person => !model.revocations.has(person));
 		let texts: readonly string[] = [];
 		// The gateway may not have heard of the latest message or nick yet, so ask until it has.
 		const isComplete = async () => {
-			const answer = await this.#ask(
-				connection,
-				`CHATHISTORY LATEST ${isRoom(target) ? target : model.nickOf(target)} * ${limit}`,
-			);
+			const answer = await this.#ask(connection, `CHATHISTORY LATEST ${model.targetOf(target)} * ${limit}`);
 			texts = answer.match(/(?<=^@batch=.*)text-\d+/gm) ?? [];
 			return !isPromised || `${texts}` === `${expected}`;
 		};

@@ -19,10 +19,15 @@ export const rooms = ['#main', '#ops'] as const;
 export type PersonName = (typeof people)[number];
 export type DeviceName = (typeof devices)[number];
 export type RoomName = (typeof rooms)[number];
-export type Addressee = RoomName | PersonName;
+/** Overlapping groups, as their people. Whoever else writes to one of them makes a larger group. */
+export const groups = ['ann+bob', 'ann+owner', 'ann+bob+owner', 'ann+bob+cat'] as const;
+/** A room, a person, or several people joined by `+`. */
+export type Addressee = RoomName | PersonName | `${string}+${string}`;
 
 export const personOfDevice = (device: DeviceName) => device.split('@')[0] as PersonName;
 export const isRoom = (to: string): to is RoomName => to.startsWith('#');
+
+export const peopleIn = (to: Addressee) => (isRoom(to) ? [] : (to.split('+') as PersonName[]));
 
 /** The scope of a notice of doubt: a room, or all private messages. */
 type Stream = RoomName | 'private';
@@ -39,8 +44,16 @@ export type Message = {
 	readonly typedAt: DeviceName | undefined;
 };
 
-const conversationOf = ({from, to}: Message, device: DeviceName): Addressee =>
-	to === personOfDevice(device) ? from : to;
+/** Returns a conversation as a device calls it: the room, or the other people, or else the device's own person. */
+function conversationOf(to: Addressee, device: DeviceName, from: PersonName): Addressee {
+	if (isRoom(to)) return to;
+	const own = personOfDevice(device);
+	const others = people.filter(each => each !== own && [from, ...peopleIn(to)].includes(each));
+	return (others.toSorted().join('+') || own) as Addressee;
+}
+
+/** Replaces the nicks in a query's name with their people. */
+const withoutRenames = (query: string): string => query.replace(/\d/g, '');
 
 /** The messages and notices that one device has received, over all of its connections. */
 class Inbox {
@@ -81,6 +94,15 @@ export class GatewayModel {
 		return this.nicks[person].at(-1) ?? person;
 	}
 
+	/** Returns the name under which an IRC client addresses a room or people. */
+	targetOf(to: Addressee): string {
+		return isRoom(to)
+			? to
+			: peopleIn(to)
+					.map(person => this.nickOf(person))
+					.join('+');
+	}
+
 	hasAccess(device: DeviceName): boolean {
 		return !this.#lostAt.has(device);
 	}
@@ -112,9 +134,9 @@ export class GatewayModel {
 		if (this.hasAccess(device)) this.#lostAt.set(device, this.messages.length);
 	}
 
-	/** Adds a message, unless its recipient has no nick. Returns the text to send. */
+	/** Adds a message, unless one of its recipients has no nick. Returns the text to send. */
 	write(from: PersonName, to: Addressee, typedAt?: DeviceName): string {
-		if (!isRoom(to) && this.nicks[to].length === 0) return 'text-0';
+		if (peopleIn(to).some(person => this.nicks[person].length === 0)) return 'text-0';
 		const position = this.messages.length + 1;
 		const revocations = this.revocations.get(from) ?? 0;
 		const message = {position, text: `text-${position}`, from, revocations, to, typedAt};
@@ -126,7 +148,7 @@ export class GatewayModel {
 	/** Checks that a device may read the text in a line, if there is one. Returns its message. */
 	checkPrivacy(device: DeviceName, line: string): Message | undefined {
 		const [text] = /text-\d+/.exec(line) ?? [];
-		if (text === undefined) return undefined;
+		if (text === undefined || /:not sent: .*: text-0$/.test(line)) return undefined;
 		const message = this.#visibleTo(device).find(each => each.text === text);
 		check('privacy', message !== undefined, `${device} received ${line}`);
 		return message;
@@ -147,7 +169,14 @@ export class GatewayModel {
 		}
 
 		if (message === undefined) return;
-		const isAddressed = from.startsWith(message.from) && to.startsWith(message.to) && text === message.text;
+		const own = personOfDevice(device);
+		const name = conversationOf(message.to, device, message.from);
+		const isIncoming = !isRoom(name) && message.from !== own;
+		const expected = isIncoming
+			? [name, own, name.includes('+') ? `<${message.from}> ` : '']
+			: [message.from, name, ''];
+		const found = [from.split('!')[0]!, to, text.replace(message.text, '')].map(withoutRenames);
+		const isAddressed = `${found}` === `${expected}`;
 		check(
 			'delivery',
 			isAddressed,
@@ -158,7 +187,7 @@ export class GatewayModel {
 			check('delivery', repetitions.get(stream)! >= 0, `${device} received ${text} again, without a notice`);
 		}
 
-		const conversation = this.history(device, conversationOf(message, device));
+		const conversation = this.history(device, name);
 		const skipped = this.missing(device, stream).find(
 			each => each.position < message.position && conversation.includes(each),
 		);
@@ -172,9 +201,9 @@ export class GatewayModel {
 		return this.#owedTo(device, stream).filter(message => !shown.has(message) && !doubted.has(message));
 	}
 
-	/** Returns the messages of a room, or of the conversation between a device's person and another. */
+	/** Returns the messages of a room, or of the conversation between a device's person and others. */
 	history(device: DeviceName, target: Addressee): readonly Message[] {
-		return this.#visibleTo(device).filter(message => conversationOf(message, device) === target);
+		return this.#visibleTo(device).filter(({from, to}) => conversationOf(to, device, from) === target);
 	}
 
 	#owedTo(device: DeviceName, stream: Stream): readonly Message[] {
@@ -185,6 +214,6 @@ export class GatewayModel {
 		const person = personOfDevice(device);
 		return this.messages
 			.slice(0, this.#lostAt.get(device))
-			.filter(({from, to}) => isRoom(to) || [from, to].includes(person));
+			.filter(({from, to}) => isRoom(to) || [from, ...peopleIn(to)].includes(person));
 	}
 }
