@@ -56,7 +56,10 @@ try {
 	await rm(home, {recursive: true, force: true});
 }
 
-const heading = '# Screenshots\n\n`npm run screenshots` captures these from a running cluster.\n';
+const heading = `# Screenshots
+
+\`npm run screenshots\` captures these from a running cluster. The split view needs a window of at least 110×28.
+`;
 await writeFile('docs/screens.md', heading + screenshots.join(''));
 process.exit(0);
 
