@@ -12,7 +12,7 @@ const textOf = (path: string): string => readFileSync(path, 'utf8');
 
 test('the systemd unit signals only the main process, which stops the replica before it exits', async () => {
 	// By default, the replica would get a signal from systemd as well; see systemd.kill(5).
-	expect(textOf('docs/operating.md').split('\n')).toContain('KillMode=mixed');
+	expect(textOf('examples/systemd/paxos-chat.service').split('\n')).toContain('KillMode=mixed');
 	const directory = await TestDirectory.create(0);
 	const service = await directory.start(['cluster', '--no-faults']).untilListening();
 	await directory.run([], 'hello\n');

@@ -7,7 +7,7 @@ import type {Namespaces} from '../support/namespaces.ts';
 import {Operator} from './operator.ts';
 
 /**
- * Sets up service.sh for one replica on each host, under the unit of docs/operating.md. The first host's service has
+ * Sets up service.sh for one replica on each host, under the unit of examples/systemd. The first host's service has
  * a cluster.json. Returns an operator, and `on`, which makes commands run in the operator's home folder on a host.
  */
 export function createServices(hosts: readonly string[], network: Namespaces) {
@@ -15,7 +15,7 @@ export function createServices(hosts: readonly string[], network: Namespaces) {
 	const standIns = ['sudo', 'ssh', 'systemd-notify'].map(name => [name, `exec ${script} ${name} "$@"`]);
 	const operator = new Operator(Object.fromEntries(standIns));
 	const on = (host: string, commands: string) => `cd ${host}/operator && HOME=$PWD || exit\n${commands}`;
-	const [, unit = ''] = /^```ini\n(.*?)^```$/ms.exec(textOf('docs/operating.md')) ?? [];
+	const unit = textOf('examples/systemd/paxos-chat.service');
 	for (const [id, host] of hosts.entries()) {
 		const machine = join(operator.home, host);
 		for (const user of ['operator', 'service']) mkdirSync(join(machine, user), {recursive: true});
