@@ -9,7 +9,7 @@ import {BenchCluster} from '../cluster.ts';
 import type {Size} from './team-chat.ts';
 import {type Usage, usageDuring, usageOfCommand} from './usage.ts';
 
-/** What a feature costs the program that the user runs, and the chat's three replicas. */
+/** The cost of a feature to the program that the user runs, and to the chat's three replicas. */
 export type Cost = {readonly program: Usage; readonly replicas: Usage};
 
 /** A running program that reads and writes lines. */
@@ -20,7 +20,7 @@ export type Dialogue = {
 	expect(pattern: RegExp, count?: number): Promise<string>;
 };
 
-/** What all checkouts are given at one size: a chat.jsonl, and the texts of new messages. */
+/** The input that all checkouts are given at one size: a chat.jsonl, and the texts of new messages. */
 export type Workload = {readonly size: Size; readonly log: string; readonly texts: readonly string[]};
 
 /** One checkout's running chat, with the means to use each of its interfaces and to measure the cost. */

@@ -12,7 +12,7 @@ import {isVoter, type Status} from '../../source/chat/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 
-/** What a ticket's cluster says about itself. */
+/** The state of a ticket's cluster, as its replicas report it. */
 export type ClusterAnswer = {
 	/** The ticket, with the current list of replicas. */
 	readonly ticket: Ticket;

@@ -20,7 +20,7 @@ type ScriptOptions = Pick<
 	readonly onRenamed?: () => void;
 };
 
-/** What a pipe and `--json` share: they print every message that the user can read, and send one at a time. */
+/** The client behind a pipe and `--json`, which print every message that the user can read, and send one at a time. */
 export class ScriptClient {
 	readonly connection: LineClient;
 	readonly session: Session;

@@ -9,7 +9,7 @@ import type {NodeOptions} from './options.ts';
 
 type SecurityOptions = Pick<NodeOptions<never, unknown, never>, 'secret' | 'tls'>;
 
-/** What the nodes of a cluster recognize each other by. None of it is stored in a node's directory. */
+/** The credentials by which the nodes of a cluster recognize each other. None is stored in a node's directory. */
 export type NodeCredentials = {
 	/** The key that signs requests to join, and the handshakes of peers. */
 	readonly key: Buffer;

@@ -95,7 +95,7 @@ export type NodeStatus = {
 	readonly upgradeWaitsFor: readonly string[];
 	/** The last slot that this node has applied. */
 	readonly slot: number;
-	/** What this node has measured since it started. */
+	/** The latencies that this node has measured since it started. */
 	readonly latency: {
 		/** The time to write and sync each journal record. */
 		readonly syncs: Latencies;

@@ -29,7 +29,7 @@ export function formatKey(key: string): string {
 }
 
 /**
- * What to offer instead of the keys that Apple's Terminal does not send. As shipped, it drops Shift from ↑ and does not
+ * Substitutes for the keys that Apple's Terminal does not send. As shipped, it drops Shift from ↑ and does not
  * treat Option as Alt, and a Mac's delete key sends Backspace.
  */
 const appleSubstitutes: Readonly<Record<string, string>> = {

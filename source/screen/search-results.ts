@@ -10,7 +10,7 @@ import type {ScreenInput} from './cluster-view.ts';
 import {conversationOf, typedNames, withoutUser} from './conversations.ts';
 import type {SearchState, UiState} from './state.ts';
 
-/** What a search asks for. */
+/** The criteria of a search. */
 export type SearchQuery = {
 	/** The words and quoted phrases that a message must all contain, normalized by `searchable`. */
 	readonly words: readonly string[];

@@ -188,7 +188,7 @@ describe('the chats of a device', () => {
 		const {cluster, invitation} = decodeInvitation(line.trim());
 		const credentials = {identity: identityOfInvitation(invitation.word), invitation: invitation.word};
 		await closeAfterTest(new Client({cluster, credentials})).session('mallory').open();
-		// Earlier versions of `join` stored that key.
+		// Suppose that the device already holds that key.
 		writeUserFile(pathOf('ida', 'chats/local/identity'), credentials.identity.word);
 		writeUserFile(
 			pathOf('ida', 'chats/local/cluster.json'),

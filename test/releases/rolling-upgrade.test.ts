@@ -89,7 +89,7 @@ test('a chat under load can be upgraded and downgraded until all voters run the 
 	expect(ids.filter(isRaised)).toEqual([]);
 	await move(2, nextRelease);
 	await waitUntil(() => isRaised(2), 'the new version of the log');
-	// After a checkpoint only chat.jsonl and the snapshot, not the journal, tell the old release to stop.
+	// After a checkpoint only chat.jsonl and the snapshot, not the journal, tell the older version to stop.
 	const snapshot = join(directory.path, 'data/replica-2/snapshot');
 	const isInSnapshot = () => readFileSync(snapshot, 'utf8').includes(`"version":${nextVersion}`);
 	await waitUntil(() => existsSync(snapshot) && isInSnapshot(), 'a checkpoint');

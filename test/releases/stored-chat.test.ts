@@ -135,7 +135,7 @@ describe.each(storedSets())('the backup of %s', set => {
 		const replayed = new ReplicatedState(defaults);
 		replayed.replay(withoutState, end);
 		const {members} = decodeState(state)!;
-		// Older releases do not record which names were given up.
+		// Before log version 21, a state does not record which names were given up.
 		expect(replayed.members.state()).toEqual({...members, names: {givenUp: [], ...members.names}});
 	});
 

@@ -429,7 +429,7 @@ const scripts = fc
 	.array(task, {minLength: 1, maxLength: 16, size: 'max'})
 	.map((tasks): readonly Step[] => tasks.flat(2));
 
-/** Scripts that once leaked, or whose leak no other test would notice. */
+/** Fixed scripts for likely leaks, and for leaks that no other test would notice. */
 const counterexamples: ReadonlyArray<readonly Step[]> = [
 	['shift+up enter', {type: 'paste', bytes: 2 * maxTextBytes}, 'enter'],
 	["'%' enter alt+1 up enter"],
@@ -467,7 +467,7 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	],
 ];
 
-/** What the random scripts must have led to. */
+/** The situations that the random scripts must reach. */
 const onBothScreens = [
 	...['type', 'paste', 'hold'].map(via => `entered by ${via}`),
 	...['message', 'long message', 'reply', 'long reply', 'edit'],

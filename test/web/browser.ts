@@ -11,7 +11,7 @@ import {waitTimeoutMs} from '../support/wait.ts';
 export const pageAddress = pathToFileURL(join(root, 'dist/playground.html')).href;
 export const testInBrowser = testWithTools(['chromium']);
 export const uprightPhone = {width: 390, height: 664};
-/** What Safari leaves of an iPhone SE's screen. */
+/** The viewport of Safari on an iPhone SE. */
 export const smallPhone = {width: 375, height: 553, hasTouch: true};
 
 type Device = {readonly width: number; readonly height: number; readonly hasTouch?: boolean};

@@ -48,7 +48,7 @@ export type SandboxOptions = {
 	readonly tampering?: Tampering;
 };
 
-/** What a replica has learned: its claim that a value is chosen. With a rule off, the claim may be false. */
+/** A replica's claim that a value is chosen. With a rule off, the claim may be false. */
 export type Verdict = {readonly replica: ReplicaId; readonly slot: Slot; readonly value: string};
 
 type Machine = {

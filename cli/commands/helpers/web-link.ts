@@ -1,5 +1,5 @@
 /**
- * What `paxos-chat web` keeps in the user's folder, so that its link survives a restart. The link is derived from a
+ * The files in the user's folder that let the link of `paxos-chat web` survive a restart. The link is derived from a
  * key that only this account can read, and from the link's terms, so changing either file only ends the link.
  */
 import {rmSync} from 'node:fs';

@@ -42,7 +42,7 @@ import type {Ticket} from './ticket.ts';
 /** The places of a machine's secret, data directory and cluster.json. */
 export type MachinePaths = SecretLocation & {readonly config: string};
 
-/** What a machine has, in relation to one cluster. */
+/** The storage and credentials on a machine, in relation to one cluster. */
 export type Holdings = {
 	/** The replicas whose storage is that cluster's. */
 	readonly own: readonly ReplicaId[];

@@ -82,7 +82,7 @@ const sessionBytes = 8192;
  */
 const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
 /**
- * What reading the original of a reply or an amendment costs, both in write budget and in room among the
+ * The cost of reading the original of a reply or an amendment, both in write budget and in room among the
  * submitted requests. By default, untrusted senders together have eight reads pending at most.
  */
 const lookupBytes = 2048;

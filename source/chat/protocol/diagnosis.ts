@@ -7,11 +7,11 @@ import type {ReplicaId, Slot, View} from '../../consensus/index.ts';
 import {majorityOf, viewInEpoch} from '../../consensus/index.ts';
 import {isCutOff, type ServiceState, type SlowDisk, type Status} from './events.ts';
 
-/** What a replica says about itself. Clients are not told the optional fields. */
+/** A replica's report on its own state. Clients are not told the optional fields. */
 type SelfReport = Omit<ServiceState, 'position'> &
 	Partial<Pick<Status, 'isSuspecting' | 'faults' | 'isDiskLow'>>;
 
-/** What an observer knows about one replica. */
+/** The state of one replica, as far as an observer knows it. */
 export type ReplicaFacts = {readonly id: ReplicaId} & (
 	| {readonly contact: 'reporting'; readonly report: SelfReport}
 	/**

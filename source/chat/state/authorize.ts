@@ -20,7 +20,7 @@ export type Asker =
 			readonly renames: number;
 	  };
 
-/** What the replicated state knows about a request to open a session. */
+/** The facts that the replicated state has about a request to open a session. */
 type Facts = {
 	readonly asker: Asker;
 	/** The requested name. It is `taken` if it is reserved, retired or another person's. */

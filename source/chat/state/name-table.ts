@@ -31,7 +31,7 @@ export type NameTableState = {
 	readonly retired: readonly Name[];
 	/**
 	 * The keys and spellings that somebody has used and no longer owns. Absent if they are unknown, because there were
-	 * too many, or because an older release has restored the chat. They never affect how a slot is applied.
+	 * too many, or because the previous release has restored the chat. They never affect how a slot is applied.
 	 */
 	readonly givenUp?: readonly string[];
 };

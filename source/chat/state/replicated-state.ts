@@ -430,7 +430,7 @@ export class ReplicatedState {
 		this.members = new Members(members);
 		this.replicas = new ReplicaList(replicas);
 		this.#changes = new ChangeOutcomes(content.changes);
-		// The state lines of older releases list nobody as revoked, so keep those whom earlier lines have revoked.
+		// State lines before this log version list nobody as revoked, so keep those whom earlier lines have revoked.
 		if (content.logVersion.version >= lastingChangesLogVersion) this.#revoked.clear();
 		for (const person of content.revoked) this.#revoked.add(person);
 		this.logVersion = content.logVersion;

@@ -83,7 +83,7 @@ type DeviceRequest = Sessionless &
 /** The device that sent a request, as authenticated by the replica that received it. */
 export type DeviceSender = {
 	readonly device: string;
-	/** What lets the sender write without being a member: the cluster secret, an open chat, or nothing. */
+	/** The sender's right to write without being a member: the cluster secret, an open chat, or nothing. */
 	readonly standing: 'secret' | 'open' | 'none';
 };
 

@@ -33,7 +33,7 @@ export type JournalOptions<Command> = {
 	readonly beforeWriting?: ((content: JournalContent<Command>) => Promise<void>) | undefined;
 };
 
-/** What a journal holds when it is opened, and the `run` that it will have. */
+/** The content of a journal when it is opened, and the `run` that it will have. */
 export type JournalContent<Command> = JournalStart<Command> & {readonly run: number};
 
 export type OpenJournal<Command> = Pick<RecoveredJournal, 'start' | 'tornAt'> & {

@@ -5,8 +5,8 @@ const maxPageBytes = 262_144;
 const maxPageMs = 50;
 /**
  * The bandwidth is estimated from the fastest of this many recent pages, since slower ones were delayed by
- * something else. With half as many samples, transfers took twice as long on an overloaded machine that added
- * random delays of 200 ms to a round trip of 20 ms.
+ * something else. With fewer samples, the random delays of an overloaded machine pass for a lack of bandwidth,
+ * and slow transfers down.
  */
 const sampleCount = 8;
 /** How long a page counts as in flight. Doubles with each retransmission of the same page. */

@@ -41,7 +41,7 @@ export type LineResult = UpdateResult & {
 	/** The lines to print. */
 	readonly output: readonly string[];
 	/**
-	 * What the line means for those behind it. `chosen`: it has selected their conversation. `doubtful`: the person may
+	 * The line's effect on those behind it. `chosen`: it has selected their conversation. `doubtful`: the person may
 	 * have expected that, but it has not.
 	 */
 	readonly destination?: 'chosen' | 'doubtful';

@@ -16,7 +16,7 @@ export type TypedLine = {
 	readonly isConfirmed?: boolean;
 };
 
-/** What a key or a paste leads to: the text to write to the terminal, and the line that it has completed, if any. */
+/** The effect of a key or a paste: the text to write to the terminal, and the line that it has completed, if any. */
 type Edit = {readonly echo: string; readonly line?: TypedLine};
 
 /** Stands in the draft for a key that has no function, so that the person can see and erase it. */

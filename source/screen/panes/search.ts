@@ -26,7 +26,7 @@ import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 
 const maxPaneWidth = 140;
 const maxNameWidth = 16;
-/** With fewer columns than this beside its labels, the text of a result gets a row of its own. */
+/** The fewest columns for a result's text beside its labels. If there are fewer, the text gets a row of its own. */
 const minTextWidth = 30;
 
 const helpLines = [

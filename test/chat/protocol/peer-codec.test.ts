@@ -241,7 +241,7 @@ describe('decodePacket', () => {
 				const decoded = decodePacket(packet);
 				if (decoded !== undefined) expect(decodePacket(viaJson(encodePacket(decoded)))).toEqual(decoded);
 			}),
-			// A regression found by this test: -0 was accepted, and then encoded as 0.
+			// Always try -0, which must be refused because it would be encoded as 0.
 			{numRuns: 3000, examples: [[[['logBytesRequest', -0]]]]},
 		);
 	});

@@ -242,7 +242,7 @@ function testDevices(kind: 'open' | 'closed'): void {
 		chat.open('laptop', 'rob', {hasSecret: true});
 		chat.invite('ann', 'again', 'write', {reissues: true});
 		chat.open('desk', 'ann', {word: 'again'});
-		// A restore by the old release writes a state that lists nobody as revoked.
+		// A restore by the previous release writes a state that lists nobody as revoked.
 		const {end, ...content} = chat.state.state();
 		const restored = new ReplicatedState({sessions: 100}, {end, ...content});
 		const head = {position: end.position, slot: end.slot + 1};

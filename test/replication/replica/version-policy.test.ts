@@ -3,7 +3,7 @@ import type {Replica, ReplicaId} from '../../../source/consensus/index.ts';
 import {type Versioning, VersionPolicy} from '../../../source/replication/replica/version-policy.ts';
 import type {ReplicaSet} from '../../../source/replication/state-machine.ts';
 
-/** What replica 0 knows. Replicas 0 to 2 vote, replica 3 does not, and the log has version 1. */
+/** The cluster as replica 0 sees it. Replicas 0 to 2 vote, replica 3 does not, and the log has version 1. */
 const allUpgraded = {
 	waitsFor: 'replicas' as Versioning<number>['waitsFor'],
 	phase: 'leading',

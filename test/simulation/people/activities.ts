@@ -24,7 +24,7 @@ const words = ['red', '狐🦊', 'naïve', '"quoted"', '[x]'];
 
 type Activity = (community: Community, seat: Seat, random: Random) => unknown;
 
-/** What a person may do next or what may happen to them, each with its relative frequency. */
+/** The actions that a person may take next and the events that may befall them, each with its relative frequency. */
 export const activities: Readonly<Record<string, readonly [weight: number, activity: Activity]>> = {
 	post: [10, post],
 	whisper: [14, whisper],

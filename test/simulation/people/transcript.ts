@@ -8,7 +8,7 @@ import {type Device, isAttachedAt, type Person} from './people.ts';
 /** `known` is the person whom the sender knows by the nick. Without one, the nick's owner is meant. */
 export type Addressee = {readonly nick: string; readonly known?: Person | undefined};
 
-/** What a user wants to say, and to whom. */
+/** The kind of message that a user means to send, and its audience. */
 export type Intent =
 	| {readonly kind: 'public'; readonly room: string; readonly isTopic?: true}
 	| {readonly kind: 'private'; readonly to: readonly Addressee[]}
