@@ -1,8 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
+import fc from 'fast-check';
 import {decodeInvitation, encodeInvitation} from '../../source/chat/client/invitation.ts';
 import {parseConfig} from '../../source/chat/config.ts';
 import {decodeTicket, encodeTicket} from '../../source/chat/directory/ticket.ts';
 import {newWord} from '../../source/chat/protocol/identity.ts';
+import {CredentialFinder, credentialRefusal} from '../../source/chat/text/invitations.ts';
 import {credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
 
 const config = '{"f": 0, "replicas": [{"id": 0, "host": "127.0.0.1", "port": 7100}]}';
@@ -33,6 +35,32 @@ describe.each([
 			expect(decode(embed(line))).toEqual(decode(line));
 	});
 
+	test('cannot be published in any form in which it is found', () => {
+		const separator = fc.constantFrom('\n', '\r\n> ', ' ', '\\', '\u200b', '`\n`');
+		const name = fc.stringMatching(/^[a-z]{1,12}$/);
+		const width = fc.integer({min: 1, max: 80});
+		fc.assert(
+			fc.property(name, fc.lorem(), width, separator, fc.lorem(), (name, before, width, separator, after) => {
+				const line = encode(name);
+				const text = `${before}: ${line} ${after}`.replaceAll(
+					new RegExp(`.{${width}}`, 'g'),
+					`$&${separator}`,
+				);
+				expect(decode(text)).toEqual(decode(line));
+				expect(credentialRefusal(text)).toContain(kind);
+			}),
+			{seed: 1},
+		);
+	});
+
+	test('cannot be published as quoted lines, one in each message', () => {
+		const finder = new CredentialFinder();
+		const [first, ...rest] = `${'so '.repeat(15)}${encode('bob')}`.match(/.{20,72}/g)!;
+		finder.check(`> ${first}`, false);
+		expect(rest).not.toEqual([]);
+		for (const line of rest) expect(finder.check(`> ${line}`, false)).toContain(kind);
+	});
+
 	test('is ambiguous beside a different one', () => {
 		expect(() => decode(`${encode('bob')} or ${encode('eve')}`)).toThrow(
 			`the text holds several different ${kind}s: give only one`,
@@ -47,4 +75,15 @@ describe.each([
 test('an invitation is an IRC password even with punctuation around it', () => {
 	const word = newWord();
 	expect(credentialsOfPassword(`\`${shortPasswordOf(word)}\`.`)?.invitation).toBe(word);
+});
+
+test.each(['paxos-chat-1-', 'paxos-chat-SECRET-1-'])('prose about %s can be published', prefix => {
+	const placeholder = fc.constantFrom('', '…', '...', 'XXXX', '<DATA>');
+	const prose = fc.mixedCase(fc.lorem({mode: 'sentences', maxCount: 9}));
+	fc.assert(
+		fc.property(placeholder, prose, (placeholder, prose) => {
+			expect(credentialRefusal(`Paste ${prefix}${placeholder} Then ${prose}`)).toBeUndefined();
+		}),
+		{seed: 1},
+	);
 });

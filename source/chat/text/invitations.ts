@@ -1,20 +1,22 @@
 /** Recognizes invitations and tickets in a member's text, so that they do not reach its readers. */
+import {holdsToken} from './pasted-token.ts';
 
 /** Random base64url data. The capital letter tells it from a hash, or from the name of a file or a host. */
 const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLength},}`;
 
-/** Matches a line from `invite` or `link`, even if it was wrapped at a hyphen, and an invitation's IRC password. */
+/** Matches the start of a line from `invite` or `link`, whose rest may be missing, and an invitation's IRC password. */
 const invitation = new RegExp(`paxos-\\s*chat-\\s*\\d+-\\s*${data(40)}|invitation-[a-z2-7]{32}(?![a-z\\d])`);
 const leadingData = new RegExp(`^${data(20)}`);
-/** Matches a line from `ticket`, even if it was wrapped at a hyphen. */
+/** Matches the start of a line from `ticket`. */
 const ticket = new RegExp(`paxos-\\s*chat-\\s*SECRET-\\s*\\d+-\\s*${data(20)}`);
 
 /** Whether a text contains an invitation, which anybody who reads it can use. */
-export const hasInvitation = (text: string): boolean => invitation.test(text);
+export const hasInvitation = (text: string): boolean =>
+	invitation.test(text) || holdsToken(text, 'invitation');
 
 /** A kind of line that must not be published. */
 type Credential = {
-	readonly pattern: RegExp;
+	readonly isIn: (text: string) => boolean;
 	/** How such a line starts. */
 	readonly prefix: string;
 	/** Matches a text whose end may be continued in the next message. */
@@ -25,7 +27,7 @@ type Credential = {
 
 const credentials: readonly Credential[] = [
 	{
-		pattern: ticket,
+		isIn: text => ticket.test(text) || holdsToken(text, 'ticket'),
 		prefix: 'paxos-chat-SECRET-1-',
 		unfinished: /paxos-chat-SECRET-\d+-[\w-]*$/,
 		refusal:
@@ -34,7 +36,7 @@ const credentials: readonly Credential[] = [
 		isAllowedInPrivate: false,
 	},
 	{
-		pattern: invitation,
+		isIn: hasInvitation,
 		prefix: 'paxos-chat-1-',
 		unfinished: /paxos-chat-\d+-[\w-]*$/,
 		refusal:
@@ -45,7 +47,7 @@ const credentials: readonly Credential[] = [
 
 /** Returns why a text must not be published if it contains an invitation or a ticket, and otherwise undefined. */
 export const credentialRefusal = (text: string): string | undefined =>
-	credentials.find(({pattern}) => pattern.test(text))?.refusal;
+	credentials.find(({isIn}) => isIn(text))?.refusal;
 
 /**
  * Finds invitations and tickets in a writer's consecutive messages. IRC clients, mail programs and the chat's own screen
@@ -56,7 +58,8 @@ export class CredentialFinder {
 
 	/** Returns why the next message is refused if it contains such a line or continues one, and otherwise undefined. */
 	check(text: string, isPrivate: boolean): string | undefined {
-		const trimmed = text.trim();
+		// Each line of a quotation starts with a mark.
+		const trimmed = text.replace(/^[^\w-]+/, '').trimEnd();
 		const start = leadingData.exec(trimmed)?.[0];
 		const refused = credentials.filter(({isAllowedInPrivate}) => !(isPrivate && isAllowedInPrivate));
 		const continued =
@@ -65,6 +68,6 @@ export class CredentialFinder {
 				: credentials.find(({unfinished}) => unfinished.test(this.#previous + start));
 		// A part from the middle leaves the line unfinished.
 		this.#previous = continued && start === trimmed ? continued.prefix : trimmed;
-		return refused.find(each => each === continued || each.pattern.test(text))?.refusal;
+		return refused.find(each => each === continued || each.isIn(text))?.refusal;
 	}
 }

@@ -11,14 +11,17 @@ export class AmbiguousTokenError extends UsageError {
 }
 
 const anyPrefix = /^paxos-chat-(SECRET-)?\d+-/;
+const separator = /[^\w-]/g;
+/** Every message is searched for tokens, and this spares nearly all of them a copy. */
+const brokenPrefix = new RegExp([...'paxos-chat-'].join(`${separator.source}*`));
 
 /**
  * Returns the parts of a text that start like a token of this kind, in any version. Quotes, line breaks and whatever
  * else is not base64url are dropped, so the words that follow a token remain attached to it.
  */
 export const candidatesIn = (text: string, kind: TokenKind): readonly string[] =>
-	text
-		.replaceAll(/[^\w-]/g, '')
+	(brokenPrefix.test(text) ? text : '')
+		.replaceAll(separator, '')
 		.split(/(?=paxos-chat-)/)
 		.filter(part => anyPrefix.test(part) && part.startsWith('paxos-chat-SECRET-') === (kind === 'ticket'));
 
@@ -50,3 +53,34 @@ export function findToken(
 
 export const incompleteToken = (kind: TokenKind): UsageError =>
 	new UsageError(`this ${kind} is incomplete or mistyped: copy the whole line`);
+
+/**
+ * Whether a text has a token that `findToken` could accept, however it is wrapped or quoted. It does not decompress,
+ * because browsers run it too.
+ */
+export const holdsToken = (text: string, kind: TokenKind): boolean =>
+	candidatesIn(text, kind).some(part => startsLike[kind](part.replace(anyPrefix, '')));
+
+/** Tells a token's data from the words that follow a mere mention of its prefix. */
+const startsLike: Readonly<Record<TokenKind, (data: string) => boolean>> = {
+	invitation: hasChecksum,
+	// This is the header of zlib's best compression.
+	ticket: data => /^eN.{20}/.test(data),
+};
+
+/** Whether base64url data starts with some bytes and their CRC-32. Unlike zlib's function, it tries each length at once. */
+function hasChecksum(data: string): boolean {
+	const base64 = data.replaceAll('-', '+').replaceAll('_', '/');
+	const bytes = Uint8Array.from(atob(base64.padEnd(Math.ceil(data.length / 4) * 4, 'A')), byte =>
+		byte.charCodeAt(0),
+	);
+	const view = new DataView(bytes.buffer);
+	let crc = -1;
+	for (let length = 1; length + 4 <= bytes.length; length++) {
+		crc ^= bytes[length - 1]!;
+		for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
+		if (~crc === view.getInt32(length)) return true;
+	}
+
+	return false;
+}
