@@ -58,6 +58,7 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	// Printing the help would exit with 0, as if the text had been sent.
 	if (takesText(word) && args.length > 0 && (given.help ?? given.version))
 		throw new UsageError(`${word}: --help and --version take no arguments; ${dashAdvice}`);
+	if (takesText(word) && !isHelp) refuseFlagsInText(argv);
 	if (isHelp) return {type: 'help', command: word ?? null};
 	if (given.version !== undefined) return {type: 'version', version: String(pkg.version)};
 	const name = word ?? 'chat';
@@ -118,6 +119,24 @@ function checkSpelling(argv: readonly string[]): void {
 		if (name === undefined) throw unknown('flag', spelling, flagNames.map(spellingOf));
 		if (flagTable[name].type === 'switch' && word !== spelling)
 			throw new UsageError(`${spelling}: takes no value`);
+	}
+}
+
+/** Rejects a flag, or `--`, after the first word of TEXT: it may be a part of the text, which would lose it. */
+function refuseFlagsInText(argv: readonly string[]): void {
+	let positionals = 0;
+	let isValue = false;
+	for (const word of argv) {
+		const [spelling = ''] = word.split('=', 1);
+		const name = flagsBySpelling.get(spelling);
+		// TEXT follows the command and ROOM.
+		if (positionals > 2 && (name !== undefined || word === '--'))
+			throw new UsageError(
+				`${spelling} is within TEXT: put flags before TEXT, or -- before a text with such words`,
+			);
+		if (word === '--') return;
+		if (name === undefined && !isValue) positionals++;
+		isValue = name !== undefined && flagTable[name].type !== 'switch' && word === spelling;
 	}
 }
 

@@ -125,7 +125,7 @@ testWithTools(['git', 'tar', 'python3'], obstacle)(
 			await writer.post({text: 'the session goes on'});
 			expect(connectionsOf(writer)).toEqual(connections);
 			for (const via of ['0', '2'])
-				expect(await carl.run(['send', group, 'too early', '--via', via])).toMatchObject({
+				expect(await carl.run(['send', group, '--via', via, 'too early'])).toMatchObject({
 					code: 1,
 					stderr: reason,
 				});

@@ -13,7 +13,8 @@ const maxInputBytes = 256 * 1024;
  */
 export async function readText(words: readonly string[]): Promise<string> {
 	const given = words.length > 0 ? words.join(' ') : await readInput();
-	const text = sanitizeInput(stripVTControlCharacters(given))
+	// An unfinished escape sequence must not swallow the lines after it.
+	const text = sanitizeInput(given.replaceAll(/.+/g, line => stripVTControlCharacters(line)))
 		.trimEnd()
 		.replace(/^\s*\n/, '');
 	if (text === '') throw new UsageError('the text is empty');

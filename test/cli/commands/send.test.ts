@@ -39,7 +39,7 @@ describe('paxos-chat send', () => {
 	beforeAll(async () => {
 		await directory.writeConfig(0);
 		await directory.start(['cluster']).waitForLog(/leads from slot/);
-		const first = await directory.run(['send', 'deploys', 'hi', '--create', '--nick', 'bob']);
+		const first = await directory.run(['send', 'deploys', '--create', '--nick', 'bob', 'hi']);
 		expect(first).toMatchObject({code: 0});
 	});
 
@@ -47,8 +47,9 @@ describe('paxos-chat send', () => {
 		[['#Deploys', 'build', '007', '1e3', '-5'], '#deploys', 'build 007 1e3 -5'],
 		[['deploys', '--', '- item', '--help', '1.0'], '#deploys', '- item --help 1.0'],
 		[['deploys', '--code', 'true'], '#deploys', '```\ntrue\n```'],
+		[['deploys', '--', 'push', '--force', '--', 'x'], '#deploys', 'push --force -- x'],
 		[['@Bob', '/quit'], '@bob', '/quit'],
-		[['@bob', '!new', '--force'], '@bob', '!new'],
+		[['@bob', '--force', '!new'], '@bob', '!new'],
 	])('posts the arguments %j', async (args, room, text) => {
 		expect(await send(args, 'not read')).toEqual(stored(room, text));
 	});
@@ -70,6 +71,11 @@ describe('paxos-chat send', () => {
 		expect(await send(['deploys'], input)).toEqual(stored('#deploys', '  żółć\nfailed'));
 	});
 
+	test('keeps the lines after an unfinished escape sequence', async () => {
+		const {added} = await send(['deploys'], 'step 1\n\u001b]0;title\nFAILED A\n\u0007 done\n');
+		expect(added).toMatchObject([{text: expect.stringMatching(/^step 1\n.*\nFAILED A\n done$/)}]);
+	});
+
 	test.each<[string, readonly string[], string | Buffer, number, RegExp]>([
 		['no room', [], 'hi', 2, /ROOM is missing \(a shell takes an unquoted #/],
 		['a misspelled room', ['deplyos', 'hi'], '', 2, /needs --create; did you mean deploys\?/],
@@ -80,6 +86,9 @@ describe('paxos-chat send', () => {
 		['blank input', ['deploys', '--code'], ' \r\n', 2, /the text is empty/],
 		['a text that looks like a flag', ['deploys', '- item'], '', 2, /put -- before/],
 		['a text that asks for help', ['deploys', '--help'], '', 2, /put -- before/],
+		['a switch in the text', ['deploys', 'never', '--force', 'it'], '', 2, /put flags before TEXT, or --/],
+		['a flag in the text', ['deploys', 'with', '--timeout', '9', 'too'], '', 2, /put flags before TEXT/],
+		['-- in the text', ['deploys', 'red', '--', 'again'], '', 2, /put flags before TEXT/],
 		['binary input', ['deploys'], Buffer.from('hi', 'utf16le'), 2, /not text in UTF-8/],
 		['too much input', ['deploys'], 'x'.repeat(256 * 1024 + 1), 2, /longer than 256 KiB/],
 		[
@@ -103,7 +112,7 @@ describe('paxos-chat send', () => {
 	test('does not write to the new owner of a name', async () => {
 		const run = async (...args: readonly string[]) =>
 			expect(await directory.run(args)).toMatchObject({code: 0});
-		await run('send', '@ann', 'hello', '--nick', 'carl');
+		await run('send', '@ann', '--nick', 'carl', 'hello');
 		await run('revoke', 'carl');
 		const {stdout: invitation} = await directory.run(['invite', 'carl', '--force']);
 		const options = {cwd: directory.path, environment: {XDG_DATA_HOME: join(directory.path, 'share')}};
@@ -115,7 +124,7 @@ describe('paxos-chat send', () => {
 test('paxos-chat send says how much was stored if it cannot finish', async () => {
 	// The write rate admits a burst of 1,024 seconds, which is 16 KiB here.
 	const directory = await TestDirectory.create(0, {writeBytesPerSecond: 16, open: true});
-	const unreachable = await directory.run(['send', 'main', 'hi', '--timeout', '0.5']);
+	const unreachable = await directory.run(['send', 'main', '--timeout', '0.5', 'hi']);
 	expect(unreachable).toMatchObject({code: 3, stderr: expect.stringContaining('nothing was stored')});
 	await directory.start(['cluster']).waitForLog(/leads from slot/);
 	const guest = new TestDirectory();
