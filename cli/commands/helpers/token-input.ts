@@ -6,7 +6,7 @@ import {messageOf, UsageError} from '../../../source/common/errors.ts';
 import {log} from '../../output.ts';
 
 const maxInputBytes = 65_536;
-/** The silence that ends a text whose writer keeps the input open, as a terminal or ssh does. */
+/** How long to wait for the rest of a text whose writer keeps the input open, as a terminal or ssh does. */
 const pauseMs = 200;
 
 /**
@@ -31,12 +31,12 @@ async function readPiped(kind: TokenKind, findProblem: FindProblem): Promise<str
 	let bytes = 0;
 	const text = () => decodeText(Buffer.concat(chunks).subarray(0, maxInputBytes));
 	const {promise, resolve, reject} = Promise.withResolvers<void>();
-	const pause = setTimeout(() => findProblem(text()) === undefined && resolve(), pauseMs);
+	let pause: NodeJS.Timeout | undefined;
 	process.stdin.on('end', resolve).on('error', reject);
 	process.stdin.on('data', (chunk: Buffer) => {
 		chunks.push(chunk);
 		bytes += chunk.length;
-		pause.refresh();
+		if (pause === undefined && findProblem(text()) === undefined) pause = setTimeout(resolve, pauseMs);
 		if (bytes > maxInputBytes) resolve();
 	});
 	await promise.finally(() => {
