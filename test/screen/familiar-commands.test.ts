@@ -34,3 +34,7 @@ describe('a command that is typed as in other chats', () => {
 		expect(sharedCommandOf({text: '/exit', begunAtMs: 0})).toBe('quit');
 	});
 });
+
+test('/s is the status in line mode', () => {
+	expect(inLineMode('/s', input)).toEqual(inLineMode('/status', input));
+});

@@ -43,6 +43,10 @@ export type ParsedLine =
 const ownNameOf = (word: string): OwnName | undefined =>
 	ownNames.find(name => word.length > 1 && name.startsWith(word.toLowerCase()));
 
+/** Parses a line that is none of `ownCommands`. `/s` is short for /status, although /send and /set start like it. */
+const parseShared = (text: string, idLimit: number): ParsedInput =>
+	parseInput(text.replace(/^\/s(?!\S)/i, '/status'), idLimit, sharedCommands);
+
 const usageOfOwn = (name: OwnName): string => `/${name} <${ownCommands[name].argument}>`;
 const describeOwn = (name: OwnName): string => `${usageOfOwn(name)}: ${ownCommands[name].description}`;
 
@@ -74,7 +78,7 @@ export function parseTypedLine(
 	const [, word = '', rest = ''] = /^\/(\S+)(.*)/s.exec(text) ?? [];
 	const own = ownNameOf(word);
 	if (own !== undefined) return parseOwn(own, rest.trim());
-	const parsed = parseInput(text, idLimitOf(monitor), sharedCommands);
+	const parsed = parseShared(text, idLimitOf(monitor));
 	if (parsed.type !== 'command' || sharedCommands.includes(parsed.name)) return parsed;
 	const inTui = `/${parsed.name} is only available in the TUI; /help lists the line mode commands`;
 	return {type: 'wrong', reason: refusalOfRole(parsed.name, info) ?? inTui};
@@ -93,7 +97,7 @@ function parseOwn(name: OwnName, rest: string): ParsedLine {
 
 /** Returns the shared command that a line is, if any. It needs no chat, since no shared command names a replica. */
 export function sharedCommandOf({text, isPasted, hasStrayKey}: TypedLine): SlashName | undefined {
-	const parsed = isPasted || hasStrayKey ? undefined : parseInput(text, 0, sharedCommands);
+	const parsed = isPasted || hasStrayKey ? undefined : parseShared(text, 0);
 	return parsed?.type === 'command' ? parsed.name : undefined;
 }
 
