@@ -95,8 +95,8 @@ const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =
 		.toSorted((one, other) => distanceToName(word, one) - distanceToName(word, other))
 		.map(name => ({
 			text: `/${name}${slashArgumentsOf(name).length > 0 ? ' ' : ''}`,
-			label: usageOf(name),
-			description: commandOf(name).description,
+			label: usageOf(name, info),
+			description: commandOf(name, info).description,
 		}));
 
 export const acceptCompletion = (line: Line, from: number, {text}: Completion): Line =>

@@ -44,12 +44,19 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 	const works = (key: string) => input.info.browser?.hasKey(key) ?? true;
 	const labelOf = (keys: readonly string[]) => formatKeys(keys.filter(works)).join('  ');
 	const entryOf = (group: string, name: SlashName): MenuEntry => {
-		const {keys = {}, description} = commandOf(name);
+		const {keys = {}, description} = commandOf(name, input.info);
 		const here = Object.entries(keys).flatMap(([scope, each]) =>
 			scopes.includes(scope as KeyScope) ? each : [],
 		);
 		const refusal = refusalOfCommand(name, {state, input, numbers: {}, texts: {}});
-		return {group, usage: usageOf(name), keys: labelOf(here), description, refusal, run: {name, given: ''}};
+		return {
+			group,
+			usage: usageOf(name, input.info),
+			keys: labelOf(here),
+			description,
+			refusal,
+			run: {name, given: ''},
+		};
 	};
 	const isQuiet = hidesCluster(input.info);
 	const isListed = (name: SlashName) => refusalOfRole(name, input.info) === null;
