@@ -1,5 +1,6 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {includesName} from '../../source/chat/client/names.ts';
+import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -16,16 +17,26 @@ import {readLink, removeLink, viewersName} from './helpers/web-link.ts';
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags, {needsData: true});
-	const hasLink = includesName([viewersName], name) && readLink(context) !== undefined;
+	const isViewers = includesName([viewersName], name);
+	const hasLink = isViewers && readLink(context) !== undefined;
 	// The link to a personal chat has no invitation, and that to a closed one must not return with an older backup.
 	if (hasLink) removeLink(context);
-	if (hasLink && context.cluster.isPersonal) {
-		printLine(`the link of ${programName} web is void`);
-		return exitCodes.success;
-	}
+	const isLinkVoid = hasLink && context.cluster.isPersonal;
+	if (isLinkVoid) printLine(`the link of ${programName} web is void`);
+	else if (isViewers && context.cluster.isPersonal)
+		log(
+			`no link of ${programName} web is stored in ${context.folder.path}; one from another XDG_DATA_HOME stays valid until you run this command with that`,
+		);
 
 	await requireSecret(context, 'revoke');
-	const holders = await findHolders(context, name);
+	const holders = await findHolders(context, name).catch((error: unknown) => {
+		if (!isLinkVoid || !(error instanceof UserError)) throw error;
+		throw new UserError(
+			`cannot tell whether a person is named ${name} too: if so, repeat this command while the chat is running`,
+			error.exitCode,
+		);
+	});
+	if (isLinkVoid && holders?.owner === 'nobody' && holders.invitations.length === 0) return exitCodes.success;
 	if (holders) refuseOthers(context, name, holders);
 	else
 		log('warning: invitations for former nicks stay open; `members` lists them, and `revoke` cancels them');

@@ -4,12 +4,13 @@ import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
 import {newWord} from '../../../source/chat/protocol/identity.ts';
 import {messageOf} from '../../../source/common/errors.ts';
 import {programName} from '../../../source/common/program-name.ts';
+import {administer} from '../../cluster/cluster-access.ts';
 import {clusterFlags} from '../../cluster/cluster-flags.ts';
 import {type Context, secretOf} from '../../cluster/context.ts';
 import {requireSecret} from '../../cluster/credentials.ts';
 import {log} from '../../output.ts';
 import {dayMs, defaultDays, newInvitation} from '../invite.ts';
-import {findHolders} from './name-holders.ts';
+import {findHolders, type NameHolders} from './name-holders.ts';
 import {createLink, hasExpired, readLink, saveTerms, viewersName, type WebLink} from './web-link.ts';
 
 /** How `paxos-chat web` reads a chat, and who may read it there. */
@@ -61,14 +62,27 @@ function personalLink(context: Context, cluster: string | null): WebLink {
 async function invitedLink(context: Context): Promise<WebLink> {
 	await requireSecret(context, 'web');
 	// A majority confirms this list, so a replica that has missed a revocation cannot revive the link.
-	const listExpiries = async () =>
-		((await findHolders(context, viewersName))?.invitations ?? []).map(({expiresAt}) => expiresAt);
-	const previous = previousLink(context);
-	const before = await listExpiries();
-	if (previous && before.some(expiry => expiry === previous.listedExpiry)) return previous;
+	const expiriesIn = (holders: NameHolders | undefined) =>
+		(holders?.invitations ?? []).map(({expiresAt}) => expiresAt);
+	const holders = await findHolders(context, viewersName);
+	const before = expiriesIn(holders);
+	const stored = readLink(context);
+	if (before.some(expiry => expiry === stored?.listedExpiry)) {
+		const previous = previousLink(context);
+		if (previous) return previous;
+		// The log revokes by name only, which would also hit a person of that name, and the links of other operators.
+		if (holders?.owner === 'nobody' && before.length === 1)
+			await administer(context, viewersName, {type: 'revoke'});
+		else
+			log(
+				`the previous link has ended, but its invitation stays listed, because others have the name ${viewersName} too`,
+			);
+	}
+
 	const link = newLink(context, context.flags.expires ?? defaultDays);
 	await newInvitation(context, viewersName, 'read', link.word);
-	const listedExpiry = (await listExpiries()).findLast(expiry => !before.includes(expiry)) ?? null;
+	const listedExpiry =
+		expiriesIn(await findHolders(context, viewersName)).findLast(expiry => !before.includes(expiry)) ?? null;
 	if (readLink(context)?.word === link.word) saveTerms(context, {...link, listedExpiry});
 	return link;
 }

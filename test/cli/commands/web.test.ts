@@ -143,6 +143,45 @@ describe.each([
 		expect(readFileSync(stored('web-key'), 'utf8')).not.toBe(key);
 	}, 120_000);
 
+	test('survives a start that fails because its port is taken', async () => {
+		const {launch, serve, nextLink} = await startChat();
+		const {web, link} = await serve();
+		const failed = await launch(['web', '--listen', link.host, '--expires', '3']).exited;
+		expect(failed).toMatchObject({stdout: '', stderr: expect.stringContaining('in use')});
+		await web.stop('SIGKILL');
+		expect(await nextLink()).toBe(link.href);
+	}, 120_000);
+
+	test('is revoked together with a person named web', async () => {
+		const {launch, nextLink} = await startChat();
+		expect((await launch(['send', '--nick', 'web', 'main', 'hi']).exited).code).toBe(0);
+		await nextLink();
+		const first = await nextLink('--expires', '2');
+		expect(await launch(['revoke', 'web']).exited).toMatchObject({
+			code: 0,
+			stdout: expect.stringMatching(/^web .*lost their names/m),
+		});
+		expect(await nextLink('--expires', '2')).not.toBe(first);
+	}, 120_000);
+
+	if (!('open' in config))
+		test('is not said to be revoked from another data folder', async () => {
+			const {launch, nextLink} = await startChat();
+			await nextLink();
+			expect(await launch(['revoke', 'web'], 'other').exited).toMatchObject({
+				code: 1,
+				stderr: expect.stringContaining('XDG_DATA_HOME'),
+			});
+		}, 120_000);
+
+	if ('open' in config)
+		test('leaves no invitation behind when another --expires replaces it', async () => {
+			const {launch, nextLink} = await startChat();
+			await nextLink();
+			await nextLink('--expires', '2');
+			expect((await launch(['members']).exited).stdout.match(/\bweb\b/g)).toHaveLength(1);
+		}, 120_000);
+
 	if ('open' in config)
 		test('does not survive a revocation by another operator', async () => {
 			const {launch, nextLink} = await startChat();
