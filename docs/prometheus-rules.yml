@@ -4,6 +4,8 @@ groups:
     rules:
       - alert: PaxosChatNoQuorum
         # A chat that is wholly down has no metrics, so it is recognized by its job's name, or by its recent past.
+        # Under a name that does not start with paxos-chat, or if its targets vanish, it is missed after an hour, unless it is
+        # the only chat. A job that you remove or rename raises this alert for that hour.
         expr: >-
           group by (job) (up{job=~"paxos-chat.*"} == 0 or last_over_time(paxos_chat_has_quorum[1h]))
           unless on (job) paxos_chat_has_quorum == 1
