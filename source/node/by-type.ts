@@ -32,6 +32,8 @@ export const typesOf = (apply: object): readonly string[] | undefined => typesBy
  * then resolves with the result type of that handler. The cluster records the types of each version, so a new
  * type needs a new `version`, and fails with `UNKNOWN_COMMAND` until that is in effect. Pass the result to
  * `startNode` as it is, because a wrapper hides the types. Throws a TypeError if a handler is `async`.
+ *
+ * A type keeps its handler for good. To retire it, let the handler throw from some version on.
  */
 export function byType<Handlers extends Record<string, Handler>>(handlers: Handlers): ApplyOf<Handlers> {
 	for (const [type, handler] of Object.entries(handlers)) refuseAsync(`the handler \`${type}\``, handler);

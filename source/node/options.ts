@@ -29,6 +29,7 @@ export type AppliedEvent<Command, Result> =
 			/**
 			 * True if the command comes from this node's own log at its start, so an earlier run may have seen it.
 			 * False is no proof that it is new: after a crash, the node may learn its last commands again.
+			 * True is no proof that it was reported, because the earlier run may have crashed first.
 			 */
 			readonly isReplayed: boolean;
 	  } & (
@@ -42,7 +43,12 @@ export type AppliedEvent<Command, Result> =
 
 /**
  * The options of `startNode`. Commands, results and the state may hold plain objects, arrays, Maps, Sets,
- * Dates, binary data and all primitives except symbols.
+ * Dates, binary data and all primitives except symbols. Functions, promises, class instances, the key
+ * `__proto__` and more than 500 levels of nesting, as in a linked list, are rejected. Non-enumerable
+ * properties, extra array properties and `lastIndex` are dropped, and binary views no longer share memory.
+ *
+ * A property that resembles an unset option, such as `ssl` or `secert`, is refused. Other properties are yours
+ * to use.
  */
 export type NodeOptions<Command, Result, State> = {
 	/**
@@ -62,23 +68,27 @@ export type NodeOptions<Command, Result, State> = {
 	readonly bind?: string;
 	/**
 	 * Bootstraps a new single-node cluster if the directory is empty. Set it only for the first start of the
-	 * first node. The node first listens for up to three seconds, and refuses if the members of a cluster dial it.
+	 * first node. The node first listens for three seconds (one on loopback), and refuses if the members of a
+	 * cluster dial it.
 	 */
 	readonly found?: boolean;
 	/**
 	 * The addresses of existing members. Every node except the first needs them for its first start. Later,
-	 * they help the node find members that joined while it was down or cut off.
+	 * they help the node find members that joined while it was down or cut off. A new node replaces the member
+	 * that has its address only if it answers at that address itself.
 	 */
 	readonly join?: readonly string[];
 	/**
-	 * The shared secret of the cluster; anyone who knows it can join. It must be random, and have at least 32
-	 * characters. Required unless the node listens only on loopback.
-	 * @default a key that only this account can read
+	 * The shared secret of the cluster; anyone who knows it can join. It is never transmitted. It must be
+	 * random, and have at least 32 characters. Required unless the node listens only on loopback, and also on
+	 * Windows or without a writable home directory.
+	 * @default the private file `~/.local/share/paxos-chat/node-key`, or the one below `XDG_DATA_HOME`
 	 */
 	readonly secret?: string;
 	/**
-	 * Your own TLS key and certificate, in PEM. `ca` is the authority that signed the certificates
-	 * of all nodes, and defaults to `cert`, for nodes that share one certificate.
+	 * Your own TLS key and certificate, in PEM. `ca` is the authority that signed the certificates of all
+	 * nodes, and defaults to `cert`, for nodes that share one certificate. Every certificate that `ca` has
+	 * signed is accepted, whatever its name, so that authority must sign only this cluster's nodes.
 	 * @default a key that is derived from the secret
 	 */
 	readonly tls?: {readonly key: string; readonly cert: string; readonly ca?: string};
@@ -92,8 +102,18 @@ export type NodeOptions<Command, Result, State> = {
 	 */
 	apply(command: Command, context: ApplyContext): Result;
 	/**
-	 * Returns the whole state, of up to 500 MB when serialized. The log is then truncated up to this point. Serializing
-	 * blocks the process, and needs many times that size in memory; see "Limits" in docs/node.md.
+	 * Returns the whole state, of up to 500 MB when serialized; the node warns at 250 MB. The log is then
+	 * truncated up to this point. If a snapshot fails, the node logs why and continues until its log reaches 64
+	 * MiB.
+	 *
+	 * Serializing blocks the process, which is logged if it takes over half a second. It is fast for
+	 * primitives, plain objects, arrays without holes, Maps, Sets, Dates, Buffers, typed arrays and DataViews.
+	 * With any other value, such as an object without a prototype, a `RegExp` or a bare `ArrayBuffer`, the
+	 * whole state is written as text, as is one that consists mostly of repeated long strings. That takes over
+	 * ten times the time and memory, may change the leader, and is limited to 16 million distinct values.
+	 *
+	 * Nodes on different versions of Node read each other's snapshots, unless `apply` has stored a value that
+	 * the reader's version lacks.
 	 */
 	snapshot(): State;
 	/**
@@ -104,20 +124,32 @@ export type NodeOptions<Command, Result, State> = {
 	/**
 	 * The latest version of the state machine that this code implements. Increase it whenever a command is new
 	 * or gets a different effect or result, or the state a different shape, and keep the earlier behavior for
-	 * earlier values of `ApplyContext.version`. A new cluster starts at this version. An existing one moves to it
-	 * once every member implements it, and can never move back.
+	 * earlier values of `ApplyContext.version`. A new cluster starts at this version. An existing one moves to
+	 * it once every member implements it, and can never move back.
+	 *
+	 * A node refuses to start or join if its code lacks the version in effect, or a handler for a known type.
+	 * It also records a hash of its results in `node/results`, and refuses to start if the replay differs; go
+	 * back to the old code in that case. That check misses a change that only affects commands before the last
+	 * snapshot or after the last record, or one that no result shows, such as a new shape of the state or a new
+	 * error message. If `apply` was not deterministic, no code can reproduce the record, and deleting the file
+	 * accepts whatever the replay computes.
 	 * @default 1
 	 */
 	readonly version?: number;
 	/**
-	 * The oldest version whose behavior this code still has. The node refuses an older snapshot or cluster.
+	 * The oldest version whose behavior this code still has. The node refuses an older snapshot, backup or
+	 * cluster, so raise it only once every node has a snapshot of that version.
 	 * @default 1
 	 */
 	readonly oldestVersion?: number;
 	/**
 	 * Converts the state when the version is raised, possibly by several versions at once. Like `apply`, it
 	 * runs on every node at the same point in the log, is replayed, and must be synchronous and deterministic.
-	 * If it throws, the node stops.
+	 * If it throws, every node stops. Nothing acknowledged is lost then: deploy corrected code.
+	 *
+	 * The node keeps the state from just before the upgrade in `node/before-version-N` until the next upgrade,
+	 * unless its `snapshot` failed, or it skipped the upgrade by restoring a peer's snapshot. That file still
+	 * holds data that was deleted later, and you may remove it at any time.
 	 */
 	upgrade?(from: number, to: number, context: ApplyContext): void;
 	/**
@@ -163,8 +195,9 @@ export type NodeOptions<Command, Result, State> = {
 /** The options of `recoverCluster`: the startup options of the new cluster's first node, plus `from`. */
 export type RecoveryOptions<Command, Result, State> = NodeOptions<Command, Result, State> & {
 	/**
-	 * A file that `backup` has written, or the directory of a surviving node, which must not be running. The
-	 * directory is locked, but its log is not changed. To undo an upgrade, pass its file `node/before-version-N`.
+	 * A file that `backup` has written, or the directory of a surviving node, which must not be running. Its
+	 * log is not changed, but the directory is locked and made private, so it must be writable. To undo an
+	 * upgrade, pass its file `node/before-version-N`.
 	 */
 	readonly from: string;
 };

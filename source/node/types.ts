@@ -1,29 +1,52 @@
 /** The public types of the node. They name no internal type, so a change elsewhere cannot alter them. */
 
-/** The reason why a call failed, or why a node refuses to run. docs/node.md explains each code. */
+/**
+ * The reason why a call failed, or why a node refuses to run.
+ *
+ * These calls have the outcome `not applied`:
+ * - `NOT_SERIALIZABLE`: the command holds a value that cannot be serialized faithfully; see `Node.submit`.
+ * - `TOO_LARGE`: the serialized command exceeds 1,048,576 characters, or about 786 kB of binary data.
+ * - `QUEUE_FULL`: the pending commands exceed `queueBytes`, or the cluster remembers too many recent ids.
+ * - `ID_CONFLICT`: the `id` was recently used for a different command.
+ * - `UNKNOWN_COMMAND`: with `byType`, the version in effect has no such `type`.
+ * - `READ_TIMEOUT`: a read timed out. The message says why, such as `no quorum`.
+ * - `BACKUP_FAILED`: see `Node.backup`. The error's `cause` is the original one, if any.
+ *
+ * These are `not applied` if the command never left the node, and otherwise `unknown`:
+ * - `ABORTED`: the signal aborted. Its reason is the error's `cause`.
+ * - `STOPPED`: the node was stopped, or has failed.
+ * - `REMOVED`: the node was removed from the cluster. It then also stops, and refuses to start, with this code.
+ *
+ * These are `applied`:
+ * - `COMMAND_FAILED`: `apply` threw, or the cluster refused to remove a member; see `CommandError`.
+ * - `RESULT_LOST`: the result cannot be serialized, or was not retained. About 4 MiB of results are retained
+ *   for a node that catches up by snapshot; for retries, see `SubmitOptions.id`.
+ *
+ * The others come from `startNode`, `recoverCluster` and `onStop`. System errors keep their own codes, such as
+ * `EADDRINUSE`.
+ * - `DIRECTORY_IN_USE`: another node or recovery holds the directory.
+ * - `DIRECTORY_UNUSABLE`: the directory's disk or permissions are unsuitable.
+ * - `STORAGE_LOST`: the storage is damaged or outdated.
+ * - `DIVERGED`: the node has other results than the majority.
+ * - `OTHER_CLUSTER`: the addresses lead to another cluster.
+ * - `MISCONFIGURED`: an option such as `secret`, `tls` or `address` does not fit, or the state is in use.
+ * - `INCOMPATIBLE_CODE`: the code does not fit the log; see `NodeOptions.version`. A node also stops with this
+ *   code if a snapshot holds a value that its version of Node lacks, such as a `Float16Array` on Node 22.
+ * - `UPGRADE_FAILED`: `upgrade` threw the error's `cause`.
+ */
 export type NodeErrorCode =
-	/** The command contains a value that cannot be serialized faithfully, such as a function. */
 	| 'NOT_SERIALIZABLE'
 	| 'TOO_LARGE'
-	/** Too many commands are waiting on this node, or the cluster remembers too many recent ids. */
 	| 'QUEUE_FULL'
-	/** The call's signal was aborted. The abort reason is the error's `cause`. */
 	| 'ABORTED'
-	/** The node was stopped, or has failed. */
 	| 'STOPPED'
 	| 'REMOVED'
-	/** The `id` of the command was recently used for a different one. */
 	| 'ID_CONFLICT'
-	/** The version in effect has no command of this `type`; see `byType`. */
 	| 'UNKNOWN_COMMAND'
-	/** `apply` threw, or the cluster refused to remove a member. */
 	| 'COMMAND_FAILED'
-	/** `apply` returned, but its result cannot be serialized or was not retained. */
 	| 'RESULT_LOST'
 	| 'READ_TIMEOUT'
-	/** `snapshot` failed, or the file could not be created. The error's `cause` is the original one, if any. */
 	| 'BACKUP_FAILED'
-	// The remaining codes come from `startNode`, `recoverCluster` and `onStop`.
 	| 'DIRECTORY_IN_USE'
 	| 'DIRECTORY_UNUSABLE'
 	| 'STORAGE_LOST'
@@ -134,9 +157,17 @@ export type CallOptions = {
 
 export type SubmitOptions = CallOptions & {
 	/**
-	 * An idempotency key of up to 200 characters. A retry with the same id, on any node, gets the first result
-	 * instead of being applied again. The cluster remembers an id for at least two minutes. Beyond the last
-	 * 100,000 ids, or 16 MiB of ids and results, a retry gets `RESULT_LOST` instead of the result.
+	 * An idempotency key of up to 200 characters. A retry with the same id, on any node and across restarts,
+	 * gets the first result instead of being applied again. It must build the same command, with the same key
+	 * order and, if it is cyclic, the same shared objects.
+	 *
+	 * A result of up to about 1 MiB is retained until it is displaced by 100,000 later ids, or by 16 MiB of ids
+	 * and results. Without it, a retry gets `RESULT_LOST`, and you can `read` the command's effect.
+	 *
+	 * The id itself is remembered for at least two minutes of the cluster's `time`, so a clock that jumps
+	 * forward shortens that period. Once it is both displaced and two minutes old, a retry is applied again.
+	 * The cluster remembers 2,000,000 ids, or about 16,000 a second, and rejects further ones with
+	 * `QUEUE_FULL`. Each takes up to 48 bytes of memory, and 24 in a snapshot.
 	 */
 	readonly id?: string | undefined;
 };
@@ -167,6 +198,16 @@ export type Node<Command, Result> = {
 	 * Submits a command, and resolves with the result of `apply` once this node has applied it. The commands of
 	 * one node are applied in the order of the calls, each exactly once, despite failures of other nodes.
 	 * Without a quorum it waits until `signal` aborts.
+	 *
+	 * A command holds the values that `NodeOptions` lists, and only those that Node 22.13 decodes alike. That
+	 * excludes a `Float16Array`, `Temporal` values, a `URL` with a rare script in its host or with `^` or a
+	 * final space in its path, and a `RegExp` with modifiers, repeated or non-ASCII group names, or a rare
+	 * Unicode property; common ones such as `\p{Lu}`, `\p{Emoji}` and `\p{Script=Greek}` are accepted. Send the
+	 * others as strings or bytes.
+	 *
+	 * While a lagging node's pending commands exceed 1 kB in all, it resends them once promptly, and then only
+	 * every 30 seconds for as long as the oldest one stays pending. Each new view forwards them all again,
+	 * which delays results on a slow link.
 	 */
 	submit<Type extends string | number>(
 		// Only the type is inferred, because TypeScript does not check an inferred object for misspelled fields.
@@ -182,14 +223,20 @@ export type Node<Command, Result> = {
 	 */
 	read<Value>(query: () => Value, options?: CallOptions): Promise<Value>;
 	/**
-	 * Writes this node's state after a linearizable read to a new file, from which `recoverCluster` can create a
-	 * cluster, and resolves with the last slot in it. The file is durable, has mode 0600, appears only when it is
-	 * complete, and never replaces another. `snapshot` blocks the process meanwhile, so prefer a follower.
+	 * Writes this node's state after a linearizable read to a new file, from which `recoverCluster` can create
+	 * a cluster, and resolves with the last slot in it. The file is durable, has mode 0600, appears only when
+	 * it is complete, and never replaces another. `snapshot` blocks the process meanwhile, so prefer a
+	 * follower.
 	 *
 	 * Rejects like `read`, or with `BACKUP_FAILED` if `snapshot` or the disk fails, the path is taken, or its
 	 * directory is missing or within the node's storage. No file is left then, and the node keeps running.
 	 * Calls write one at a time. Neither `signal` nor `stop` interrupts the disk: an aborted write is discarded
 	 * when it has ended, and `stop` leaves it to complete.
+	 *
+	 * Prefer another disk, because filling the node's own stops the node. The file is not encrypted, includes
+	 * recent results, and does not name its cluster. It holds what `snapshot` returns, so a diverged node's
+	 * backup is wrong too. After a crash, delete any `.unfinished-…` beside it. Disks such as FAT ignore the
+	 * mode, and without hard links, a file that another program creates at the same instant may be replaced.
 	 */
 	backup(path: string, options?: CallOptions): Promise<number>;
 	/**

@@ -1,5 +1,5 @@
 import {execFileSync} from 'node:child_process';
-import {existsSync, mkdirSync, readFileSync, writeFileSync} from 'node:fs';
+import {existsSync, mkdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import type {JournalEntry} from '../../source/consensus/index.ts';
@@ -157,12 +157,8 @@ describe('pre-existing application state', () => {
 describe('recoverCluster', () => {
 	type Locks = Pick<NodeOptions<unknown, bigint | null, unknown>, 'apply' | 'snapshot' | 'restore'>;
 
-	/** Imports the lock service example from docs/node.md. */
 	async function importLocks(): Promise<() => Locks> {
-		const [, code] = /```js\n(\/\/ locks\.mjs.*?)```/s.exec(readFileSync('docs/node.md', 'utf8'))!;
-		const path = join(directory, 'locks.mjs');
-		writeFileSync(path, code!);
-		return (await import(path)).createLocks;
+		return (await import(join(import.meta.dirname, '../../examples/node/locks.mjs'))).createLocks;
 	}
 
 	test("keeps the survivor's data, never lowers a fencing token, and locks out the old majority", async () => {

@@ -15,7 +15,7 @@ type Options = NodeOptions<number, unknown, unknown>;
 type Program = Pick<Options, 'apply' | 'snapshot' | 'restore'> & Partial<Options>;
 type Account = Node<number, unknown>;
 
-/** Version 1 of the account in docs/node.md. Other arguments change it without raising its version. */
+/** Version 1 of the account in examples/node. Other arguments change it without raising its version. */
 function versionOne(limit = 1000, resultOf = (paid: number): unknown => paid): Program {
 	let paid = 0;
 	return {
@@ -31,15 +31,12 @@ function versionOne(limit = 1000, resultOf = (paid: number): unknown => paid): P
 	};
 }
 
-/** Version 2 of the account, as docs/node.md has it. */
+/** Version 2 of the account, as examples/node has it. */
 let versionTwo: () => Program;
 let ports: readonly number[];
 let lines: string[];
 beforeEach(async () => {
-	const [, code] = /```js\n(\/\/ account\.mjs.*?)```/s.exec(readFileSync('docs/node.md', 'utf8'))!;
-	const path = join(directory, 'account.mjs');
-	writeFileSync(path, code!);
-	versionTwo = (await import(path)).createAccount;
+	versionTwo = (await import(join(import.meta.dirname, '../../examples/node/account.mjs'))).createAccount;
 	ports = await freePorts(4);
 	lines = [];
 });

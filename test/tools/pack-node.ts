@@ -52,6 +52,8 @@ const documents = [
 	'docs/protocol.md',
 	'source/consensus/README.md',
 	'examples/kv',
+	'examples/node/account.mjs',
+	'examples/node/locks.mjs',
 ];
 const readme = `# ${name}/node
 

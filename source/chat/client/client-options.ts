@@ -59,7 +59,7 @@ export type ClientOptions = LogReadsOptions & {
 	readonly onConnectionStatus?: (connection: ConnectionStatus) => void;
 	/**
 	 * Called when the replicas turn the client away, and again if their reason changes. Calls fail with the same
-	 * code. The client keeps dialing until it is closed.
+	 * code. The client keeps dialing until it is closed, and works again if access returns.
 	 */
 	readonly onDenied?: ((error: ClientError) => void) | undefined;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */

@@ -22,7 +22,14 @@ type PublicKind = {
 /** Where a message goes. The `target` of a received message is not one; use `replyTo`. */
 export type PublicDestination = PublicKind &
 	Pick<Destination, 'recipient' | 'readers'> & {
-		/** A room such as `#main`, a person such as `@bob` or, with `withGroups`, several such as `@ann,bob`. */
+		/**
+		 * A room such as `#main`, a person such as `@bob` or, with `withGroups`, several such as `@ann,bob`.
+		 *
+		 * In a group, the user's own names and repeated people drop out. A message reaches everybody or nobody:
+		 * if a name is unknown or has changed hands, the result has it as `name`. `!new` works only when it is
+		 * sent to that name alone, and then holds for groups too. After one of its people is revoked, a group
+		 * accepts only deletions and reactions.
+		 */
 		readonly room: string;
 	};
 

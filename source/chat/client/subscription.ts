@@ -2,10 +2,17 @@ import type {MessagePage, MessageRange} from '../protocol/events.ts';
 import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
 
 /**
- * Where a subscription starts: after a position, at the last `last` messages, or at the next new message.
- * `'now'` delivers nothing until a majority has confirmed where the chat ends, whereas `last` takes a replica's word.
- * `recent` is like `last`, but settles for the newest messages that arrive within about a second.
- * `cluster` is the `clusterId` that the position belongs to; with any other, the client fails with `otherCluster`.
+ * Where a subscription starts:
+ * - `after` a position. `cluster` is the `clusterId` that the position belongs to; with any other, the client
+ *   fails with `otherCluster`. `connect` requires it unless `after` is 0.
+ * - At the `last` messages, counting from the highest position that the replicas report. That does not wait for
+ *   a majority, and delivers more old messages if the replicas lag.
+ * - `recent` is like `last`, but settles for the newest messages that arrive within about a second.
+ * - `'now'` starts at the next new message, and delivers nothing until a majority has confirmed where the chat
+ *   ends; `connect` and the store's `connection` do not wait for that. After a start during an outage,
+ *   timestamps tell the messages written since then from older ones, which is only as exact as the replicas'
+ *   clocks agree. Replicas of protocol 20 do not report their time, so with them the client's own clock counts
+ *   too.
  */
 export type SubscriptionStart =
 	| {readonly after: number; readonly cluster?: string | undefined}

@@ -7,13 +7,13 @@ import {textOf} from '../../source-files.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {linkCheckout} from '../../support/project-folder.ts';
 
-test('the resuming bot of docs/client.md answers in order across a crash, and skips a message that fails', async () => {
+test('the resuming bot of examples/bots answers in order across a crash, and skips a message that fails', async () => {
 	const directory = await TestDirectory.create(0);
 	const pathOf = (name: string) => join(directory.path, name);
 	await directory.start(['cluster']).waitForLog(/leads from slot/);
 	await directory.run(['join', '--chat', 'finder'], (await directory.run(['invite', 'finder'])).stdout);
 	linkCheckout(directory.path);
-	writeFileSync(pathOf('finder.mts'), /```ts\n(\/\/ finder\.mts.*?)```/s.exec(textOf('docs/client.md'))![1]!);
+	writeFileSync(pathOf('finder.mts'), textOf('examples/bots/finder.mts'));
 	const startBot = () => directory.start([], pathOf('finder.mts'));
 	const stored = () => JSON.parse(readFileSync(pathOf('finder.json'), 'utf8'));
 
