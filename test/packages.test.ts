@@ -53,7 +53,8 @@ test('the package contains every file that its documents link to', () => {
 test('the package lists its examples by name, because operators keep secrets and backups beside them', () => {
 	const {files} = JSON.parse(textOf('package.json')) as {files: readonly string[]};
 	const examples = files.filter(pattern => pattern.includes('examples'));
-	expect(examples.filter(pattern => !/^examples\/\w+\/\{[\w.,-]+\}$/.test(pattern))).toEqual([]);
+	const namesFiles = /^examples\/\w+\/(?:\{[\w.,-]+\}|[\w-]+\.\w+)$/;
+	expect(examples.filter(pattern => !namesFiles.test(pattern))).toEqual([]);
 });
 
 test('the core has no dependencies, and the node only those for transport, serialization and decoding', () => {
