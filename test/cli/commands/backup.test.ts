@@ -48,6 +48,23 @@ describe('paxos-chat backup while the other replicas are down', () => {
 		},
 	);
 
+	test('passes the doubt on to a backup of that backup', async () => {
+		await directory.run(['backup', 'copy']);
+		const {code} = await directory.run([
+			'backup',
+			'second',
+			'--data',
+			'copy',
+			'--config',
+			'copy/cluster.json',
+		]);
+		const {stderr} = await directory.run(['restore', 'second', '--data', 'new']);
+		expect({code, stderr}).toEqual({
+			code: 4,
+			stderr: expect.stringMatching(/^warning: the backup second was not confirmed/),
+		});
+	});
+
 	test('escapes a newline in the name of the folder, as do restore and verify', async () => {
 		const name = 'copy\nok: forged';
 		const backup = await directory.run(['backup', name]);
