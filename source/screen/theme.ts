@@ -65,7 +65,11 @@ const dark: Theme = {
 	nick6: {color: '#d7afaf'},
 };
 
-/** The theme for light backgrounds. It avoids yellow and bright colours, which are hard to read on white. */
+/**
+ * The theme for light backgrounds. It avoids yellow and bright colours, which are hard to read on white.
+ *
+ * A terminal with 256 colours gets approximations of the nicks' colours, some of which are pale.
+ */
 const light: Theme = {
 	...dark,
 	code: {color: 'blue'},

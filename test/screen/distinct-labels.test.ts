@@ -73,7 +73,7 @@ test("nobody's label in messages, presence or titles is another person's, or loo
 		chat.publishMessages();
 		jest.advanceTimersByTime(500);
 		chat.screen.close();
-		// Two people who both write under a spelling that nobody owns share a conversation; see docs/limits.md.
+		// Two people who both write under a spelling that nobody owns share a conversation; see `Correspondents`.
 		const unowned = chat.log.filter(({nick}) => chat.members.spelledLike(nick).length === 0);
 		fc.pre(new Set(unowned.map(each => conversationOf(each, chat.screen.state))).size === unowned.length);
 		const tried = steps.map(([, , nick]) => nick);

@@ -99,7 +99,11 @@ export function isAlive(pid: number): boolean {
 	return !isZombie(pid);
 }
 
-/** Lists the replicas running from a data directory in this PID namespace, ordered by id. */
+/**
+ * Lists the replicas running from a data directory in this PID namespace, ordered by id.
+ *
+ * A replica whose lock cannot be examined counts as stopped; `replicasInUse` also checks its lease.
+ */
 export async function runningReplicas(data: string): Promise<readonly LocalReplica[]> {
 	const ids = existsSync(data) ? await replicaIds(systemDisk, data) : [];
 	if (ids.length === 0) return [];

@@ -2,6 +2,8 @@
  * The `redactions` file, which holds the records needed to verify chat.jsonl's hash chain across erased texts.
  * Each checkpoint appends one checksummed line with its new records. A later record of a slot replaces an
  * earlier one.
+ *
+ * The file grows with every erased text, and is read into memory at startup.
  */
 import {dirname} from 'node:path';
 import {unlessMissing} from '../../common/system-errors.ts';

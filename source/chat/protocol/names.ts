@@ -8,6 +8,8 @@ const unhomoglyph = (text: string): string => confusables()(text);
 /**
  * Returns a key that is equal for names that look alike (the skeleton of Unicode TR39). The receiving replica
  * writes the key into the log, because the confusables table differs between versions.
+ *
+ * Khmer names whose subscripts and vowels are in another order look alike, but get different keys.
  */
 export function nameKeyOf(nick: string): string {
 	// Apply the confusables table before and after each step. Normalization changes how some letters look (the

@@ -10,6 +10,9 @@ type Replica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 
  * Gets rid of the votes that a replica has cast in earlier views, such as those of a leader that was cut off.
  * They may hold a deleted text, and those beyond the end of the log block linearizable reads. A vote can be
  * dropped only once its slot is decided (rule R8), so the replica asks the leader to fill the slots up to it.
+ *
+ * If the replica returns during an election, such a vote may put the text into all journals until they are next
+ * erased.
  */
 export class StaleVotes {
 	readonly #replica: Replica;

@@ -33,6 +33,9 @@ type LockFileOptions = LockOptions & {
  * The lock is a POSIX record lock (`fcntl`) on a file in the directory, so it works across containers and
  * path aliases, and the kernel releases it however the process exits. Node offers such locks only through
  * SQLite. This process must not open the file in any other way, because closing it would release the lock.
+ *
+ * If the file is deleted, a second process can lock the directory. A replica then stops within seconds, but a vote
+ * from those seconds can be lost unnoticed.
  */
 export async function lockDirectory(
 	directory: string,

@@ -24,6 +24,8 @@ type FileKeeperOptions = {
 /**
  * Holds open every file that recovery needs, and writes it back if another program deletes or replaces it.
  * Writes and syncs to such a file still succeed, but its content is gone once the process exits.
+ *
+ * It cannot save a file that is overwritten in place, or that is deleted shortly before a crash.
  */
 export class FileKeeper {
 	/** The disk through which the replica must change these files, or its own changes would be undone. */

@@ -1,6 +1,8 @@
 /**
  * Turns the untrusted text of a message into rows: it is sanitized, styled (`markdown.ts`, `links.ts`),
  * wrapped and folded. Styles and links stay data until the terminal or the browser draws them.
+ *
+ * A crafted message is slow to lay out, so a stream of them, or a page of search results, can stall the screen.
  */
 import {safeText} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';

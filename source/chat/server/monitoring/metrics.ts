@@ -130,6 +130,8 @@ function samplesOf(reading: NonNullable<Reading>): readonly string[] {
 /**
  * Whether a request may read the metrics: it has the bearer token or comes from a local program. Web pages in
  * a local browser are rejected, even with DNS rebinding.
+ *
+ * A reverse proxy on this machine counts as a local program, and so exposes the metrics.
  */
 function mayReadMetrics({headers, socket}: IncomingMessage, secret: Buffer): boolean {
 	const {authorization, host = '', origin, 'sec-fetch-site': site = 'none'} = headers;
