@@ -123,7 +123,7 @@ function privateRows(name: string, others: number, flags: readonly string[] = []
 		[
 			`command send, ${name}`,
 			['start'],
-			stage => stage.measureCommand(['send', roomOf(stage), 'hello', ...asUser]),
+			stage => stage.measureCommand(['send', ...asUser, roomOf(stage), 'hello']),
 		],
 		[
 			`command export, ${name}`,
@@ -214,7 +214,7 @@ export const rows: readonly Row[] = [
 		['start'],
 		stage => measureJob(stage, 'client', 'arrive', stage.workload.size.people),
 	],
-	['command send', ['start'], stage => stage.measureCommand(['send', 'main', 'hello', ...asUser])],
+	['command send', ['start'], stage => stage.measureCommand(['send', ...asUser, 'main', 'hello'])],
 	[
 		'command send --code',
 		['start', 'append'],
