@@ -82,7 +82,7 @@ export type NodeOptions<Command, Result, State> = {
 	 * The shared secret of the cluster; anyone who knows it can join. It is never transmitted. It must be
 	 * random, and have at least 32 characters. Required unless the node listens only on loopback, and also on
 	 * Windows or without a writable home directory.
-	 * @default the private file `~/.local/share/paxos-chat/node-key`, or the one below `XDG_DATA_HOME`
+	 * @default a key that only this account can read
 	 */
 	readonly secret?: string;
 	/**
