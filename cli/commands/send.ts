@@ -25,7 +25,8 @@ export async function send([name = '', ...words]: readonly string[], flags: Flag
 	let parts: readonly string[] = [];
 	const submitted: Array<Promise<SubmitResult>> = [];
 	try {
-		const room = parseConversation(name);
+		// A comma after the blank, as in `@ann ,bob`, leaves a name empty too.
+		const room = parseConversation(name.startsWith('@') && words[0]?.startsWith(',') ? `${name},` : name);
 		const context = await loadContext(flags);
 		parts = partsOf(await readText(words), room, flags);
 		const post: Parameters<typeof withClient<void>>[2] = async (client, withTimeout) => {

@@ -1,4 +1,5 @@
 /** How the prompt names those who will read a line. Nothing is sent to people whose names do not fit on the screen. */
+import {includesName} from '../chat/client/names.ts';
 import {namesOf} from '../chat/state/group-names.ts';
 import {mainRoom} from '../chat/state/rooms.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -37,7 +38,8 @@ export function promptOf(state: UiState, input: ScreenInput): Prompt {
 	const name = nameBeside(label);
 	const cut = truncateName(label, Math.max(minLabelWidth, available - widthOf(name)));
 	if (cut === label || !conversation.startsWith('@')) return {place: cut, name, rows: [], namesAll: true};
-	const place = `${namesOf(conversation).length + 1} people`;
+	const others = namesOf(conversation).filter(other => !includesName(state.ownNicks, other));
+	const place = others.length > 0 ? `${others.length + 1} people` : 'only you';
 	const rows = wrapText(`to ${label.slice(1)}`, input.columns - reservedColumns);
 	const namesAll = rows.length <= input.rows - reservedRows;
 	return {

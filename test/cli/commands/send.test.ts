@@ -103,6 +103,10 @@ describe('paxos-chat send', () => {
 		expect(await send(args, input)).toEqual({...failure(code, reason), added: []});
 	});
 
+	test('does not take the rest of a list of names for the text', async () => {
+		expect(await send(['@bob', ',kim', 'secret'])).toEqual({...failure(2, /a name is missing/), added: []});
+	});
+
 	test('does not wait for a text from a terminal', async () => {
 		const terminal = new TestTerminal(['send', 'deploys'], {cwd: directory.path});
 		await terminal.waitUntil(/TEXT is missing/).finally(() => terminal.dispose());
