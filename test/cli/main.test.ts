@@ -51,9 +51,13 @@ describe('paxos-chat', () => {
 		expect((await bin('kill', '-h')).stdout).toMatch(/^paxos-chat kill ID…: /);
 	});
 
-	test('lists all scenarios in order in `demo --help`', async () => {
+	test('describes all scenarios in order in `demo --help`', async () => {
 		const {stdout} = await bin('demo', '--help');
-		expect(stdout.replaceAll(/\s+/g, ' ')).toContain(`: ${scenarios.map(({name}) => name).join(', ')}`);
+		const entries = scenarios.map(
+			({name, description, repetitions: {unit, defaultCount}}) =>
+				`${name} ${description} N: ${unit} (default: ${defaultCount})`,
+		);
+		expect(stdout.replaceAll(/\s+/g, ' ')).toContain(`: ${entries.join(' ')}`);
 	});
 
 	test('reports invalid usage in one line on standard error', async () => {

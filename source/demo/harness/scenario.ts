@@ -1,13 +1,9 @@
+import type {ScenarioSummary} from '../scenario-names.ts';
 import type {ScenarioCluster} from './scenario-cluster.ts';
 import type {TestCluster, TestClusterOptions} from './test-cluster.ts';
 
 /** An end-to-end test written as a sequence of actions and checks. It runs on real processes by default. */
-export type Scenario<Cluster extends ScenarioCluster = TestCluster> = {
-	readonly name: string;
-	/** A one-sentence description for the help text and the documentation. */
-	readonly description: string;
-	/** The unit and default of the count that may follow the name, as in `kill-loop:20`. */
-	readonly repetitions: {readonly unit: string; readonly defaultCount: number};
+export type Scenario<Cluster extends ScenarioCluster = TestCluster> = ScenarioSummary & {
 	/** Resolves with a one-sentence summary, or rejects with the reason why the scenario did not pass. */
 	run(runPhase: RunPhase<Cluster>, repetitions: number): Promise<string>;
 };

@@ -1,15 +1,13 @@
 import {countOf} from '../../common/count-of.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** Upper bound on the 99th percentile of the time from a kill until a new request is acknowledged. */
 const maxOutageMs = 1000;
 
 /** Measures how long the service is unavailable after a leader crash. */
 export const failover = singleClusterScenario({
-	name: 'failover',
-	description:
-		'the leader is killed repeatedly under load; the service is back within a second after 99 of 100 kills',
-	repetitions: {unit: 'killed leaders', defaultCount: 10},
+	...summaryOf('failover'),
 
 	async run(cluster, kills) {
 		const outagesMs: number[] = [];

@@ -1,10 +1,9 @@
 import {singleClusterScenario} from '../harness/scenario.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** Crashes all replicas at once, so that only the state on disk survives. */
 export const fullClusterCrash = singleClusterScenario({
-	name: 'full-cluster-crash',
-	description: 'all replicas are killed at once under load and restarted',
-	repetitions: {unit: 'crashes', defaultCount: 3},
+	...summaryOf('full-cluster-crash'),
 
 	async run(cluster, crashes) {
 		const outagesMs: number[] = [];

@@ -1,5 +1,6 @@
 import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /**
  * Duration of each isolation, in election timeouts. The follower suspects the leader for most of that time.
@@ -8,10 +9,7 @@ const isolationTimeouts = 3;
 
 /** Checks that a follower that suspected the leader while isolated causes no view change when it rejoins. */
 export const isolatedRejoin = singleClusterScenario({
-	name: 'isolated-rejoin',
-	description:
-		'a follower is isolated for three election timeouts under load and rejoins; the view does not change',
-	repetitions: {unit: 'isolations', defaultCount: 2},
+	...summaryOf('isolated-rejoin'),
 
 	async run(cluster, repetitions) {
 		const missed: number[] = [];

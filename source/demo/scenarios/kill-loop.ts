@@ -1,12 +1,11 @@
 import {countOf} from '../../common/count-of.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** Repeatedly kills and restarts a random replica, while a majority stays up. */
 export const killLoop = singleClusterScenario<ScenarioCluster>({
-	name: 'kill-loop',
-	description: 'random kill -9 and restarts under load, with f + 1 replicas up at all times',
-	repetitions: {unit: 'kills', defaultCount: 100},
+	...summaryOf('kill-loop'),
 	// Small limits, so that some kills land during a checkpoint.
 	options: {tunables: {checkpointBytes: 1_048_576, retainBytes: 1_048_576, segmentBytes: 1_048_576}},
 

@@ -1,15 +1,10 @@
 import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 export const leaderCrash = singleClusterScenario<ScenarioCluster>({
-	name: 'leader-crash',
-	description:
-		'kill -9 of the leader under load; replica 1 takes over, retries are answered from the session table',
-	repetitions: {
-		unit: 'maximum extra kills until a retry is answered from the session table',
-		defaultCount: 4,
-	},
+	...summaryOf('leader-crash'),
 
 	async run(cluster, maxFurtherKills) {
 		cluster.startClients({clients: 8, via: 0});

@@ -4,16 +4,14 @@ import {expect} from '../harness/expectations.ts';
 import {longestWaitMs} from '../harness/load-clients.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /**
  * Scenarios that change the replica set under load. The log determines the voters, so clients need no update.
  */
 
 export const replaceMachine = singleClusterScenario({
-	name: 'replace-machine',
-	description:
-		'the machine of the leader is lost for good and replaced at a new address; then the next leader dies',
-	repetitions: {unit: 'replaced machines', defaultCount: 1},
+	...summaryOf('replace-machine'),
 
 	async run(cluster, repetitions) {
 		cluster.startClients();
@@ -36,9 +34,7 @@ export const replaceMachine = singleClusterScenario({
 });
 
 export const leaderLeaves = singleClusterScenario({
-	name: 'leader-leaves',
-	description: 'the leader is replaced by another machine under load, and then switched off',
-	repetitions: {unit: 'replaced leaders', defaultCount: 1},
+	...summaryOf('leader-leaves'),
 
 	async run(cluster, repetitions) {
 		cluster.startClients({clients: 32});
@@ -60,9 +56,7 @@ export const leaderLeaves = singleClusterScenario({
 });
 
 export const growUnderLoad = singleClusterScenario({
-	name: 'grow-under-load',
-	description: 'two replicas are added, the five survive two failures, and then two others are removed',
-	repetitions: {unit: 'times', defaultCount: 1},
+	...summaryOf('grow-under-load'),
 
 	async run(cluster, repetitions) {
 		cluster.startClients();

@@ -1,13 +1,12 @@
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** The number of messages that must be acknowledged while packets are being dropped. */
 const messages = 300;
 
 export const messageLoss = singleClusterScenario<ScenarioCluster>({
-	name: 'message-loss',
-	description: 'every replica drops a fraction of the messages from its peers, under load',
-	repetitions: {unit: 'percent of lost packets', defaultCount: 20},
+	...summaryOf('message-loss'),
 
 	async run(cluster, percent) {
 		cluster.startClients();

@@ -2,13 +2,12 @@ import {monotonicMs} from '../../common/monotonic.ts';
 import {expect} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 const processes = 16;
 
 export const normalOperation = singleClusterScenario<ScenarioCluster>({
-	name: 'normal-operation',
-	description: '16 client processes send at once; every replica holds the same log, byte for byte',
-	repetitions: {unit: 'messages per client, on average', defaultCount: 200},
+	...summaryOf('normal-operation'),
 
 	async run(cluster, messagesOfEach) {
 		await cluster.explain({

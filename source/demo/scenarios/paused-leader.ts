@@ -1,5 +1,6 @@
 import {assume} from '../harness/expectations.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** Durations of the pauses, in election timeouts. */
 const pauseTimeouts = [1, 3, 10];
@@ -8,10 +9,7 @@ const pauseTimeouts = [1, 3, 10];
  * Suspends the leader, which does not notice the pause and still considers itself the leader when it resumes.
  */
 export const pausedLeader = singleClusterScenario({
-	name: 'paused-leader',
-	description:
-		'the leader is paused with SIGSTOP for one, three and ten election timeouts, and resumes as a stale leader',
-	repetitions: {unit: 'pauses of each length', defaultCount: 1},
+	...summaryOf('paused-leader'),
 
 	async run(cluster, repetitions) {
 		const viewChanges: number[] = [];

@@ -3,15 +3,14 @@ import {viewName} from '../../consensus/index.ts';
 import {expect} from '../harness/expectations.ts';
 import {type Scenario, singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** The number of statuses in which each replica must report the hole. */
 const minHoleStatuses = 3;
 
 /** Checks that the next leader fills a skipped slot with a no-op, since nothing was proposed in that slot. */
 export const skipSlot = singleClusterScenario<ScenarioCluster>({
-	name: 'skip-slot',
-	description: 'the leader skips a slot and dies; the next one fills the hole with a no-op',
-	repetitions: {unit: 'skipped slots', defaultCount: 1},
+	...summaryOf('skip-slot'),
 	// Keep the hole open until the leader is killed, however long the presenter talks.
 	options: {tunables: {skipHoldMs: 3_600_000}},
 
@@ -74,9 +73,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 });
 
 export const abandonedHole: Scenario = {
-	name: 'abandoned-hole',
-	description: 'the leader skips a slot, and nobody kills it: the other replicas replace it after a while',
-	repetitions: {unit: 'skipped slots per phase', defaultCount: 1},
+	...summaryOf('abandoned-hole'),
 
 	async run(runPhase, repetitions) {
 		// A short hold time, so that the view changes soon.

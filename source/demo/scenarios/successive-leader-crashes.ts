@@ -1,12 +1,11 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Scenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** Kills as many leaders as the cluster tolerates, each shortly after it took over. */
 export const successiveLeaderCrashes: Scenario<ScenarioCluster> = {
-	name: 'successive-leader-crashes',
-	description: 'each new leader is killed too, f times; the service keeps running',
-	repetitions: {unit: 'f', defaultCount: 2},
+	...summaryOf('successive-leader-crashes'),
 
 	run: (runPhase, f) =>
 		runPhase({f}, async cluster => {

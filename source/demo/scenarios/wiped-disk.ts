@@ -2,6 +2,7 @@ import {exitCodes} from '../../common/exit-codes.ts';
 import {assume, expect} from '../harness/expectations.ts';
 import type {Scenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
+import {summaryOf} from '../scenario-names.ts';
 
 /** How long to verify that nothing is acknowledged, in election timeouts. */
 const silenceTimeouts = 2;
@@ -10,10 +11,7 @@ const inFlightAnswerMs = 100;
 
 /** Checks that a replica with wiped storage does not vote, because it has forgotten its earlier votes. */
 export const wipedDisk: Scenario = {
-	name: 'wiped-disk',
-	description:
-		'rm -rf of a replica: it refuses to start or has no vote, so it cannot help overturn an earlier decision',
-	repetitions: {unit: 'starts with a wiped directory in the first phase', defaultCount: 1},
+	...summaryOf('wiped-disk'),
 
 	async run(runPhase, starts) {
 		const directory = await runPhase({title: 'the directory of a replica', f: 1}, cluster =>
