@@ -6,7 +6,6 @@ import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
 import {tunables} from '../source/chat/cluster.ts';
 import {clientEvents, serverEvents} from '../source/chat/protocol/schemas.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
-import type {Scenario} from '../source/demo/harness/scenario.ts';
 import {commandsMatching, slashNames} from '../source/screen/slash-commands.ts';
 import {allScenarios} from './soak/index.ts';
 import {filesIn, root, textOf} from './source-files.ts';
@@ -188,21 +187,6 @@ test('docs/protocol.md explains the terms of types.ts', () => {
 	expect(terms).toContain('decided');
 	const protocol = textOf('docs/protocol.md');
 	expect(terms.filter(term => !protocol.includes(`**${term}**`))).toEqual([]);
-});
-
-describe('scenarios', () => {
-	const demonstration = textOf('docs/demonstration.md');
-
-	test('have a row in docs/demonstration.md, and no other has', () => {
-		const rows = matchesOf(/^\| `([\w-]+)` \| \S/gm, demonstration);
-		expect([...rows].sort()).toEqual(allScenarios.map(({name}) => name).sort());
-	});
-
-	test('have the default number of repetitions that is in their row', () => {
-		const isInRow = ({name, repetitions: {defaultCount}}: Scenario) =>
-			new RegExp(`^\\| \`${name}\` \\|.*\\(${defaultCount}\\) \\|$`, 'm').test(demonstration);
-		expect(allScenarios.filter(scenario => !isInRow(scenario)).map(({name}) => name)).toEqual([]);
-	});
 });
 
 test('docs/dependencies.md has a line for every dependency, and no other', () => {

@@ -167,9 +167,9 @@ function expectNoOp(log: Log, slot: number): void {
 
 /** Follows case 4 with `--skip` on a new cluster, and resolves with the log. The hole lasts at least `pauseMs`. */
 export async function skipOnNewCluster(reader: Reader, pauseMs = 0): Promise<Log> {
-	await reader.follow('Before case 4');
+	const [stop, untilHole, fromKill] = blocksOf(mainPage, 'The skip parameter');
+	await reader.type(stop!.text);
 	await reader.startOver();
-	const [untilHole, fromKill] = blocksOf(mainPage, 'Case 4: the primary skips a slot');
 	await reader.type(untilHole!.text);
 	// Only a client with an explicit timeout gives up while the hole lasts.
 	const impatient = reader.type(`r2$ echo late | paxos-chat --nick bob --timeout 2
@@ -185,7 +185,7 @@ paxos-chat: nothing was acknowledged for 2 s (waiting: slot 12 is a hole)…`);
 /** Follows case 4 on the cluster of case 3, and resolves with the log. */
 export async function skipOnRunningCluster(reader: Reader): Promise<Log> {
 	const before = await reader.commonLog([2, 3, 4]);
-	await reader.follow('Case 4 on the running cluster');
+	await reader.follow('Case 4: the primary skips a slot');
 	const seen = reader.seenLines.join('\n');
 	const slot = Number(/^r2 skips slot (\d+)/m.exec(seen)![1]);
 	for (const line of [`slot ${slot} is a hole`, `slot ${slot}: proposes a no-op`, `"slot":${slot},"noOp"`])
