@@ -14,7 +14,7 @@ import {createServer} from 'node:net';
 import {join, resolve} from 'node:path';
 import {connect} from 'node:tls';
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
 import {isAlive, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import {writeConfig} from '../../source/chat/directory/certificate.ts';
+import {writeConfig} from '../../source/chat/directory/write-config.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../support/mounted-disk.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';

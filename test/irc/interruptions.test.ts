@@ -1,6 +1,6 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../source/chat/client/credentials.ts';
-import {ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {targetOf} from '../../source/chat/state/rooms.ts';
 import {UserError} from '../../source/common/errors.ts';

@@ -30,7 +30,7 @@ jest.unstable_mockModule('node:tls', () => ({
 		tls.createServer({...options, handshakeTimeout: ircTimeoutMs}, accept),
 }));
 const {startListeners} = await import('./listeners.ts');
-const {ownCertificate} = await import('../../source/chat/directory/certificate.ts');
+const {ownCertificate} = await import('../../source/chat/directory/own-certificate.ts');
 const {registrationMs} = await import('../../source/irc/irc-connection.ts');
 
 const checks = () => verify.mock.calls.length + timingSafeEqual.mock.calls.length;

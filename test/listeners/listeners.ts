@@ -1,7 +1,8 @@
 import {writeFileSync} from 'node:fs';
 import {WebServer} from '../../cli/commands/helpers/web-server.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {ensureCertificate, ownCertificate} from '../../source/chat/directory/certificate.ts';
+import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
+import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
 import {paths, protocolVersion as version} from '../../source/chat/protocol/events.ts';
 import {createIdentity, newWord} from '../../source/chat/protocol/identity.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';

@@ -1,5 +1,6 @@
 import {X509Certificate} from 'node:crypto';
-import {type ServerCertificate, watchOwnCertificate} from '../../../source/chat/directory/certificate.ts';
+import type {ServerCertificate} from '../../../source/chat/directory/certificate.ts';
+import {watchOwnCertificate} from '../../../source/chat/directory/own-certificate.ts';
 import {messageOf} from '../../../source/common/errors.ts';
 import type {Logger} from '../../../source/common/logger.ts';
 

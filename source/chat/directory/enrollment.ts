@@ -24,7 +24,7 @@ import type {ClusterConfig} from '../cluster.ts';
 import {certificateIn, parseConfig} from '../config.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import {chatValues} from '../protocol/value-codec.ts';
-import {findServerKey, writeConfig} from './certificate.ts';
+import {findServerKey} from './certificate.ts';
 import {
 	type ClusterSecret,
 	readSecret,
@@ -38,6 +38,7 @@ import {originPath} from './origin.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 import {isSettingAside, setAside} from './set-aside.ts';
 import type {Ticket} from './ticket.ts';
+import {writeConfig} from './write-config.ts';
 
 /** The places of a machine's secret, data directory and cluster.json. */
 export type MachinePaths = SecretLocation & {readonly config: string};

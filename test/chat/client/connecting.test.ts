@@ -8,7 +8,7 @@ import {beforeAll, describe, expect, test} from '@jest/globals';
 import {ReplicaConnection} from '../../../source/chat/client/connection.ts';
 import {helloOf, newCredentials} from '../../../source/chat/client/credentials.ts';
 import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
-import {ownCertificate} from '../../../source/chat/directory/certificate.ts';
+import {ownCertificate} from '../../../source/chat/directory/own-certificate.ts';
 import {Monitor} from '../../../source/chat/monitor/monitor.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {deriveCredentials} from '../../../source/node/credentials.ts';
