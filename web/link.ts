@@ -1,6 +1,6 @@
 import {hash} from 'node:crypto';
 import * as v from 'valibot';
-import {decodeTarget} from '../source/chat/state/requests.ts';
+import {decodeTarget} from '../source/chat/state/request-codec.ts';
 import type {Destination} from '../source/chat/state/types.ts';
 import {tour} from '../source/demo/tour.ts';
 import type {UserAction} from '../source/screen/user-actions.ts';

@@ -10,7 +10,7 @@ import {
 	validItems,
 } from '../../source/chat/protocol/schema-parts.ts';
 import {namesSeveral} from '../../source/chat/state/group-names.ts';
-import {clientTargetSchema} from '../../source/chat/state/requests.ts';
+import {clientTargetSchema} from '../../source/chat/state/request-schemas.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
 import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';

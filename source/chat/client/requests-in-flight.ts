@@ -2,7 +2,7 @@ import {assert} from '../../consensus/index.ts';
 import type {IndexedResult, IndexedResults} from '../protocol/events.ts';
 import {namesSeveral} from '../state/group-names.ts';
 import {groupsLogVersion} from '../state/log-version.ts';
-import {type EncodedRequest, encodeRequest} from '../state/requests.ts';
+import {type EncodedRequest, encodeRequest} from '../state/request-codec.ts';
 import type {ClientMessage} from '../state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ReplicaConnection} from './connection.ts';

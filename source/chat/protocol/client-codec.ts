@@ -1,7 +1,9 @@
 import * as v from 'valibot';
 import {isCount, isRandomId} from '../../common/checks.ts';
 import {decodeMessageRow, encodeMessageRow} from '../state/message-codec.ts';
-import {decodeClientRequest, resultIdOf, targetSchema} from '../state/requests.ts';
+import {decodeClientRequest} from '../state/request-codec.ts';
+import {targetSchema} from '../state/request-schemas.ts';
+import {resultIdOf} from '../state/requests.ts';
 import {
 	type ChatMessage,
 	type ClientRequest,

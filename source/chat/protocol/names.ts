@@ -1,5 +1,5 @@
 import {lazy} from '../../common/lazy.ts';
-import {maxNameKeyLength} from '../state/requests.ts';
+import {maxNameKeyLength} from '../state/request-schemas.ts';
 import {loadUnhomoglyph} from '../text/packages.cjs';
 
 const confusables = lazy(loadUnhomoglyph);

@@ -1,6 +1,6 @@
 import type {CommandCodec} from '../../replication/index.ts';
 import {createValueCodec} from '../../replication/index.ts';
-import {decodeRequest, encodeRequest} from '../state/requests.ts';
+import {decodeRequest, encodeRequest} from '../state/request-codec.ts';
 import type {Request} from '../state/types.ts';
 
 /** The codec for requests in values; see `EncodedRequest`. */

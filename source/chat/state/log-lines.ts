@@ -4,7 +4,8 @@ import type {Configuration, Slot} from '../../consensus/index.ts';
 import {decodeConfiguration} from '../../replication/index.ts';
 import {foundingIdSchema} from './foundings.ts';
 import {decodeChatMessage, encodeChatMessage, encodeVisibly} from './message-codec.ts';
-import {decodeSessionless, isLogVersion} from './requests.ts';
+import {decodeSessionless} from './request-codec.ts';
+import {isLogVersion} from './request-schemas.ts';
 import {decodeState, encodeState, type StateContent} from './state-codec.ts';
 import {type ChatMessage, type Denial, denials, type SessionlessRequest} from './types.ts';
 

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import {isCount} from '../../common/checks.ts';
 import {rememberLast} from '../../common/remember-last.ts';
 import type {Slot} from '../../consensus/index.ts';
-import {decodeTarget} from './requests.ts';
+import {decodeTarget} from './request-codec.ts';
 import {type ChatMessage, emojiNames, type Reference, type Revisions, type Target} from './types.ts';
 
 /**

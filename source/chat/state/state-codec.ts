@@ -9,7 +9,7 @@ import type {MembersState} from './members.ts';
 import {reactionSchema} from './message-codec.ts';
 import type {ReferencesState} from './references.ts';
 import type {ReplicaListState} from './replica-list.ts';
-import {isLogVersion, placesSchema} from './requests.ts';
+import {isLogVersion, placesSchema} from './request-schemas.ts';
 import type {Room} from './rooms.ts';
 import type {SessionState} from './session-table.ts';
 import {denials} from './types.ts';

@@ -3,7 +3,7 @@ import {describe, expect, test} from '@jest/globals';
 import {serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
 import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
 import {encodeMessageRow} from '../../../source/chat/state/message-codec.ts';
-import {decodeRequest} from '../../../source/chat/state/requests.ts';
+import {decodeRequest} from '../../../source/chat/state/request-codec.ts';
 import {type FakeReplica, startFakeCluster, statusOf, until} from './fake-replica.ts';
 import {createClient, messageAt} from './fixtures.ts';
 

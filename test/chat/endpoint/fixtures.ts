@@ -24,7 +24,7 @@ import {paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
 import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
 import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
 import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {encodeRequest} from '../../../source/chat/state/requests.ts';
+import {encodeRequest} from '../../../source/chat/state/request-codec.ts';
 import type {
 	ChatMessage,
 	ClientRequest,

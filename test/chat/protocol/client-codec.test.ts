@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import * as wire from '../../../source/chat/protocol/client-codec.ts';
 import type {IndexedResult, MessagePage} from '../../../source/chat/protocol/events.ts';
 import {maxCount, maxTextBytes} from '../../../source/chat/protocol/limits.ts';
-import {encodeRequest} from '../../../source/chat/state/requests.ts';
+import {encodeRequest} from '../../../source/chat/state/request-codec.ts';
 import type {ClientRequest, SubmittedRequest} from '../../../source/chat/state/types.ts';
 import {safeLine} from '../../../source/common/safe-text.ts';
 import {hostile} from '../../common/hostile-text.ts';

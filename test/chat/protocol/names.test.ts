@@ -7,7 +7,8 @@ import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
 import {validateNick} from '../../../source/chat/protocol/nick-validation.ts';
 import {validateTarget} from '../../../source/chat/protocol/target-validation.ts';
 import {Members} from '../../../source/chat/state/members.ts';
-import {decodeRequest, maxNameKeyLength, normalizeRequest} from '../../../source/chat/state/requests.ts';
+import {decodeRequest, normalizeRequest} from '../../../source/chat/state/request-codec.ts';
+import {maxNameKeyLength} from '../../../source/chat/state/request-schemas.ts';
 import {nicksAfterAt} from '../../../source/chat/text/addressing.ts';
 import {safeNick} from '../../../source/common/safe-text.ts';
 

@@ -4,7 +4,7 @@ import {decodeLogLines, encodeLogLine} from '../../../source/chat/state/log-line
 import {LogWalk} from '../../../source/chat/state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../../../source/chat/state/redaction.ts';
 import {ReplicatedState, type StateSnapshot} from '../../../source/chat/state/replicated-state.ts';
-import {normalizeRequest} from '../../../source/chat/state/requests.ts';
+import {normalizeRequest} from '../../../source/chat/state/request-codec.ts';
 import {decodeState, encodeState} from '../../../source/chat/state/state-codec.ts';
 import type {AdminChange, ChatValue, Opener, Request, Target} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
