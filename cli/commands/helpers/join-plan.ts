@@ -1,0 +1,89 @@
+import {existsSync} from 'node:fs';
+import type {DecodedInvitation} from '../../../source/chat/client/invitation.ts';
+import {includesName} from '../../../source/chat/client/names.ts';
+import type {ClusterConfig} from '../../../source/chat/cluster.ts';
+import {readConfig} from '../../../source/chat/config.ts';
+import {isForeignSecret} from '../../../source/chat/directory/certificate.ts';
+import {
+	contextIn,
+	foldersOf,
+	holdsOtherChat,
+	isDerivedName,
+	isOpenedElsewhere,
+	isSameChat,
+	isSeparate,
+	readStoredConfig,
+	resolveChat,
+	stagingFolder,
+} from '../../../source/chat/directory/chat-folder.ts';
+import {type ChatFolder, chatNamed} from '../../../source/common/config-path.ts';
+import {UsageError} from '../../../source/common/errors.ts';
+import {programName} from '../../../source/common/program-name.ts';
+import {attempt} from '../../../source/common/system-errors.ts';
+import type {Flags} from '../../arguments/flags.ts';
+import {type Context, secretOf, withCurrentReplicas} from '../../cluster/context.ts';
+
+/** Where an invitation leads on this device, and what the device already knows about its chat. */
+export type JoinPlan = {
+	readonly invited: DecodedInvitation;
+	/** The folder to join, with the invitation's addresses. */
+	readonly context: Context;
+	/** Whether the folder is created for a key of its own. */
+	readonly isNew: boolean;
+	/** Where a new key for this folder waits, so that an attempt with an unknown outcome can be repeated. */
+	readonly staging: ChatFolder;
+	/** The folder's configuration, unless it is missing or damaged. */
+	readonly stored: ClusterConfig | undefined;
+	/** The chat's configuration in this folder, or else in another. */
+	readonly known: ClusterConfig | undefined;
+	/** `known` with the replicas that the device has dialed until now. */
+	readonly previous: ClusterConfig | undefined;
+	/** Whether the account has used the chat through a configuration outside the folders. */
+	readonly wasOpened: boolean;
+};
+
+/** Chooses the folder, without changing anything. */
+export async function planJoin(invited: DecodedInvitation, flags: Flags): Promise<JoinPlan> {
+	const {cluster, invitation} = invited;
+	const atHand = [attempt(() => readConfig(flags.config))].find(each => each && isSameChat(each, cluster));
+	const isDataForeign = await isForeignSecret(cluster, flags);
+	const hasSecret = (await secretOf({cluster: atHand ?? cluster, flags, isDataForeign})) !== undefined;
+	const folder =
+		flags.chat === undefined ? resolveChat(cluster, {hasSecret}).folder : namedFolder(flags.chat, cluster);
+	const stored = readStoredConfig(folder);
+	const source = stored ? {...folder, stored} : foldersOf(cluster)[0];
+	const known = source?.stored;
+	// Keep the id with its addresses: a different id means that a restore has superseded them.
+	const token = {...invitation, cluster: ((!flags.force && known?.invitation) || invitation).cluster};
+	return {
+		invited,
+		context: {...contextIn(folder, {...cluster, invitation: token}), flags, isDataForeign},
+		isNew: !existsSync(folder.path) && (flags.chat !== undefined || !hasSecret),
+		staging: stagingFolder(cluster, invitation.word, folder),
+		stored,
+		known,
+		previous: source && withCurrentReplicas(contextIn(source, source.stored)),
+		wasOpened: atHand !== undefined || isOpenedElsewhere(cluster),
+	};
+}
+
+/** Throws a UserError if a plain `join` has led to the folder of somebody else, such as a bot. */
+export function refuseOthersFolder({context: {flags, folder}, invited, stored}: JoinPlan): void {
+	if (flags.chat !== undefined || !isSeparate(folder)) return;
+	const owner = stored?.invitation?.nick;
+	if (owner !== undefined && includesName([owner], invited.invitation.nick ?? '')) return;
+	throw new UsageError(
+		`"${folder.name}" was joined under another name than this invitation's: for somebody else, ${separateAdvice}; for the same person, run \`${programName} join --chat ${folder.name}\``,
+	);
+}
+
+/** Returns the folder that --chat names: a new one, one of this chat, or a damaged one, which joining repairs. */
+function namedFolder(name: string, cluster: ClusterConfig): ChatFolder {
+	if (isDerivedName(name))
+		throw new UsageError('--chat: names of 16 hex digits are reserved; choose another');
+	const folder = chatNamed(name);
+	if (!holdsOtherChat(folder, cluster)) return folder;
+	throw new UsageError(`--chat: "${name}" is another chat; choose a new name`);
+}
+
+export const separateAdvice = `run \`${programName} join --chat NAME\` with a new name`;
