@@ -1,6 +1,7 @@
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
 import {type Addressed, nicksOf, toConversationName} from '../../source/chat/client/names.ts';
-import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
+import type {Session} from '../../source/chat/client/session.ts';
+import type {SubmitResult} from '../../source/chat/client/session-results.ts';
 import type {Profile} from '../../source/chat/protocol/events.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';

@@ -17,7 +17,7 @@ export {
 	publicTargetOf as targetOf,
 	replyTo,
 } from './client/public-targets.ts';
-export type {OpenFailure, SubmitResult} from './client/session.ts';
+export type {OpenFailure, SubmitResult} from './client/session-results.ts';
 export type {ClusterConfig} from './cluster.ts';
 export {readConfig} from './config.ts';
 export type {Presence, Profile} from './protocol/events.ts';

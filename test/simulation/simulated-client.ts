@@ -1,6 +1,7 @@
 import {Client} from '../../source/chat/client/client.ts';
 import type {Credentials} from '../../source/chat/client/credentials.ts';
-import type {Session, SubmitResult} from '../../source/chat/client/session.ts';
+import type {Session} from '../../source/chat/client/session.ts';
+import type {SubmitResult} from '../../source/chat/client/session-results.ts';
 import type {IndexedResult} from '../../source/chat/protocol/events.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {isAmendment} from '../../source/chat/state/amendments.ts';

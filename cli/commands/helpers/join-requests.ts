@@ -4,7 +4,7 @@ import {connectTimeoutAfter, ReplicaConnection} from '../../../source/chat/clien
 import {type Credentials, helloOf} from '../../../source/chat/client/credentials.ts';
 import type {DecodedInvitation} from '../../../source/chat/client/invitation.ts';
 import {isNickOf} from '../../../source/chat/client/names.ts';
-import type {OpenFailure} from '../../../source/chat/client/session.ts';
+import type {OpenFailure} from '../../../source/chat/client/session-results.ts';
 import type {Invitation, ReplicaAddress} from '../../../source/chat/cluster.ts';
 import type {KnownReplicas, Profile, Welcome} from '../../../source/chat/protocol/events.ts';
 import type {Identity} from '../../../source/chat/protocol/identity.ts';

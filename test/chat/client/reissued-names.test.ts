@@ -10,7 +10,7 @@ import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {nicksOf} from '../../../source/chat/client/names.ts';
-import type {SubmitResult} from '../../../source/chat/client/session.ts';
+import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
 import {targetOf} from '../../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/state/types.ts';
 import {personOf} from '../../support/person-of.ts';

@@ -1,7 +1,7 @@
 import {Client} from '../../../source/chat/client/client.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
 import {identityOfInvitation} from '../../../source/chat/client/invitation.ts';
-import type {OpenFailure} from '../../../source/chat/client/session.ts';
+import type {OpenFailure} from '../../../source/chat/client/session-results.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
 import type {Access} from '../../../source/chat/state/types.ts';
 import {IrcGateway, type IrcGatewayOptions} from '../../../source/irc/irc-gateway.ts';

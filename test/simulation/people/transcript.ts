@@ -1,4 +1,4 @@
-import type {SubmitResult} from '../../../source/chat/client/session.ts';
+import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
 import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
 import type {ChatMessage, EmojiName, SessionlessRequest, Target} from '../../../source/chat/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
