@@ -3,7 +3,7 @@ import type {AdminChange, Destination, DeviceChange} from '../state/types.ts';
 import type {OpenFailure, SubmitResult} from './session-results.ts';
 
 /** An operation that a user has asked of a session. It takes as many requests as it needs, possibly none. */
-export type Operation = MessageOperation | ControlOperation;
+export type SessionOperation = MessageOperation | ControlOperation;
 
 export type MessageOperation = {
 	readonly type: 'message';
@@ -23,13 +23,13 @@ type ControlOperation = {readonly onDone: (failure: OpenFailure | undefined) => 
 );
 
 /** Returns the nick that an operation asks for, if it does not simply use the session's. */
-export const requestedNick = (operation: Operation): string | undefined =>
+export const requestedNick = (operation: SessionOperation): string | undefined =>
 	operation.type === 'open' || operation.type === 'rename' ? operation.nick : undefined;
 
-export const keyOf = (operation: Operation | null): number | undefined =>
+export const keyOf = (operation: SessionOperation | null): number | undefined =>
 	operation?.type === 'message' ? operation.key : undefined;
 
-export function notify(operation: Operation, result: SubmitResult): void {
+export function notify(operation: SessionOperation, result: SubmitResult): void {
 	if (operation.type === 'message') operation.onResult(result);
 	else {
 		assert(result.status !== 'ok', 'only a message has a position');

@@ -3,7 +3,7 @@ import type {Destination} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
 import {choosesNewOwner} from './correspondents.ts';
 import {includesName} from './names.ts';
-import type {MessageOperation, Operation} from './session-operations.ts';
+import type {MessageOperation, SessionOperation} from './session-operations.ts';
 
 /** Addresses a session's private messages to people, because a name may pass from one person to another. */
 export class SessionRecipients {
@@ -37,7 +37,7 @@ export class SessionRecipients {
 	followNewOwner(
 		{text, target}: MessageOperation,
 		position: number,
-		queued: () => readonly Operation[],
+		queued: () => readonly SessionOperation[],
 	): void {
 		if (!isToName(target) || !isToNewOwner(text, target)) return;
 		const user = this.#userOf();
@@ -54,13 +54,13 @@ export class SessionRecipients {
 	}
 
 	/** Records that the correspondents of these names have been read, and addresses the waiting messages to them. */
-	learn(names: readonly string[], waiting: readonly Operation[]): void {
+	learn(names: readonly string[], waiting: readonly SessionOperation[]): void {
 		for (const name of names) this.#knownNames.add(name);
 		this.#readdress(waiting, names);
 	}
 
 	/** Addresses the unsent messages to any of these names again. */
-	#readdress(operations: readonly Operation[], names: readonly string[]): void {
+	#readdress(operations: readonly SessionOperation[], names: readonly string[]): void {
 		for (const each of operations)
 			if (
 				each.type === 'message' &&

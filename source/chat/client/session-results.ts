@@ -28,7 +28,7 @@ export type OpenFailure = {
 export const unsent = {sequence: null, retries: 0, status: 'failed'} as const;
 
 /** Converts a replica's refusal, which is a `Denial` or a sentence. */
-export const refusalOf = (text: string, name?: string): OpenFailure =>
+export const failureOfRefusal = (text: string, name?: string): OpenFailure =>
 	isDenial(text)
 		? {code: 'refused', reason: describeDenial(text, name), denial: text, ...(name !== undefined && {name})}
 		: {code: 'refused', reason: text};
