@@ -15,7 +15,7 @@ import {createLink, hasExpired, readLink, saveTerms, viewersName, type WebLink} 
 
 /** How `paxos-chat web` reads a chat, and who may read it there. */
 export type WebAccess = {
-	/** Those of an anonymous guest, who receives no private messages. */
+	/** The credentials of an anonymous guest, who receives no private messages. */
 	readonly credentials: Credentials;
 	/** The key in the link, which grants access to this web server only; null for an open chat. */
 	readonly key: string | null;
