@@ -1,4 +1,4 @@
-import {createHash} from 'node:crypto';
+import {createHash, generateKeyPairSync} from 'node:crypto';
 import {
 	appendFileSync,
 	cpSync,
@@ -378,6 +378,20 @@ describe('verifyStorage with damaged files', () => {
 			expect.stringContaining('secret is missing'),
 			expect.stringContaining('replica-0 is missing'),
 		]);
+	});
+
+	test('reports a TLS key with one wrong letter', async () => {
+		await createReplica(0, 5);
+		const path = join(dataDirectory, 'secret');
+		const secret = readFileSync(path, 'utf8');
+		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
+		const pem = privateKey.export({type: 'pkcs8', format: 'pem'}).toString();
+		writeFileSync(path, secret + pem);
+		expect(await problemsOf()).toEqual([]);
+		// This letter is part of the private number, so the key still parses, and still has its public half.
+		const at = pem.indexOf('\n') + 60;
+		writeFileSync(path, secret + pem.slice(0, at) + (pem[at] === 'A' ? 'B' : 'A') + pem.slice(at + 1));
+		expect(await problemsOf()).toEqual([expect.stringContaining(`the private key in ${path} is damaged`)]);
 	});
 
 	test('reports a missing, empty or swapped directory', async () => {
