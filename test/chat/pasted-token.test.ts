@@ -61,6 +61,11 @@ describe.each([
 		for (const line of rest) expect(finder.check(`> ${line}`, false)).toContain(kind);
 	});
 
+	test.each(['`paxos-chat-2027-01-05T1200.tar` is the backup', 'paxos-chat-0-CrashLoopBackOff again'])(
+		'is not seen at the start of %s',
+		text => expect(new CredentialFinder().check(text, false)).toBeUndefined(),
+	);
+
 	test('is ambiguous beside a different one', () => {
 		expect(() => decode(`${encode('bob')} or ${encode('eve')}`)).toThrow(
 			`the text holds several different ${kind}s: give only one`,

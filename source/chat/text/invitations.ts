@@ -65,7 +65,10 @@ export class CredentialFinder {
 		const continued =
 			start === undefined
 				? undefined
-				: credentials.find(({unfinished}) => unfinished.test(this.#previous + start));
+				: credentials.find(({unfinished}) => {
+						const at = (this.#previous + start).search(unfinished);
+						return at !== -1 && at < this.#previous.length;
+					});
 		// A part from the middle leaves the line unfinished.
 		this.#previous = continued && start === trimmed ? continued.prefix : trimmed;
 		return refused.find(each => each === continued || each.isIn(text))?.refusal;
