@@ -26,7 +26,7 @@ export async function send([name = '', ...words]: readonly string[], flags: Flag
 	const submitted: Array<Promise<SubmitResult>> = [];
 	try {
 		// A comma after the blank, as in `@ann ,bob`, leaves a name empty too.
-		const room = parseConversation(name.startsWith('@') && words[0]?.startsWith(',') ? `${name},` : name);
+		const room = parseConversation(name.startsWith('@') && /^,\S*$/.test(words[0] ?? '') ? `${name},` : name);
 		const context = await loadContext(flags);
 		parts = partsOf(await readText(words), room, flags);
 		const post: Parameters<typeof withClient<void>>[2] = async (client, withTimeout) => {

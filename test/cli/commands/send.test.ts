@@ -105,6 +105,7 @@ describe('paxos-chat send', () => {
 
 	test('does not take the rest of a list of names for the text', async () => {
 		expect(await send(['@bob', ',kim', 'secret'])).toEqual({...failure(2, /a name is missing/), added: []});
+		expect(await send(['@ann', '--', ', ok'])).toEqual(stored('@ann', ', ok'));
 	});
 
 	test('does not wait for a text from a terminal', async () => {
