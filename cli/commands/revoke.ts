@@ -1,13 +1,13 @@
 import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
 import {includesName} from '../../source/chat/client/names.ts';
-import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer} from '../cluster/cluster-access.ts';
 import {clusterFlags} from '../cluster/cluster-flags.ts';
-import {loadContext} from '../cluster/context.ts';
+import {probe} from '../cluster/cluster-probe.ts';
+import {type Context, loadContext, secretOf} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 import {describeOwner, findHolders, type NameHolders, ownerIn, refuseOthers} from './helpers/name-holders.ts';
@@ -28,14 +28,13 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 			`no link of ${programName} web is stored in ${context.folder.path}; one from another XDG_DATA_HOME stays valid until you run this command with that`,
 		);
 
+	if (isLinkVoid && !(await canAdminister(context))) {
+		log(`if a person is named ${name} too, repeat this command in the folder of the running chat`);
+		return exitCodes.success;
+	}
+
 	await requireSecret(context, 'revoke');
-	const holders = await findHolders(context, name).catch((error: unknown) => {
-		if (!isLinkVoid || !(error instanceof UserError)) throw error;
-		throw new UserError(
-			`cannot tell whether a person is named ${name} too: if so, repeat this command while the chat is running`,
-			error.exitCode,
-		);
-	});
+	const holders = await findHolders(context, name);
 	if (isLinkVoid && holders?.owner === 'nobody' && holders.invitations.length === 0) return exitCodes.success;
 	if (holders) refuseOthers(context, name, holders);
 	else
@@ -63,6 +62,11 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 
 	return exitCodes.success;
 }
+
+/** Whether the secret is at hand, and a replica answers. */
+const canAdminister = async (context: Context): Promise<boolean> =>
+	(await secretOf(context)) !== undefined &&
+	(await Promise.all(context.cluster.replicas.map(probe))).some(({challenge}) => challenge);
 
 function describeRemoval(name: string, {owner}: NameHolders): string {
 	if (owner === 'nobody') return `nobody is named ${name}`;

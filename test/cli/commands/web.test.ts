@@ -165,6 +165,17 @@ describe.each([
 	}, 120_000);
 
 	if (!('open' in config))
+		test('is revoked while the chat is stopped', async () => {
+			const {cluster, launch, nextLink} = await startChat();
+			await nextLink();
+			await cluster.stop('SIGTERM');
+			expect(await launch(['revoke', 'web', '--timeout', '1']).exited).toMatchObject({
+				code: 0,
+				stdout: expect.stringContaining('is void'),
+			});
+		}, 120_000);
+
+	if (!('open' in config))
 		test('is not said to be revoked from another data folder', async () => {
 			const {launch, nextLink} = await startChat();
 			await nextLink();
