@@ -19,6 +19,8 @@ test('three people talk in a group that a fourth cannot find, and a draft outlas
 		open('carl_long', 80),
 		open('eve', 80),
 	]);
+	// The TUI shows a message before it is decided, but line mode numbers it only afterwards.
+	await bob.waitUntil(/#4 /);
 	ann.write('/msg carl_long,bob\r');
 	await ann.waitUntil(/to bob, carl_long .*\n.* 3 people ann>/);
 	ann.write('the secret\r');
