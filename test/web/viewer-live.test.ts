@@ -76,7 +76,7 @@ testInBrowser(
 		await directory.run(['revoke', 'web']);
 		await waitForScreen(page, 'offline');
 		await serve();
-		await page.getByText('No access').waitFor();
+		await page.getByRole('heading', {name: 'No access'}).waitFor();
 	},
 	2 * slowMs,
 );

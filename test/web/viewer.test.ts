@@ -108,7 +108,7 @@ testInBrowser(
 	async () => {
 		const {address} = await start({open: false});
 		const page = await open(new URL(address).origin, undefined, /status of (?:403|502)/);
-		await page.getByText('No access').waitFor();
+		await page.getByRole('heading', {name: 'No access'}).waitFor();
 		await page.route('**/events?*', route => route.fulfill({status: 502}));
 		await Promise.all([
 			page.waitForResponse(response => response.request().resourceType() === 'fetch'),
@@ -116,7 +116,7 @@ testInBrowser(
 		]);
 		await page.unrouteAll();
 		await waitForScreen(page, 'leader r');
-		expect(await page.getByText('No access').count()).toBe(0);
+		expect(await page.getByRole('heading', {name: 'No access'}).count()).toBe(0);
 	},
 	2 * slowMs,
 );
