@@ -81,7 +81,8 @@ describe('the story in a browser', () => {
 			let taps = 0;
 			for (const [chapter, {steps}] of chapters.entries())
 				for (const step of steps.keys()) {
-					await page.locator('#controls .primary').tap();
+					// Two quick taps would be a double tap, which does not press a button that has replaced another.
+					await page.locator('#controls .primary').click();
 					await page.getByText(`Chapter ${chapter + 1} · step ${step + 1} `).waitFor({state: 'attached'});
 					for (; await isCutOff(); taps++) await more.tap();
 					await more.waitFor({state: 'hidden'});
