@@ -42,7 +42,9 @@ describe.each([
 			await expectRun(page);
 
 			await button(page, 'Solution')[press]();
-			await button(page, 'r2: Restart')[press]();
+			// Two quick taps would be a double tap, which does not press a button that has replaced another.
+			await button(page, 'r2: Restart').click();
+			await page.getByText('Earlier runs').waitFor();
 			await reopen(page);
 		},
 		slowMs,
