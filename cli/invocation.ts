@@ -1,6 +1,7 @@
-import {existsSync, realpathSync} from 'node:fs';
+import {realpathSync} from 'node:fs';
 import {basename, delimiter, dirname, join} from 'node:path';
 import {shellQuote} from '../source/common/platform.ts';
+import {attempt} from '../source/common/system-errors.ts';
 
 /**
  * Returns the shell command with which the user can start this program again from the same directory.
@@ -13,7 +14,7 @@ export function findInvocation(script: string): string {
 		INIT_CWD: npmDirectory,
 		PATH = '',
 	} = process.env;
-	const isScript = (path: string) => existsSync(path) && realpathSync(path) === script;
+	const isScript = (path: string) => attempt(() => realpathSync(path)) === script;
 	const project = manifest === undefined ? undefined : dirname(manifest);
 	const isCheckout = project !== undefined && isScript(join(project, 'cli/bin.js'));
 	const withNode = `${shellQuote(process.argv0)} `;

@@ -393,6 +393,11 @@ test('one module knows the operating system, and one knows how the program is in
 	expect(users(/import\.meta\.|process\.execPath|'node:sea'/)).toEqual(['source/common/installation.ts']);
 });
 
+// existsSync takes a failing disk, or a volume that is not mounted, for a missing file.
+test('the program asks `pathExists` whether a file exists', () => {
+	expect(program.filter(path => codeOf(path).includes('existsSync'))).toEqual([]);
+});
+
 test('one module sends chat messages to clients', () => {
 	const senders = within('source/chat/endpoint', 'source/chat/server').filter(path =>
 		/encodeMessage(?:Page|Row)|\.(?:emit|publish)\([^;]*'(?:messages|read)'/.test(textOf(path)),

@@ -2,11 +2,12 @@
  * Finds the program's own files, and starts its own processes. The program runs from its TypeScript sources,
  * from the compiled package, or as a single executable; only this module knows the difference.
  */
-import {accessSync, constants, existsSync, readFileSync} from 'node:fs';
+import {accessSync, constants, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {messageOf, UserError} from './errors.ts';
 import {heapFlags} from './node-flags.ts';
+import {pathExists} from './regular-file.ts';
 import {toUserError} from './system-errors.ts';
 import {userDirectory} from './user-directory.ts';
 import {writeUserFile} from './user-file.ts';
@@ -43,7 +44,7 @@ export function unpack(name: BundledFile): string {
 	const path = join(userDirectory('CACHE'), basename(name));
 	const text = readBundledFile(name);
 	try {
-		if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeUserFile(path, text);
+		if (!pathExists(path) || readFileSync(path, 'utf8') !== text) writeUserFile(path, text);
 		return path;
 	} catch (error) {
 		throw toUserError(path, error);

@@ -1,8 +1,9 @@
-import {existsSync, realpathSync} from 'node:fs';
+import {realpathSync} from 'node:fs';
 import {homedir, userInfo} from 'node:os';
 import {isAbsolute, join, resolve} from 'node:path';
 import {UsageError} from './errors.ts';
 import {shellQuote} from './platform.ts';
+import {pathExists} from './regular-file.ts';
 import {attempt} from './system-errors.ts';
 
 const defaultPaths = {
@@ -46,7 +47,7 @@ export function refuseIgnoredData(...entries: readonly string[]): void {
 	const base = XDG_DATA_HOME || (HOME && join(HOME, defaultPaths.DATA));
 	if (!base || isAbsolute(base)) return;
 	const ignored = join(base, 'paxos-chat');
-	if (!entries.some(entry => existsSync(join(ignored, entry)))) return;
+	if (!entries.some(entry => attempt(() => pathExists(join(ignored, entry))))) return;
 	const used = userDirectory('DATA');
 	if (realpathSync(ignored) === attempt(() => realpathSync(used))) return;
 	throw new UsageError(

@@ -1,16 +1,8 @@
-import {
-	closeSync,
-	createWriteStream,
-	existsSync,
-	fstatSync,
-	open,
-	openSync,
-	readSync,
-	type WriteStream,
-} from 'node:fs';
+import {closeSync, createWriteStream, fstatSync, open, openSync, readSync, type WriteStream} from 'node:fs';
 import {finished} from 'node:stream/promises';
 import {promisify} from 'node:util';
 import * as v from 'valibot';
+import {pathExists} from '../common/regular-file.ts';
 import {attempt} from '../common/system-errors.ts';
 import {flushParent} from '../common/user-file.ts';
 
@@ -54,7 +46,7 @@ export function tailOperations(path: string): (isFinished?: boolean) => Operatio
 	let number = 0;
 	return (isFinished = false) => {
 		const operations: Operation[] = [];
-		if (!isFinished && !existsSync(path)) return operations;
+		if (!isFinished && !pathExists(path)) return operations;
 		const file = openSync(path, 'r');
 		try {
 			for (;;) {

@@ -1,4 +1,3 @@
-import {existsSync} from 'node:fs';
 import type {DecodedInvitation} from '../../../source/chat/client/invitation.ts';
 import {includesName} from '../../../source/chat/client/names.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
@@ -19,6 +18,7 @@ import {
 import {type ChatFolder, chatNamed} from '../../../source/common/config-path.ts';
 import {UsageError} from '../../../source/common/errors.ts';
 import {programName} from '../../../source/common/program-name.ts';
+import {isPresent} from '../../../source/common/regular-file.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {type Context, secretOf, withCurrentReplicas} from '../../cluster/context.ts';
@@ -58,7 +58,7 @@ export async function planJoin(invited: DecodedInvitation, flags: Flags): Promis
 	return {
 		invited,
 		context: {...contextIn(folder, {...cluster, invitation: token}), flags, isDataForeign},
-		isNew: !existsSync(folder.path) && (flags.chat !== undefined || !hasSecret),
+		isNew: !isPresent(folder.path) && (flags.chat !== undefined || !hasSecret),
 		staging: stagingFolder(cluster, invitation.word, folder),
 		stored,
 		known,

@@ -1,4 +1,3 @@
-import {existsSync} from 'node:fs';
 import {replaceCluster} from '../../../source/chat/backup/replace-cluster.ts';
 import {type RestoredChat, type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
 import type {ClusterConfig} from '../../../source/chat/cluster.ts';
@@ -7,6 +6,7 @@ import {decodeOrigin, encodeOrigin, originPath} from '../../../source/chat/direc
 import {markerPath, replicaIds} from '../../../source/chat/directory/paths.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
+import {pathExists} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {readMountedFile, systemDisk, writeAtomically} from '../../../source/replication/index.ts';
 import type {Flags} from '../../arguments/flags.ts';
@@ -40,7 +40,7 @@ export async function restoreInPlace(
 					);
 				// No replica has run in a backup, whose restore is meant to lose the later messages.
 				const ids = await replicaIds(systemDisk, source).catch(() => []);
-				const mayLag = !found.hasMajority && ids.some(id => existsSync(markerPath(source, id)));
+				const mayLag = !found.hasMajority && ids.some(id => pathExists(markerPath(source, id)));
 				const origin = encodeOrigin({hash: found.hash, lastPosition: mayLag ? found.messages : undefined});
 				await writeAtomically(originPath(staging), origin, systemDisk);
 				await options.onCopied?.(found, staging);

@@ -1,6 +1,6 @@
-import {existsSync} from 'node:fs';
 import module from 'node:module';
 import {fileURLToPath} from 'node:url';
+import {pathExists} from '../../../source/common/regular-file.ts';
 
 /** The global through which generated modules reach `inkCaches`. */
 const cachesKey = 'paxos-chat.inkCaches';
@@ -23,7 +23,7 @@ export async function withLeanInk<Loaded>(load: () => Promise<Loaded>): Promise<
 				return {url: cachedModuleUrl(name, resolved.url, Object.keys(Reflect.get(inkCaches, name)))};
 			if (name !== 'es-toolkit/compat') return resolved;
 			const url = new URL('function/throttle.mjs', resolved.url);
-			return existsSync(fileURLToPath(url)) ? {...resolved, url: url.href} : resolved;
+			return pathExists(fileURLToPath(url)) ? {...resolved, url: url.href} : resolved;
 		},
 	});
 	try {

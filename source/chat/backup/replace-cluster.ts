@@ -4,10 +4,10 @@
  * interrupted replacement is finished instead of repeated. It becomes `moving` once the old cluster is set aside.
  */
 
-import {existsSync} from 'node:fs';
 import {realpath, rename, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
+import {isPresent, pathExists} from '../../common/regular-file.ts';
 import {isSystemError, unlessMissing} from '../../common/system-errors.ts';
 import {createPrivateDirectory, isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {
@@ -67,7 +67,7 @@ export async function finishReplacement(target: Target): Promise<boolean> {
 async function whileStopped<Result>(data: string, change: () => Promise<Result>): Promise<Result> {
 	const stillRunning = (id: number) =>
 		new UserError(`r${id} is still running from ${data}: stop the replicas on every machine, and try again`);
-	if (existsSync(data)) await refuseOtherOwner(data);
+	if (isPresent(data)) await refuseOtherOwner(data);
 	await refuseOtherUser(data);
 	await createDataDirectory(data);
 	const [running] = await replicasInUse(data);
@@ -87,11 +87,11 @@ async function takeOver(target: Target): Promise<void> {
 	if (!(await systemDisk.isPrivateDirectory(staging))) return;
 	if (await systemDisk.isPrivateDirectory(complete)) {
 		const hasStorage = (await replicaIds(systemDisk, data, '.used')).length > 0;
-		if (hasStorage || isSettingAside(data) || existsSync(secretPath(target))) await setAside(target, config);
+		if (hasStorage || isSettingAside(data) || pathExists(secretPath(target))) await setAside(target, config);
 		await advance(complete, moving, data);
 	}
 
-	if ((await systemDisk.isPrivateDirectory(moving)) && existsSync(secretPath({data: moving}))) {
+	if ((await systemDisk.isPrivateDirectory(moving)) && pathExists(secretPath({data: moving}))) {
 		await installSecret(moving, target);
 		await moveClusterInto(data, moving);
 	}

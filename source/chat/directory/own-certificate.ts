@@ -1,9 +1,9 @@
 import {createPrivateKey, generateKeyPairSync, X509Certificate} from 'node:crypto';
-import {existsSync} from 'node:fs';
 import {realpath} from 'node:fs/promises';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {messageOf, UsageError} from '../../common/errors.ts';
+import {isPresent} from '../../common/regular-file.ts';
 import {createCertificate, pemOf} from '../../common/sockets/self-signed.ts';
 import {attempt, unlessMissing} from '../../common/system-errors.ts';
 import {userDirectory} from '../../common/user-directory.ts';
@@ -22,7 +22,7 @@ const watchIntervalMs = 1000;
  */
 export async function ownCertificate(directory = userDirectory('DATA')): Promise<ServerCertificate> {
 	const path = join(directory, ownCertificateName);
-	if (!existsSync(path)) {
+	if (!isPresent(path)) {
 		const {privateKey} = generateKeyPairSync('ec', {namedCurve: 'P-256'});
 		const certificate = new X509Certificate(Buffer.from(await createCertificate(privateKey), 'base64'));
 		writeUserFile(path, pemOf(privateKey) + certificate.toString(), {keepExisting: true});

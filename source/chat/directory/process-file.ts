@@ -1,9 +1,8 @@
-import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {UsageError} from '../../common/errors.ts';
 import {bootId, commandLineOf, isZombie, pidNamespace} from '../../common/platform.ts';
-import {ignoreUnlessSpecial, readToEnd, withRegularFile} from '../../common/regular-file.ts';
+import {ignoreUnlessSpecial, isPresent, readToEnd, withRegularFile} from '../../common/regular-file.ts';
 import {rewriteJsonFile} from '../../common/rewrite-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
@@ -105,7 +104,7 @@ export function isAlive(pid: number): boolean {
  * A replica whose lock cannot be examined counts as stopped; `replicasInUse` also checks its lease.
  */
 export async function runningReplicas(data: string): Promise<readonly LocalReplica[]> {
-	const ids = existsSync(data) ? await replicaIds(systemDisk, data) : [];
+	const ids = isPresent(data) ? await replicaIds(systemDisk, data) : [];
 	if (ids.length === 0) return [];
 	const found = await betweenStarts(data, () => Promise.all(ids.map(id => runningReplica(data, id))));
 	return found.filter(each => each !== undefined);

@@ -3,13 +3,12 @@
  * whether with TLS, so that a command can refuse another file before it creates anything.
  */
 
-import {existsSync} from 'node:fs';
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import * as v from 'valibot';
 import {UsageError} from '../../common/errors.ts';
 import {builtInConfigPath} from '../../common/installation.ts';
-import {openRegularSync, readAndClose} from '../../common/regular-file.ts';
+import {isPresent, openRegularSync, readAndClose} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
@@ -95,7 +94,7 @@ export async function refuseMissingReplicas(cluster: ClusterConfig, selection: S
 	const {data} = selection;
 	const ids = idsOf(cluster.replicas);
 	const missing = ids.filter(id => !hasStorage(data, id));
-	const hasRun = ids.some(id => existsSync(markerPath(data, id)));
+	const hasRun = ids.some(id => isPresent(markerPath(data, id)));
 	if (missing.length === 0 || !hasRun || cluster.listed || usesTls(cluster)) return;
 	if ((await readSetups(data)).length > 0) return;
 	throw wrongFile(selection, `lists ${namesOf(missing)}, which the chat in ${data} has never run here`);

@@ -1,8 +1,9 @@
 /** Keeps a person's drafts and unsent messages when their device gets a new key; see `keyDirectory`. */
 
-import {existsSync, readdirSync, readFileSync, renameSync, statSync} from 'node:fs';
+import {readdirSync, readFileSync, renameSync, statSync} from 'node:fs';
 import {basename, dirname, join} from 'node:path';
 import {decodeText} from '../../common/decode-text.ts';
+import {isPresent} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {flushParent, writeUserFile} from '../../common/user-file.ts';
 import {isDerivedName} from './chat-folder.ts';
@@ -26,7 +27,7 @@ function belongsTo(directory: string, person: string): boolean {
 /** Makes the latest directory of `person` in a chat's folder that of their new key, unless it has one already. */
 export function inheritTexts(directory: string, person: string): void {
 	const folder = dirname(directory);
-	if (!existsSync(folder) || existsSync(directory)) return;
+	if (!isPresent(folder) || isPresent(directory)) return;
 	const [latest] = readdirSync(folder)
 		.filter(isDerivedName)
 		.map(name => join(folder, name))

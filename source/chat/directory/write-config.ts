@@ -1,7 +1,7 @@
-import {existsSync} from 'node:fs';
 import {messageOf, UsageError, UserError} from '../../common/errors.ts';
+import {pathExists} from '../../common/regular-file.ts';
 import {rewriteJsonFile} from '../../common/rewrite-file.ts';
-import {codeOf} from '../../common/system-errors.ts';
+import {attempt, codeOf} from '../../common/system-errors.ts';
 import {createFile, flushParentOrRemove, followLinks} from '../../common/user-file.ts';
 import {certificateIn} from '../config.ts';
 
@@ -10,7 +10,7 @@ import {certificateIn} from '../config.ts';
  * Rejects with a UserError that quotes its certificate if the file is read-only.
  */
 export async function writeConfig(path: string, text: string): Promise<void> {
-	const exists = existsSync(path);
+	const exists = attempt(() => pathExists(path));
 	try {
 		if (exists) rewriteJsonFile(followLinks(path), text);
 		else createFile(path, text, {mode: 0o666});

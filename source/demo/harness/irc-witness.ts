@@ -1,7 +1,9 @@
-import {appendFileSync, existsSync, readFileSync} from 'node:fs';
+import {appendFileSync, readFileSync} from 'node:fs';
 import {delimiter, join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {loadRoom} from '../../chat/state/rooms.ts';
+import {pathExists} from '../../common/regular-file.ts';
+import {attempt} from '../../common/system-errors.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 import {expect} from './expectations.ts';
@@ -27,7 +29,7 @@ export class IrcWitness implements Witness {
 	): Promise<IrcWitness | undefined> {
 		const isInstalled = (process.env.PATH ?? '')
 			.split(delimiter)
-			.some(folder => existsSync(join(folder, 'ii')));
+			.some(folder => attempt(() => pathExists(join(folder, 'ii'))));
 		if (!isInstalled) return undefined;
 		const witness = new IrcWitness(resolve(cluster.files.directory, 'irc'), cluster.programs);
 		await cluster.waitUntil('an IRC client has joined', () => witness.#isListening, {seconds: 30});
@@ -94,6 +96,6 @@ export class IrcWitness implements Witness {
 
 	#read(...path: readonly string[]): string {
 		const file = join(this.#directory, host, ...path);
-		return existsSync(file) ? readFileSync(file, 'utf8') : '';
+		return pathExists(file) ? readFileSync(file, 'utf8') : '';
 	}
 }

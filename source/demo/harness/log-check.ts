@@ -1,4 +1,5 @@
-import {existsSync, readFileSync} from 'node:fs';
+import {readFileSync} from 'node:fs';
+import {pathExists} from '../../common/regular-file.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {checkHistories, type HistoryReport, type Read} from '../../load/history-checker.ts';
 import type {Operation} from '../../load/operation-log.ts';
@@ -19,7 +20,7 @@ type Run = {
 export function checkLogs({files, ids, alive, operations, reads}: Run): HistoryReport {
 	const logs = ids
 		// A replica that was wiped and never restarted has no log.
-		.filter(id => alive.includes(id) || existsSync(files.chatLogPath(id)))
+		.filter(id => alive.includes(id) || pathExists(files.chatLogPath(id)))
 		.map(replica => {
 			const bytes = readFileSync(files.chatLogPath(replica));
 			// A killed replica may have left an incomplete last line, which its next start would remove.

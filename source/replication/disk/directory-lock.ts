@@ -1,10 +1,10 @@
-import {accessSync, closeSync, constants, existsSync, openSync, statSync} from 'node:fs';
+import {accessSync, closeSync, constants, openSync, statSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import type {DatabaseSync} from 'node:sqlite';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {StorageError, toError, UsageError, UserError} from '../../common/errors.ts';
 import {exitCodes} from '../../common/exit-codes.ts';
-import {refuseSpecialFile} from '../../common/regular-file.ts';
+import {isPresent, refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {LockOptions, Unlock} from './disk.ts';
 
@@ -116,7 +116,7 @@ function toLockError(path: string, cause: unknown): UserError {
 export async function isLocked(directory: string): Promise<boolean> {
 	// Without a lock file there is no lock. Do not create one: a file created by root would lock the replica
 	// out.
-	if (!existsSync(join(directory, lockName))) return false;
+	if (!isPresent(join(directory, lockName))) return false;
 	const unlock = await lockDirectory(directory, {isReader: true});
 	await unlock?.();
 	return unlock === undefined;
