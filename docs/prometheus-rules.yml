@@ -1,4 +1,4 @@
-# Prometheus alerting rules for paxos-chat. See "Health checks and Prometheus" in operating.md.
+# Prometheus alerting rules for paxos-chat. See examples/prometheus/README.md.
 groups:
   - name: paxos-chat
     rules:

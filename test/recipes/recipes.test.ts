@@ -197,7 +197,7 @@ describe('the recipes for a host', () => {
 
 	for (const [document, words, target] of [
 		['docs/assignment-machines.md', 'ssh $to', 'laptop/assignment-machines'],
-		['docs/operating.md', 'sudo mv', 'service'],
+		['examples/systemd/README.md', 'sudo mv', 'service'],
 	] as const)
 		test(`never overwrite the secret or the certificate of a chat (${words})`, async () => {
 			const operator = new Operator({
@@ -230,7 +230,7 @@ testWithNetwork(
 		await run('ant', 'paxos-chat backup monday');
 		await say('june');
 
-		for (const {host, line} of stepsOf('docs/operating.md', 'restore monday', hosts))
+		for (const {host, line} of stepsOf('examples/systemd/README.md', 'restore monday', hosts))
 			await operator.paste(on(host, `${line} ${line.endsWith('ticket') ? '>' : '<'} ../../ticket`));
 		await say('july');
 		expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
