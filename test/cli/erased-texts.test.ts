@@ -1,6 +1,6 @@
 /**
  * The rule that no command leaves a deleted or redacted text in a file, apart from the exceptions in
- * docs/security.md. Every command runs with its working, home and temporary directories inside one directory,
+ * docs/limits.md. Every command runs with its working, home and temporary directories inside one directory,
  * which is searched as a whole.
  */
 import {existsSync, readFileSync, rmSync} from 'node:fs';

@@ -4,7 +4,7 @@ import {SimulatedClient} from './simulated-client.ts';
 import type {Simulation} from './simulation.ts';
 import {msPerUnit} from './time-units.ts';
 
-/** Twice the ten seconds of docs/security.md, since the old vote of a faulty replica can start them again. */
+/** Twice the ten seconds of docs/limits.md, since the old vote of a faulty replica can start them again. */
 const erasureUnits = 20_000 / msPerUnit;
 /** The number of long messages that fill more than one section of the chat log. */
 const longMessages = 24;

@@ -9,6 +9,7 @@ const unhomoglyph = (text: string): string => confusables()(text);
  * Returns a key that is equal for names that look alike (the skeleton of Unicode TR39). The receiving replica
  * writes the key into the log, because the confusables table differs between versions.
  *
+ * A rename to a look-alike replaces the old spelling, since both have one key, so messages to that are declined.
  * Khmer names whose subscripts and vowels are in another order look alike, but get different keys.
  */
 export function nameKeyOf(nick: string): string {

@@ -10,7 +10,10 @@ import {areTwins, type Name, NameTable, type NameTableState} from './name-table.
 import type {Writer} from './session-table.ts';
 import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './types.ts';
 
-/** How many non-members are remembered. Beyond this, those with the fewest messages are evicted first. */
+/**
+ * How many non-members are remembered. Beyond this, those with the fewest messages are evicted first, and lose their
+ * names and linked devices. Identities cost nothing in an open chat, so a single network can fill the table.
+ */
 const maxStrangers = 5000;
 /** How many of the most recent strangers are exempt from eviction, since everyone starts with no messages. */
 const maxNewcomers = 1000;
