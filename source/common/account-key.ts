@@ -1,5 +1,7 @@
 /**
  * The programs of one account recognize each other by a random key, in a file that only this account can read.
+ * Without that proof, a client talks to a loopback replica only if it has the secret, a certificate, an invitation, or
+ * `"open": true` in its own cluster.json.
  */
 
 import {createHmac, randomBytes} from 'node:crypto';
