@@ -1,4 +1,4 @@
-import {type FlagName, type Flags, locationFlags} from './flags.ts';
+import {type FlagName, type Flags, flagTable, locationFlags} from './flags.ts';
 
 /** The headings under which `--help` lists the commands. */
 type CommandGroup = 'Chat' | 'Demonstrate' | 'Inject faults' | 'Operate' | 'Members';
@@ -11,6 +11,8 @@ export type Command = {
 	readonly arguments: string;
 	/** The command's own flags, not including the global ones. */
 	readonly flags: readonly FlagName[];
+	/** What a flag does in this command, where its description in `flagTable` is too general. */
+	readonly flagDescriptions?: {readonly [Name in FlagName]?: string};
 	/** The command uses none of the user's clusters, so it refuses the flags that select one. */
 	readonly isStandalone?: true;
 	/** The arguments end in free text, which a shell or the parser may take for something else. */
@@ -36,6 +38,10 @@ export const flagsOf = (command: Command): readonly FlagName[] => [
 	...command.flags,
 	...globalFlagsOf(command),
 ];
+
+/** Returns what a flag does in a command. */
+export const describeFlag = (command: Command, name: FlagName): string =>
+	command.flagDescriptions?.[name] ?? flagTable[name].description;
 
 export type Argument = {readonly name: string; readonly isOptional: boolean; readonly isRepeated: boolean};
 export const argumentsOf = (command: Command): readonly Argument[] =>

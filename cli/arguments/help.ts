@@ -1,5 +1,5 @@
 import {exitCodeTable} from '../../source/common/exit-codes.ts';
-import {type Command, globalFlagsOf} from './command.ts';
+import {type Command, describeFlag, globalFlagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {type FlagName, flagTable, flagVariables, spellingOf} from './flags.ts';
 
@@ -23,8 +23,8 @@ export function helpOf(name: CommandName): string {
 	return joinSections([
 		[`paxos-chat ${usageOf(name)}: ${command.description}`],
 		['Examples', ...twoColumns(command.examples)],
-		command.flags.length === 0 ? [] : ['Flags', ...flagRows(command.flags)],
-		['Global flags', ...flagRows(globalFlagsOf(command))],
+		command.flags.length === 0 ? [] : ['Flags', ...flagRows(command, command.flags)],
+		['Global flags', ...flagRows(command, globalFlagsOf(command))],
 		// Join notes that are split mid-sentence.
 		(command.notes ?? [])
 			.join('\n')
@@ -46,13 +46,16 @@ const exitCodeRows = Object.values(exitCodeTable).map(([code, meaning]) => [Stri
 
 const usageOf = (name: CommandName): string => `${name} ${commands[name].arguments}`.trimEnd();
 
-const flagRows = (names: readonly FlagName[]): readonly string[] =>
+const flagRows = (command: Command, names: readonly FlagName[]): readonly string[] =>
 	twoColumns(
 		names.map(name => {
 			const flag = flagTable[name];
 			const spelling = name === 'help' ? '-h, --help' : spellingOf(name);
 			const variable = flagVariables[name] ? `; also $${flagVariables[name]}` : '';
-			return ['valueName' in flag ? `${spelling} ${flag.valueName}` : spelling, flag.description + variable];
+			return [
+				'valueName' in flag ? `${spelling} ${flag.valueName}` : spelling,
+				describeFlag(command, name) + variable,
+			];
 		}),
 	);
 

@@ -3,7 +3,7 @@ import {readConfig} from '../../source/chat/config.ts';
 import {chatNamed, joinedChats} from '../../source/common/config-path.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
-import {argumentsOf, type Command, flagsOf} from '../arguments/command.ts';
+import {argumentsOf, type Command, describeFlag, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
 import {printLines} from '../output.ts';
 
@@ -80,7 +80,7 @@ async function candidatesForArgument(
 	if (word.startsWith('-'))
 		return flagsOf(command)
 			.filter(flag => !given.has(flag) || flagTable[flag].type === 'repeated')
-			.map(flag => [spellingOf(flag), flagTable[flag].description]);
+			.map(flag => [spellingOf(flag), describeFlag(command, flag)]);
 	if (name === undefined)
 		return Object.entries(commands).map(([name, {description}]) => [name, description] as const);
 	const expected = argumentsOf(command);

@@ -1,4 +1,6 @@
 import {expect, test} from '@jest/globals';
+import {type CommandName, commands} from '../../../cli/arguments/command-table.ts';
+import {flagTable} from '../../../cli/arguments/flags.ts';
 import {helpOf} from '../../../cli/arguments/help.ts';
 
 test('the help of web says that a personal link does not expire by default', () => {
@@ -7,4 +9,10 @@ test('the help of web says that a personal link does not expire by default', () 
 
 test('the notes of enroll have no break within a sentence', () => {
 	expect(helpOf('enroll')).not.toMatch(/nothing:\n/);
+});
+
+test('every command with --force says what it does there', () => {
+	const helps = (Object.keys(commands) as CommandName[]).map(name => helpOf(name).replaceAll(/\s+/g, ' '));
+	expect(helps.filter(help => help.includes(`--force ${flagTable.force.description}`))).toEqual([]);
+	expect(helpOf('send')).toMatch(/--force +send the private message "!new"/);
 });
