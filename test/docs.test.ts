@@ -109,11 +109,12 @@ test('docs/operating.md lists the settings with their defaults and ranges', () =
 describe('docs/cli.md', () => {
 	const reference = textOf('docs/cli.md');
 	const [shared = ''] = matchesOf(/^## Shared flags$(.*?)^## /gms, reference);
-	const usages = matchesOf(/^\| `paxos-chat([^`]*)` \| \S/gm, reference);
+	const [synopsis = ''] = matchesOf(/^## Commands$(.*?)^## /gms, reference);
+	const usages = matchesOf(/^paxos-chat( .*)$/gm, synopsis);
 
 	test('lists every command with its arguments and flags, and no other', () => {
 		const rows = Object.entries(commands).map(([name, command]) => {
-			// `paxos-chat` without a subcommand has two rows, with and without --batch.
+			// `paxos-chat` without a subcommand has two lines, with and without --batch.
 			const isUsage = (usage: string) =>
 				name === 'chat' ? /^ \[?--/.test(usage) : usage.startsWith(` ${name}`);
 			const usage = usages.filter(isUsage).join();

@@ -240,7 +240,10 @@ export type Node<Command, Result> = {
 	 */
 	backup(path: string, options?: CallOptions): Promise<number>;
 	/**
-	 * Marks the member with this address as leaving. It stops by itself once the others have taken over.
+	 * Marks the member with this address as leaving. It stops by itself once the others have taken over,
+	 * which in a cluster of three waits until a fourth node has joined. Until then it rejects new commands, but
+	 * is still needed, so restart it if it crashes.
+	 *
 	 * Rejects with a CommandError if there is no such member, or if it is the last one.
 	 */
 	remove(address: string, options?: CallOptions): Promise<void>;

@@ -167,15 +167,19 @@ function expectNoOp(log: Log, slot: number): void {
 
 /** Follows case 4 with `--skip` on a new cluster, and resolves with the log. The hole lasts at least `pauseMs`. */
 export async function skipOnNewCluster(reader: Reader, pauseMs = 0): Promise<Log> {
-	const [stop, untilHole, fromKill] = blocksOf(mainPage, 'The skip parameter');
-	await reader.type(stop!.text);
+	const [start] = blocksOf(mainPage, 'Start the replicas');
+	const [startWithSkip, skipping] = blocksOf(mainPage, 'The skip parameter');
+	const [untilHole, fromKill] = skipping!.text.split(/\n(?=r0\$ kill )/);
+	await reader.type([2, 3, 4].map(id => `r${id}$ kill $! && wait`).join('\n'));
 	await reader.startOver();
-	await reader.type(untilHole!.text);
+	await reader.type(start!.text.replace(/^r0\$ .*/, startWithSkip!.text));
+	await reader.type(untilHole!);
 	// Only a client with an explicit timeout gives up while the hole lasts.
 	const impatient = reader.type(`r2$ echo late | paxos-chat --nick bob --timeout 2
 paxos-chat: nothing was acknowledged for 2 s (waiting: slot 12 is a hole)…`);
 	await Promise.all([impatient, sleep(pauseMs)]);
-	await reader.type(fromKill!.text);
+	await reader.type(fromKill!);
+	await reader.type('client$ paxos-chat monitor --once\nagreement identical at slot …');
 	const log = await reader.commonLog(ids);
 	expectNoOp(log, 12);
 	expect(textsOf(log)).toEqual(twentyTexts);

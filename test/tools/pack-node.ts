@@ -52,6 +52,7 @@ const documents = [
 	'docs/protocol.md',
 	'source/consensus/README.md',
 	'examples/kv',
+	'examples/node/README.md',
 	'examples/node/account.mjs',
 	'examples/node/locks.mjs',
 ];

@@ -41,7 +41,7 @@ export type ClientOptions = LogReadsOptions & {
 	readonly subscribeFrom?: SubscriptionStart | null;
 	/**
 	 * Called with new messages, exactly once and in order. Unlike the store, which keeps only recent messages
-	 * and throttles its updates, it sees every message immediately.
+	 * and throttles its updates, it sees every message immediately. It needs `subscribeFrom`, and is not awaited.
 	 */
 	readonly onMessages?: (messages: readonly ChatMessage[]) => void;
 	/**
@@ -60,6 +60,9 @@ export type ClientOptions = LogReadsOptions & {
 	/**
 	 * Called when the replicas turn the client away, and again if their reason changes. Calls fail with the same
 	 * code. The client keeps dialing until it is closed, and works again if access returns.
+	 *
+	 * A new certificate is not a denial, because any stranger could present one. The client then stays offline,
+	 * and only `connection.description` in its store says why.
 	 */
 	readonly onDenied?: ((error: ClientError) => void) | undefined;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */

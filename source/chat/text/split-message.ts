@@ -7,6 +7,8 @@ const bytesOf = (text: string): number => Buffer.byteLength(text);
  * Splits a text into messages of at most 4,096 bytes: between lines if possible, otherwise between words or graphemes.
  * A part that starts inside a code block repeats the opening fence, and the blank parts of a long text are dropped. With
  * `isCode`, each part is a code block of its own, whose fences no line of the text can close.
+ *
+ * Submit the parts one by one, and stop at the first that is not `ok`.
  */
 export function splitMessage(
 	text: string,
