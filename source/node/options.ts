@@ -82,7 +82,7 @@ export type NodeOptions<Command, Result, State> = {
 	 * The shared secret of the cluster; anyone who knows it can join. It is never transmitted. It must be
 	 * random, and have at least 32 characters. Required unless the node listens only on loopback, and also on
 	 * Windows or without a writable home directory. To change it, restart all nodes together.
-	 * @default the private file `~/.local/share/paxos-chat/node-key`, or the one below `XDG_DATA_HOME`
+	 * @default a key that only this account can read
 	 */
 	readonly secret?: string;
 	/**
@@ -113,7 +113,7 @@ export type NodeOptions<Command, Result, State> = {
 	 * ten times the time and memory, may change the leader, and is limited to 16 million distinct values.
 	 *
 	 * Running out of memory ends the process, and does so again after a restart. Nothing is lost: restart the
-	 * nodes with a larger heap, as in `node --max-old-space-size=8192`.
+	 * nodes with a larger heap.
 	 *
 	 * Nodes on different versions of Node read each other's snapshots, unless `apply` has stored a value that
 	 * the reader's version lacks.
