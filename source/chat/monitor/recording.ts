@@ -24,7 +24,10 @@ export const earlierEntries = 200;
 /** The messages that count towards `earlierEntries`. */
 export const recordedPart: ChatPart = {name: 'recorded', includes: each => !isPrivate(each) && !isLoad(each)};
 
-/** Encodes the changes to the stores since the previous line. Private messages are omitted. */
+/**
+ * Encodes the changes to the stores since the previous line. It omits private messages, and the events that name a
+ * client's address.
+ */
 export class RecordingEncoder {
 	/** The JSON last written for each part that is replaced as a whole, by name. */
 	readonly #written = new Map<string, string>();
@@ -64,7 +67,8 @@ export class RecordingEncoder {
 		const first = this.#event
 			? events.lastIndexOf(this.#event) + 1
 			: Math.max(0, events.length - earlierEntries);
-		if (first < events.length) changed.push(`"events":${JSON.stringify(events.slice(first))}`);
+		const added = events.slice(first).filter(({type}) => type !== 'connectionRefused');
+		if (added.length > 0) changed.push(`"events":${JSON.stringify(added)}`);
 		this.#event = events.at(-1);
 		return changed.length === 0 ? undefined : `[${steadyTime()},{${changed.join()}}]`;
 	}

@@ -37,6 +37,18 @@ function record() {
 }
 
 describe('a recording', () => {
+	test('omits the addresses of refused clients', () => {
+		const {monitor, cluster, lines, write} = record();
+		const refusal = {view: 0, replica: 0, at: now, type: 'connectionRefused', network: '192.0.2.7'} as const;
+		const leading = {view: 0, replica: 0, at: now, type: 'leading', fromSlot: 1, promises: 2} as const;
+		monitor.onEvents([refusal, leading], now);
+		write();
+		monitor.onEvents([{...refusal, replica: 1, at: now + 1}], now + 1);
+		write();
+		expect(lines.join()).not.toContain(refusal.network);
+		expect(cluster.monitor.events).toEqual([leading]);
+	});
+
 	test('reproduces the stores after each change', () => {
 		const {client, monitor, cluster, lines, write} = record();
 		const compare = () => {
