@@ -1,3 +1,5 @@
+import {viewerProof} from '../source/chat/monitor/viewer-proof.ts';
+
 /** The server sends a heartbeat every 5 s, so a stream that is silent for this long has missed two. */
 const silenceMs = 12_000;
 const retryMs = 3000;
@@ -12,10 +14,11 @@ type StreamListener = {
 
 /**
  * Follows the server-sent events of `paxos-chat web`, and reconnects after an error or silence. `EventSource` would
- * reveal neither the status of an answer nor that a long event is still arriving.
+ * reveal neither the status of an answer nor that a long event is still arriving. `port` is where the server
+ * listens, which a proxy may hide.
  */
-export async function followStream(url: string, listener: StreamListener): Promise<void> {
-	while (await readStream(url, listener)) {
+export async function followStream(port: number, listener: StreamListener): Promise<void> {
+	while (await readStream(port, listener)) {
 		listener.onLost();
 		// The bare `setTimeout` runs on the simulation's clock, which stands still on this page.
 		await new Promise(resolve => window.setTimeout(resolve, retryMs));
@@ -23,7 +26,7 @@ export async function followStream(url: string, listener: StreamListener): Promi
 }
 
 /** Reads one connection to its end, and resolves with whether to open another. */
-async function readStream(url: string, {onData, onRefused}: StreamListener): Promise<boolean> {
+async function readStream(port: number, {onData, onRefused}: StreamListener): Promise<boolean> {
 	const connection = new AbortController();
 	let timer: number | undefined;
 	const unlessSilent = <Result>(step: Promise<Result>): Promise<Result | undefined> => {
@@ -32,7 +35,7 @@ async function readStream(url: string, {onData, onRefused}: StreamListener): Pro
 		return step.catch(() => undefined);
 	};
 	try {
-		const response = await unlessSilent(fetch(url, {signal: connection.signal, cache: 'no-store'}));
+		const response = await unlessSilent(requestEvents(port, connection.signal));
 		if (response?.status === 403) {
 			onRefused();
 			return false;
@@ -51,4 +54,17 @@ async function readStream(url: string, {onData, onRefused}: StreamListener): Pro
 		window.clearTimeout(timer);
 		connection.abort();
 	}
+}
+
+/** Requests the stream without revealing the link's key. Resolves with the first answer if that is an error. */
+async function requestEvents(port: number, signal: AbortSignal): Promise<Response> {
+	const options = {signal, cache: 'no-store'} as const;
+	const response = await fetch('challenge', options);
+	if (!response.ok) return response;
+	const challenge = (await response.text()).trim();
+	// Mail programs and messengers add their own parameters to links, so any of them may be the key.
+	const proofs = [...new URLSearchParams(location.search).keys()].map(key =>
+		viewerProof(key, port, challenge),
+	);
+	return fetch(`events?${proofs.join('&')}`, options);
 }

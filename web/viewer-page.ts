@@ -13,22 +13,22 @@ import {followStream} from './event-stream.ts';
 import {addressedMode} from './mode.ts';
 import {explain, Page, showTime} from './page.ts';
 
-/** The URL of the event stream of `paxos-chat web`, or undefined if the page plays recordings. */
-const address = addressedMode() === 'live' ? document.documentElement.dataset.events : undefined;
+/** Whether the page follows `paxos-chat web`. Otherwise it plays recordings. */
+const isLive = addressedMode() === 'live';
 const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
 /** After this many lines, a live viewer discards its history and reconnects, which bounds its memory. */
 const maxLines = 10_000;
 /** A browser cannot hold a much longer string. */
 const maxFileBytes = 500_000_000;
 /** A live viewer redraws whenever a line arrives, so its frames only advance the clock. */
-const frameMs = address ? 500 : 50;
+const frameMs = isLive ? 500 : 50;
 
 let lines: RecordedLine[] = [];
 /** The playback position: the number of lines applied, and the displayed time in Unix milliseconds. */
 let shown = 0;
 let now = 0;
 let cluster = new RecordedCluster();
-let isPlaying = address !== undefined;
+let isPlaying = isLive;
 /** Why the screen shows stale data, and since when by the recording's clock; null while it is connected. */
 let loss: Pick<ConnectionStatus, 'description' | 'isDenied' | 'sinceMs'> | null = null;
 
@@ -88,7 +88,7 @@ function draw(): void {
 	timeLine.value = `${shown}`;
 	const seconds = `${((now - (lines[0]?.at ?? 0)) / 1000).toFixed(1)} s`;
 	const clock = new Date(now).toLocaleTimeString();
-	showTime(isPlaying, loss?.description ?? (page.screen ? (address ? clock : seconds) : ''));
+	showTime(isPlaying, loss?.description ?? (page.screen ? (isLive ? clock : seconds) : ''));
 	find('#screens').hidden = !page.screen || cluster.demo !== undefined;
 	find('.screen').style.opacity = loss ? '0.5' : '';
 	page.screen?.dispatch({type: 'storeUpdate'});
@@ -149,7 +149,7 @@ function lookUp(slot: Slot): MessageRange {
 }
 
 /** Streams the current state and then every change. */
-function follow(url: string): void {
+function follow(): void {
 	const lose = (description: string, isDenied = false) => {
 		loss = {description, isDenied, sinceMs: now};
 		draw();
@@ -159,7 +159,7 @@ function follow(url: string): void {
 		explain(title, [text]);
 		return false;
 	};
-	void followStream(url + location.search, {
+	void followStream(Number(document.documentElement.dataset.port), {
 		onData(data) {
 			const line = decodeRecordedLine(data);
 			if (!line) return end('Another version', 'The server was updated. Reload this page.');
@@ -168,7 +168,7 @@ function follow(url: string): void {
 			if (isPlaying) show(lines.length);
 			else draw();
 			if (lines.length < maxLines) return true;
-			if (isPlaying) followAnew(url);
+			if (isPlaying) followAnew();
 			return false;
 		},
 		onLost: () => lose('connection lost, reconnecting'),
@@ -181,10 +181,10 @@ function follow(url: string): void {
 }
 
 /** Discards the history, and follows the stream from the present. */
-function followAnew(url: string): void {
+function followAnew(): void {
 	lines = [];
 	shown = 0;
-	follow(url);
+	follow();
 }
 
 function askForFile(note = 'Choose a file written by paxos-chat record, or drop it on this page.'): void {
@@ -216,9 +216,9 @@ async function play(file: File | undefined): Promise<void> {
 
 function toggle(): void {
 	isPlaying = !isPlaying;
-	if (address && isPlaying && lines.length >= maxLines) followAnew(address);
+	if (isLive && isPlaying && lines.length >= maxLines) followAnew();
 	// A finished recording restarts, and a live viewer jumps to the present.
-	if (isPlaying && (address || shown === lines.length)) show(address ? lines.length : 1);
+	if (isPlaying && (isLive || shown === lines.length)) show(isLive ? lines.length : 1);
 	else draw();
 }
 
@@ -230,7 +230,7 @@ function step(): void {
 function onFrame(passedMs: number, speed: number): void {
 	if (!isPlaying || loss || lines.length === 0) return;
 	const next = lines[shown];
-	isPlaying = address !== undefined || next !== undefined;
+	isPlaying = isLive || next !== undefined;
 	// Skip the gap between two concatenated recordings.
 	const time = next?.change.recording ? next.at : now + Math.min(2 * frameMs, passedMs) * speed;
 	const later = lines.findIndex(({at}, index) => index >= shown && at > time);
@@ -250,8 +250,8 @@ timeLine.addEventListener('input', () => {
 addEventListener('dragover', event => event.preventDefault());
 addEventListener('drop', event => {
 	event.preventDefault();
-	if (!address) void play(event.dataTransfer?.files[0]);
+	if (!isLive) void play(event.dataTransfer?.files[0]);
 });
-if (address) follow(address);
+if (isLive) follow();
 else askForFile();
 draw();

@@ -1,6 +1,9 @@
+import {once} from 'node:events';
+import {createServer} from 'node:http';
 import {expect} from '@jest/globals';
 import type {Page} from 'playwright-core';
 import {TestDirectory, waitUntil} from '../cli/test-process.ts';
+import {closeAfterTest} from '../support/cleanup.ts';
 import {
 	accessibilityFindings,
 	pageAddress,
@@ -79,6 +82,36 @@ testInBrowser(
 		await page.getByRole('heading', {name: 'No access'}).waitFor();
 	},
 	2 * slowMs,
+);
+
+testInBrowser(
+	'an open page gives nothing of use to the next program on the port of its server',
+	async () => {
+		const {address, serve, web} = await start();
+		const link = new URL(address);
+		const page = await open(`${address}&utm_source=mail`, undefined, lostConnection);
+		await waitForScreen(page, 'line 210.');
+		await web.stop('SIGTERM');
+
+		// The successor passes on the challenge of the restarted server, which has had to take another port.
+		const restarted = Promise.withResolvers<string>();
+		const requests: {url: string; headers: object}[] = [];
+		const successor = createServer(async ({url = '', headers}, response) => {
+			requests.push({url, headers});
+			const challenge = await fetch(new URL('challenge', await restarted.promise));
+			response.writeHead(200, {connection: 'close'}).end(await challenge.text());
+		});
+		await once(closeAfterTest(successor).listen(Number(link.port), link.hostname), 'listening');
+		const next = (await serve()).stdout.trim();
+		expect(new URL(next).search).toBe(link.search);
+		restarted.resolve(next);
+		const findStreamRequest = () => requests.find(({url}) => url.startsWith('/events'));
+		await waitUntil(() => findStreamRequest() !== undefined, 'the reconnection');
+		expect(JSON.stringify(requests)).not.toContain(link.search.slice(1));
+		expect((await fetch(new URL(findStreamRequest()!.url, next))).status).toBe(403);
+		await page.close();
+	},
+	slowMs,
 );
 
 testInBrowser(

@@ -5,6 +5,7 @@ import {text as textOf} from 'node:stream/consumers';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import {WebServer, type WebServerOptions} from '../../../cli/commands/helpers/web-server.ts';
+import {viewerProof} from '../../../source/chat/monitor/viewer-proof.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 
 async function start(options: Partial<WebServerOptions> = {}) {
@@ -28,8 +29,8 @@ async function start(options: Partial<WebServerOptions> = {}) {
 }
 
 test('serves the same page as the live view and as the playground', async () => {
-	const {get} = await start();
-	expect(await (await get('/')).text()).toBe('<html data-events="events" lang="en">');
+	const {get, port} = await start();
+	expect(await (await get('/')).text()).toBe(`<html data-port="${port}" lang="en">`);
 	expect(await (await get('/playground')).text()).toBe('<html lang="en">');
 });
 
@@ -66,6 +67,19 @@ test('shows a closed chat only to viewers with the full link', async () => {
 	for (const path of ['/events', '/events?', '/events?wor', '/events?word2', '/events?ward'])
 		expect([path, (await get(path)).status]).toEqual([path, 403]);
 	expect(await (await follow('/events?word'))(5)).toContain('now');
+});
+
+test('accepts a proof of the key only for its own challenge and port', async () => {
+	const [{get, follow, port}, other] = [await start({key: 'word'}), await start({key: 'word'})];
+	const challenge = (await (await get('/challenge')).text()).trim();
+	const otherChallenge = (await (await other.get('/challenge')).text()).trim();
+	for (const proof of [
+		viewerProof('ward', port, challenge),
+		viewerProof('word', other.port, challenge),
+		viewerProof('word', port, otherChallenge),
+	])
+		expect((await get(`/events?${proof}`)).status).toBe(403);
+	expect(await (await follow(`/events?${viewerProof('word', port, challenge)}`))(5)).toContain('now');
 });
 
 test('accepts a link to which another program has added parameters', async () => {
