@@ -13,8 +13,8 @@ export async function record([path = '']: readonly string[], flags: Flags): Prom
 	const file = createRecording(path);
 	const {recorder, ended} = followCluster(context, credentials, file.append);
 	log(`recording until Ctrl+C; to play ${path}: ${programName} playground, then "Recordings"`);
-	return ended.finally(() => {
+	return Promise.race([ended, file.synced.then(() => ended)]).finally(() => {
 		recorder.close();
-		file.sync();
+		return file.end();
 	});
 }

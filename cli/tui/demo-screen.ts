@@ -131,7 +131,7 @@ export class DemoScreen implements Presenter, Screen {
 		this.#controller?.close();
 		this.#recorder?.close();
 		if (this.#controller !== null) await this.#terminal.close();
-		this.#options.record?.sync();
+		await this.#options.record?.end();
 	}
 
 	get state(): UiState {

@@ -2,6 +2,7 @@ import {closeSync, createWriteStream, fstatSync, open, openSync, readSync, type 
 import {finished} from 'node:stream/promises';
 import {promisify} from 'node:util';
 import * as v from 'valibot';
+import {keepSynced} from '../common/keep-synced.ts';
 import {pathExists} from '../common/regular-file.ts';
 import {attempt} from '../common/system-errors.ts';
 import {flushParent} from '../common/user-file.ts';
@@ -74,11 +75,17 @@ export const readOperations = (path: string): Operation[] => tailOperations(path
 
 /** Writes a `--history` file with one operation per line, in order of completion. */
 export class OperationLog {
+	readonly #fd: number;
 	readonly #stream: WriteStream;
+	readonly #ending = new AbortController();
+	readonly #synced: Promise<void>;
 
-	private constructor(stream: WriteStream) {
-		// Ignore write errors here, because `close` reports them.
-		this.#stream = stream.on('error', () => {});
+	private constructor(path: string, fd: number, isFile: boolean) {
+		// Ignore errors here, because `close` reports them.
+		this.#stream = createWriteStream(path, {fd, autoClose: false}).on('error', () => {});
+		this.#synced = isFile ? keepSynced(fd, this.#ending.signal) : Promise.resolve();
+		this.#synced.catch(() => {});
+		this.#fd = fd;
 	}
 
 	/**
@@ -88,9 +95,9 @@ export class OperationLog {
 	static async create(path: string): Promise<OperationLog> {
 		const fd = await promisify(open)(path, 'w', 0o600);
 		// A pipe or a terminal cannot be synced.
-		const flush = fstatSync(fd).isFile();
-		if (flush) flushParent(path);
-		return new OperationLog(createWriteStream(path, {fd, flush}));
+		const isFile = fstatSync(fd).isFile();
+		if (isFile) flushParent(path);
+		return new OperationLog(path, fd, isFile);
 	}
 
 	append({client, sequence, text, start, end, position, slot, status}: Operation): void {
@@ -99,11 +106,15 @@ export class OperationLog {
 
 	/**
 	 * Syncs and closes the file. Rejects with the first file system error, including that of an earlier
-	 * write.
+	 * write or sync.
 	 */
 	async close(): Promise<void> {
-		if (this.#stream.errored !== null) throw this.#stream.errored;
-		this.#stream.end();
-		await finished(this.#stream);
+		try {
+			if (this.#stream.errored !== null) throw this.#stream.errored;
+			await finished(this.#stream.end());
+		} finally {
+			this.#ending.abort();
+			await this.#synced.finally(() => closeSync(this.#fd));
+		}
 	}
 }

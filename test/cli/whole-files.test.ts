@@ -14,12 +14,13 @@ import {
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {writeConfig} from '../../source/chat/directory/write-config.ts';
+import {tailOperations} from '../../source/load/operation-log.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../support/mounted-disk.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {environmentOf, runIn} from './failing-disk.ts';
-import {TestDirectory, TestProcess} from './test-process.ts';
+import {TestDirectory, TestProcess, waitUntil} from './test-process.ts';
 
 describe('writeConfig', () => {
 	const old = '{"f": 1}\n';
@@ -118,6 +119,26 @@ describe('an output file that cannot be synced', () => {
 			code: 1,
 			stderr: expect.stringContaining('recording: EIO'),
 		});
+	});
+
+	test('ends `record` while it is still running', async () => {
+		expect(await runIn(chat.path, ['record', 'running'], unsyncable('running'))).toMatchObject({
+			code: 1,
+			stderr: expect.stringContaining('running: EIO'),
+		});
+	});
+
+	test('fails a long `--history` even if its first sync succeeds', async () => {
+		const environment = environmentOf(chat.path, {...unsyncable('long'), after: 1});
+		const batch = new TestProcess(['--batch', '1000000', '--history', 'long'], {cwd: chat.path, environment});
+		const read = tailOperations(join(chat.path, 'long'));
+		let start: number | undefined;
+		await waitUntil(() => {
+			const operations = read();
+			start ??= operations[0]?.start;
+			return operations.some(each => each.start > start! + 2000);
+		}, 'two seconds of history');
+		expect(await batch.stop('SIGINT')).toMatchObject({stderr: expect.stringContaining('--history: EIO')});
 	});
 
 	test('fails `/save`, which leaves nothing behind', async () => {
