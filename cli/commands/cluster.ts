@@ -1,7 +1,8 @@
 import type {ClusterConfig} from '../../source/chat/cluster.ts';
 import {createDataDirectory} from '../../source/chat/directory/founding.ts';
 import {refuseOtherUser} from '../../source/chat/directory/local-storage.ts';
-import {runningReplicas} from '../../source/chat/directory/process-file.ts';
+import {replicasLogPath} from '../../source/chat/directory/paths.ts';
+import {readProcessFile, runningReplicas} from '../../source/chat/directory/process-file.ts';
 import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
@@ -41,8 +42,13 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 		output: (_id, line) => {
 			if (ids.length === 1 || !isDebugLine(line)) log(line);
 		},
-		onExit: async (id, how, exitCode) => {
+		onExit: async (id, how, exitCode, pid) => {
 			if (shutdownSignal.aborted) return;
+			const file = how === 'SIGKILL' ? await readProcessFile(flags.data, id) : undefined;
+			if (file?.isRestarting && file.pid === pid)
+				return serviceLog(
+					`r${id} is being restarted by another command; its output continues in ${replicasLogPath(flags.data)}`,
+				);
 			const code = exitCode ?? exitCodes.failure;
 			// A replica that lost its storage has logged its own advice, and a restart would not help.
 			const advice =

@@ -25,6 +25,8 @@ const fileSchema = v.object({
 	/** PID of the process whose exit stops this replica; null if the replica outlives its parent. */
 	owner: v.nullable(v.number()),
 	acceptsFaults: v.boolean(),
+	/** Set by a command that is about to kill the process in order to restart it. */
+	isRestarting: v.exactOptional(v.literal(true)),
 });
 
 /** The environment variable in which paxos-chat tells a replica its owner: a PID, or empty for none. */
@@ -61,6 +63,14 @@ export async function removeOwner(data: string, {id, ...file}: LocalReplica): Pr
 		throw toUserError(directory, error);
 	}
 }
+
+/** Tells a running replica's parent that its exit is intended. Errors are ignored, as only a log line differs. */
+export const announceRestart = (data: string, id: ReplicaId): Promise<void> =>
+	betweenStarts(data, async () => {
+		if (!(await runningReplica(data, id))) return;
+		const text = JSON.stringify({...(await readProcessFile(data, id)), isRestarting: true});
+		rewriteJsonFile(join(replicaPath(data, id), fileName), text);
+	}).catch(() => {});
 
 /** Reads a replica's process file. Resolves with undefined if it is missing or invalid. */
 export async function readProcessFile(data: string, id: ReplicaId): Promise<ReplicaProcessFile | undefined> {
