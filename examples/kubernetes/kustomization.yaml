@@ -12,6 +12,8 @@ images:
 secretGenerator:
   - name: paxos-chat
     files: [secret]
+    # A restore makes a new secret, which an outdated copy of this directory must not replace.
+    options: {immutable: true}
 configMapGenerator:
   - name: paxos-chat
     files: [cluster.json]

@@ -5,6 +5,8 @@ set -eu
 volumes=$ENGINE/volumes
 pids=$ENGINE/pids
 pods=$ENGINE/pods
+# As if COMPOSE_PROJECT_NAME had this value.
+project=rehearsal
 mkdir -p "$volumes/config" "$pids" "$pods"
 
 fail() {
@@ -73,13 +75,24 @@ delete_pods() {
 	done
 }
 
+# The API server refuses to change an immutable secret.
+apply() {
+	cp cluster.json "$volumes/config"
+	if [[ -e $volumes/config/secret ]] && grep -q 'immutable: true' kustomization.yaml; then
+		cmp -s secret "$volumes/config/secret" || fail 'the secret is immutable'
+	fi
+	cp secret "$volumes/config"
+	start r0 r1 r2
+}
+
 ignores_missing=false
 words=()
 for word; do
 	case $word in
 		--force | --ignore-not-found) ignores_missing=true ;;
 		-T | -- | --no-recreate | --timeout=*) ;;
-		*paxos-chat[-_][012] | paxos-chat_r[012]) words+=("r${word: -1}") ;;
+		*paxos-chat-[012] | "$project"_r[012]) words+=("r${word: -1}") ;;
+		*_r[012]) fail "$word belongs to another project" ;;
 		*) words+=("$word") ;;
 	esac
 done
@@ -87,6 +100,7 @@ set -- "${words[@]}"
 
 case $* in
 	'compose build setup' | 'wait --for=jsonpath'*) ;;
+	'compose config') printf 'name: %s\nvolumes:\n  r0:\n    name: %s_r0\n' $project $project ;;
 	'compose run --rm '*) rm -rf "$volumes/temporary-$4" && enter "${@:4}" ;;
 	'compose exec '* | 'exec -i '*) is_running "$3" && enter "${@:3}" ;;
 	'exec '*) is_running "$2" && enter "${@:2}" < /dev/null ;;
@@ -98,7 +112,8 @@ case $* in
 	'compose rm --stop '*) stop "${@:4}" ;;
 	'volume rm '*) delete_volumes "${@:3}" ;;
 	'get secret paxos-chat -o name') find "$volumes/config" -name secret ;;
-	'apply -k .') cp secret cluster.json "$volumes/config" && start r0 r1 r2 ;;
+	'delete secret paxos-chat') rm -f "$volumes/config/secret" ;;
+	'apply -k .') apply ;;
 	'apply -f '*) test -e "$3" && touch "$pods/${3%.yaml}" ;;
 	'wait --for=condition=Ready pod/'*) is_running "${3#pod/}" ;;
 	'wait --for=condition=Ready '*) wait_until_ready "${@:3}" ;;

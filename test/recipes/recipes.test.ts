@@ -108,7 +108,15 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 
 			await operator.paste(recipe('salvaged'));
 			expect(await chat()).toEqual(['january', 'june']);
+			const oldSecret = read(volumes, 'config/secret');
 			await operator.paste(restore.replace('monday.tar', globSync('salvaged-*', {cwd: operator.home})[0]!));
+			if (example === 'kubernetes') {
+				// Somebody works in a copy of the directory from before the restore.
+				writeFileSync(join(operator.home, 'secret'), oldSecret, 'latin1');
+				await operator.paste('kubectl apply -k .', 'fails');
+			}
+
+			expect(read(volumes, 'config/secret')).not.toBe(oldSecret);
 			await startAll();
 			expect(await chat()).toEqual(['janvier']);
 
