@@ -4,26 +4,40 @@ import {existsSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {type ChatMessage, connect, replyTo} from 'paxos-chat';
 
 const file = `${import.meta.dirname}/finder.json`;
+const chat = 'finder';
+const stored = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : undefined;
+if (!stored) {
+	// Store where the chat ends, in case the bot restarts before its first message.
+	const reader = await connect({chat, onDenied});
+	const [last] = await reader.read({limit: 1});
+	store(reader.clusterId, last?.position ?? 0);
+	reader.close();
+}
+
 let queue = Promise.resolve();
 const client = await connect({
-	chat: 'finder',
-	subscribeFrom: existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : 'now',
+	chat,
+	subscribeFrom: stored ?? 'now',
 	onMessages(messages) {
 		for (const message of messages) queue = queue.then(() => handle(message));
 	},
-	onDenied(error) {
-		console.error(error.message);
-		process.exit(1);
-	},
+	onDenied,
 });
 const finder = client.userSession('finder');
 
+function onDenied(error: Error) {
+	console.error(error.message);
+	process.exit(1);
+}
+
+function store(cluster: string | undefined, after: number) {
+	writeFileSync(`${file}.new`, JSON.stringify({cluster, after}), {flush: true});
+	renameSync(`${file}.new`, file);
+}
+
 async function handle(message: ChatMessage) {
 	await answer(message).catch(error => console.error(`skipped #${message.position}: ${error}`));
-	writeFileSync(`${file}.new`, JSON.stringify({cluster: client.clusterId, after: message.position}), {
-		flush: true,
-	});
-	renameSync(`${file}.new`, file);
+	store(client.clusterId, message.position);
 }
 
 async function answer(message: ChatMessage) {

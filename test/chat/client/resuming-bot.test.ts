@@ -32,10 +32,8 @@ test('the resuming bot of examples/bots answers in order across a crash, and ski
 	for (const text of [...words, '!find what came before the first start']) await ann.submit(text);
 
 	const first = startBot();
-	await waitUntil(async () => {
-		await ann.submit('anybody there?');
-		return existsSync(pathOf('finder.json'));
-	}, 'the first stored position');
+	// The bot crashes before it has received any message.
+	await waitUntil(() => existsSync(pathOf('finder.json')), 'the first stored position');
 	await first.stop('SIGKILL');
 	for (const word of ['x'.repeat(101), ...words]) await ann.submit(`!find ${word}`);
 
