@@ -1,8 +1,8 @@
 import {cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
-import {readConfig} from '../../../source/chat/config.ts';
-import {findServerKey} from '../../../source/chat/directory/certificate.ts';
+import {certificateIn, readConfig} from '../../../source/chat/config.ts';
+import {findServerKey, withCertificate} from '../../../source/chat/directory/certificate.ts';
 import {markerPath} from '../../../source/chat/directory/paths.ts';
 import {stopReplicas} from '../../../source/supervisor/stop-replicas.ts';
 import {createSampleReplica} from '../../chat/log/sample-replica.ts';
@@ -275,6 +275,84 @@ describe('a backup of a chat with TLS', () => {
 		cpSync(join(rotated.path, 'newer'), join(copy, 'secret'));
 		await rotated.run(['restore', 'copy']);
 		expect(await hasKeyFor(certificateOf(rotated), rotated)).toBe(true);
+	});
+
+	// The 60th letter is part of the private number, so the key still parses, and still has its public half.
+	describe.each([60, 2])('whose key has a wrong letter in column %i', column => {
+		function damage(path: string): void {
+			const text = readFileSync(path, 'utf8');
+			const at = text.indexOf('-----\n') + 5 + column;
+			writeFileSync(path, text.slice(0, at) + (text[at] === 'A' ? 'B' : 'A') + text.slice(at + 1));
+		}
+
+		async function createMachine(): Promise<TestDirectory> {
+			const machine = await TestDirectory.create(0, {tls: true});
+			writeFileSync(
+				configOf(machine),
+				withCertificate(readFileSync(configOf(machine), 'utf8'), certificate()),
+			);
+			damage(join(copyBackupTo(machine), 'secret'));
+			return machine;
+		}
+
+		const certificate = () => certificateIn(readFileSync(configOf(chat), 'utf8'))!;
+		const damaged = (code: number, advice: RegExp) => ({code, stderr: expect.stringMatching(advice)});
+		async function expectChat(machine: TestDirectory): Promise<void> {
+			expect(await machine.run(['--leave-running'], 'again\n')).toMatchObject({code: 0});
+			expect(await machine.run(['export'])).toEqual(success(/hello\n.*again\n$/));
+		}
+
+		async function renewCertificate(machine: TestDirectory): Promise<void> {
+			const config = JSON.parse(readFileSync(configOf(machine), 'utf8'));
+			writeFileSync(configOf(machine), JSON.stringify({...config, certificate: undefined}));
+			expect(await machine.run(['secret'])).toMatchObject({code: 0});
+		}
+
+		test('is restored with the key of the chat that it replaces', async () => {
+			const machine = await createMachine();
+			await machine.run(['restore', monday]);
+			expect(await machine.run(['restore', 'copy', '--replace'])).toMatchObject(
+				damaged(0, /^the private key in copy.secret is damaged, so this machine's copy .*\n$/),
+			);
+			await expectChat(machine);
+			expect(certificateOf(machine)).toBe(certificateOf(chat));
+		});
+
+		test('is restored without it, and works with a new certificate', async () => {
+			const machine = await createMachine();
+			expect((await machine.run(['verify', '--data', 'copy'])).stdout).toMatch(/damaged: make a new backup/);
+			expect(await machine.run(['restore', 'copy'])).toMatchObject(
+				damaged(6, /^members cannot connect as before: .* otherwise delete "certificate" .* secret, .*\n$/),
+			);
+			await renewCertificate(machine);
+			await expectChat(machine);
+		});
+
+		test('is restored again with the key of another backup', async () => {
+			const machine = await createMachine();
+			expect(await machine.run(['restore', 'copy'])).toMatchObject(
+				damaged(6, /copy it to copy.secret, and restore again with --replace --force;/),
+			);
+			cpSync(join(monday, 'secret'), join(machine.path, 'copy/secret'));
+			expect(await machine.run(['restore', 'copy', '--replace', '--force'])).toMatchObject({code: 0});
+			await expectChat(machine);
+		});
+
+		test.each(['replaced', 'deleted'])('is made, and the chat works once that key is %s', async repair => {
+			const machine = await createMachine();
+			await machine.run(['restore', monday]);
+			const path = join(machine.path, 'data/secret');
+			const [secret] = readFileSync(path, 'utf8').split('\n');
+			damage(path);
+			const advice = /^paxos-chat: the private key in data.secret is damaged: replace all lines after .*\n$/;
+			expect(await machine.run(['backup', 'friday'])).toMatchObject(damaged(6, advice));
+			expect(readFileSync(join(machine.path, 'friday/replica-0/chat.jsonl'), 'utf8')).toContain('hello');
+			expect(await machine.run(['replica'])).toMatchObject(damaged(2, advice));
+			const intact = readFileSync(join(monday, 'secret'), 'utf8');
+			writeFileSync(path, repair === 'replaced' ? intact.replace(/.*/, secret!) : secret!);
+			if (repair === 'deleted') await renewCertificate(machine);
+			await expectChat(machine);
+		});
 	});
 });
 
