@@ -27,6 +27,18 @@ describe('a running chat that admits guests', () => {
 		expect(await chat.run(['invite', 'cy'])).toMatchObject(silence);
 	});
 
+	test('makes them warn until its last replica has restarted', async () => {
+		const chat = await TestDirectory.create(1);
+		await chat.run(['--leave-running']);
+		setOpen(chat, false);
+		await chat.run(['restart', '0']);
+		for (const command of ['invite bob', 'revoke bob --via 0'])
+			expect(await chat.run(command.split(' '))).toMatchObject({
+				code: 0,
+				stderr: expect.stringMatching(warning),
+			});
+	});
+
 	test('causes no warning with the configuration of a joined chat', async () => {
 		const chat = await TestDirectory.create(0, {tls: true});
 		await chat.run(['secret']);
