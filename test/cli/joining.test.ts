@@ -325,16 +325,18 @@ test.each(['write', 'recovery'] as const)(
 	async access => {
 		const chat = chats[2]!;
 		const directory = temporaryDirectory();
-		process.env.HOME = directory;
 		for (let failsAfter = 0, hasFailed = true; hasFailed; failsAfter += 3) {
 			const nick = newNick();
 			const accept = (invited: DecodedInvitation, timeout = '30') =>
 				acceptInvitation(invited, flagsOf({directory, flags: {chat: [nick], timeout: [timeout]}}, 'joins'));
-			if (access === 'recovery') await accept(await chat.invite(nick, 'write'));
-			const invited = await chat.invite(nick, access);
 			const replicas = [{...chat.cluster.replicas[0]!, port: chat.relayPort}];
+			const relayed = (line: DecodedInvitation) => ({...line, cluster: {...line.cluster, replicas}});
+			// A device that knows the chat's own address would not use the relay.
+			process.env.HOME = temporaryDirectory();
+			if (access === 'recovery') await accept(relayed(await chat.invite(nick, 'write')));
+			const invited = await chat.invite(nick, access);
 			chat.relay.remaining = failsAfter;
-			hasFailed = !(await accept({...invited, cluster: {...invited.cluster, replicas}}, '1').catch(() => {}));
+			hasFailed = !(await accept(relayed(invited), '1').catch(() => {}));
 			chat.relay.remaining = Number.POSITIVE_INFINITY;
 			await accept(invited);
 			expect(await observe({directory, flags: {chat: [nick]}})).toMatchObject({nick});
@@ -391,7 +393,7 @@ describe.each([{}, force])("a member's link never replaces the operator's key, w
 	test('if a key that was staged for another folder has used it', async () => {
 		const {chat, home, accept, redeemWith} = await setUp();
 		chat.relay.remaining = 0;
-		await expect(accept({...chat.operatorSelection, flags: {chat: ['other']}})).rejects.toThrow();
+		await expect(accept({directory: temporaryDirectory(), flags: {chat: ['other']}})).rejects.toThrow();
 		chat.relay.remaining = Number.POSITIVE_INFINITY;
 		const [staging] = globSync(chatNamed('.joining-*').path);
 		await redeemWith(await readStoredIdentity(staging!));

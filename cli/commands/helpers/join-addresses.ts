@@ -47,11 +47,12 @@ const describePlaces = (places: readonly ReplicaPlace[]): string =>
 
 /** Compares the addresses that a folder uses after the join with the invitation's, and with those that it had. */
 export function compareAddresses(
-	{context, previous, wasOpened}: JoinPlan,
+	{context, ignored, previous, wasOpened}: JoinPlan,
 	folder: ChatFolder,
 	{reported}: Redeemed,
 ) {
-	const {cluster: given, flags} = context;
+	const {flags} = context;
+	const given = ignored ?? context.cluster;
 	const saved = readConfig(folder.config);
 	const {replicas} = withCurrentReplicas(contextIn(folder, saved));
 	const used = describePlaces(replicas);
@@ -60,13 +61,17 @@ export function compareAddresses(
 	if (reported?.cluster !== undefined && reported.cluster !== saved.invitation?.cluster)
 		notes.push(`the chat was restored from a backup, and this device follows it: ${used}`);
 	else if (used !== describePlaces(expected?.replicas ?? [])) notes.push(`this device now uses ${used}`);
-	const moved = given.replicas.filter(
-		place => formatAddress(addressOf({replicas}, place.id) ?? place) !== formatAddress(place),
-	);
-	const command = `${programName} join --force${flags.chat === undefined ? '' : ` --chat ${folder.name}`}`;
+	const moved = given.replicas.filter(place => {
+		const own = addressOf({replicas}, place.id);
+		return own ? formatAddress(own) !== formatAddress(place) : ignored !== undefined;
+	});
 	if (moved.length > 0 && !flags.force)
-		notes.push(
-			`this line has ${describePlaces(moved)}, but this device has kept its own addresses; if the servers have moved, and you trust the sender, give the line to \`${command}\``,
-		);
+		notes.push(describeIgnored(moved, flags.chat === undefined ? undefined : folder.name));
 	return {notes, isUpToDate: describePlaces(staying(replicas)) === describePlaces(given.replicas)};
+}
+
+/** Says that the device does not use these addresses of an invitation, and how to change that in the chat of --chat. */
+export function describeIgnored(places: readonly ReplicaPlace[], chat: string | undefined): string {
+	const command = `${programName} join --force${chat === undefined ? '' : ` --chat ${chat}`}`;
+	return `this line has ${describePlaces(places)}, but this device has kept its own addresses; if the servers have moved, and you trust the sender, give the line to \`${command}\``;
 }

@@ -19,14 +19,19 @@ import {type ChatFolder, chatNamed} from '../../../source/common/config-path.ts'
 import {UsageError} from '../../../source/common/errors.ts';
 import {programName} from '../../../source/common/program-name.ts';
 import {isPresent} from '../../../source/common/regular-file.ts';
+import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import type {Flags} from '../../arguments/flags.ts';
+import {probe} from '../../cluster/cluster-probe.ts';
 import {type Context, secretOf, withCurrentReplicas} from '../../cluster/context.ts';
 
 /** Where an invitation leads on this device, and what the device already knows about its chat. */
 export type JoinPlan = {
+	/** The invitation, with the addresses to dial. */
 	readonly invited: DecodedInvitation;
-	/** The folder to join, with the invitation's addresses. */
+	/** The invitation's own addresses, if they are not dialed because the chat still answers at those that are known. */
+	readonly ignored: ClusterConfig | undefined;
+	/** The folder to join, with the addresses to dial. */
 	readonly context: Context;
 	/** Whether the folder is created for a key of its own. */
 	readonly isNew: boolean;
@@ -55,16 +60,35 @@ export async function planJoin(invited: DecodedInvitation, flags: Flags): Promis
 	const known = source?.stored;
 	// Keep the id with its addresses: a different id means that a restore has superseded them.
 	const token = {...invitation, cluster: ((!flags.force && known?.invitation) || invitation).cluster};
+	const previous = source && withCurrentReplicas(contextIn(source, source.stored));
+	const home = flags.force ? undefined : await findHome(cluster, previous ?? atHand);
+	const dialed = home ? {...cluster, f: home.f, replicas: home.replicas} : cluster;
 	return {
-		invited,
-		context: {...contextIn(folder, {...cluster, invitation: token}), flags, isDataForeign},
+		invited: {cluster: dialed, invitation},
+		ignored: home && cluster,
+		context: {...contextIn(folder, {...dialed, invitation: token}), flags, isDataForeign},
 		isNew: !isPresent(folder.path) && (flags.chat !== undefined || !hasSecret),
 		staging: stagingFolder(cluster, invitation.word, folder),
 		stored,
 		known,
-		previous: source && withCurrentReplicas(contextIn(source, source.stored)),
+		previous,
 		wasOpened: atHand !== undefined || isOpenedElsewhere(cluster),
 	};
+}
+
+/**
+ * Resolves with the known configuration if an invitation has other addresses, although the chat still answers at the
+ * known ones. The certificate does not make those addresses trustworthy, because every backup has its key.
+ */
+async function findHome(given: ClusterConfig, known?: ClusterConfig): Promise<ClusterConfig | undefined> {
+	if (known?.replicas[0]?.certificate === undefined) return undefined;
+	const addresses = known.replicas.map(formatAddress);
+	if (given.replicas.every(place => addresses.includes(formatAddress(place)))) return undefined;
+	const answers = known.replicas.map(async address => (await probe(address)).challenge ?? Promise.reject());
+	return Promise.any(answers).then(
+		() => known,
+		() => undefined,
+	);
 }
 
 /** Throws a UserError if a plain `join` has led to the folder of somebody else, such as a bot. */

@@ -1,6 +1,7 @@
 import {cpSync, existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
+import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {untilNextSecond} from '../../support/wait.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 
@@ -115,4 +116,31 @@ describe('restore --since', () => {
 			});
 		expect(existsSync(pathOf('new'))).toBe(false);
 	});
+});
+
+test("a thief's restored copy of the chat gets a member's device only once the chat is gone", async () => {
+	const chat = await TestDirectory.create(0, {tls: true, open: false});
+	await chat.run(['secret']);
+	await chat.run(['--leave-running'], 'genuine\n');
+	const cwd = temporaryDirectory();
+	const asMember = (args: readonly string[], input = '') =>
+		runCommand(args, {cwd, input, environment: {XDG_DATA_HOME: join(cwd, 'share')}});
+	await asMember(['join'], (await chat.run(['invite', 'bob'])).stdout);
+	await chat.run(['backup', 'stolen']);
+	const thief = await TestDirectory.create(0, {tls: true, open: false});
+	await thief.run(['restore', join(chat.path, 'stolen'), '--as-configured']);
+	await thief.run(['--leave-running', '--nick', 'thief'], 'copy\n');
+	const lure = async (flag: string) => (await thief.run(['invite', 'bob', flag])).stdout;
+	const advice = /has kept its own addresses; if the servers have moved, .* join --force`\n$/;
+
+	expect((await asMember(['join'], await lure('--read-only'))).stdout).toMatch(advice);
+	const recovery = await lure('--recover');
+	const {stdout, stderr} = await asMember(['join'], recovery);
+	expect(stdout + stderr).toMatch(advice);
+	expect((await asMember(['export'])).stdout).toMatch(/genuine\n$/);
+
+	// This is what a genuine move looks like.
+	await chat.run(['stop']);
+	expect((await asMember(['join'], recovery)).stdout).toContain('this device follows it');
+	expect((await asMember(['export'])).stdout).toMatch(/copy\n$/);
 });
