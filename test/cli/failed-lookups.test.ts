@@ -222,6 +222,22 @@ describe('a member of a chat', () => {
 		expect(globSync('**/{identity,unmounted}', {cwd})).toEqual([path]);
 	});
 
+	test("does not write with the account's key while their folder is closed to them", async () => {
+		const config = ['--config', join(chat.path, 'cluster.json'), '--data', join(chat.path, 'data')];
+		const closed = (name: string) => ({...unreadable(`${chats}/${name}/*`), errno: 'EACCES'}) as const;
+		expect(await runIn(cwd, ['invite', `friend${people}`, ...config], closed('local'))).toMatchObject({
+			code: 0,
+		});
+		expect(await runIn(cwd, config, closed('local'), 'hi\n')).toEqual(
+			failure(1, /which key is yours: EACCES.*local/),
+		);
+		// This is the name of a chat on another host.
+		renameSync(join(cwd, chats, 'local'), join(cwd, chats, 'ant'));
+		expect(await runIn(cwd, [...config, '--nick', `own${people}`], closed('ant'), 'hi\n')).toMatchObject({
+			code: 0,
+		});
+	});
+
 	test('does not turn into their bot, and is not stopped by its folder', async () => {
 		const line = await invite(`bot${people}`);
 		await runIn(cwd, ['join', '--chat', 'bot'], undefined, line);
