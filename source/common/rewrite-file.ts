@@ -5,8 +5,10 @@ import {
 	fstatSync,
 	fsyncSync,
 	ftruncateSync,
+	linkSync,
 	readFileSync,
 	renameSync,
+	rmSync,
 	type Stats,
 	writeFileSync,
 	writeSync,
@@ -27,20 +29,49 @@ const irreplaceableCodes: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /**
- * Durably changes the text of an existing JSON file, and keeps its mode, owner and hard links. A failed write leaves
- * the old text. So does a crash, unless the file cannot be replaced by an equal one, and is overwritten in place.
- * Throws a SpecialFileError, also for a symbolic link, or the system's error.
+ * Durably changes the text of an existing JSON file, and keeps its mode, owner, ACL and hard links. A failed write leaves
+ * the old text. Node cannot copy an ACL, so the file itself is overwritten, while a copy with the new text stands in for
+ * it. A crash thus leaves a whole text at `path`, unless the file cannot be replaced by an equal one. Throws a
+ * SpecialFileError, also for a symbolic link, or the system's error.
  */
 export function rewriteJsonFile(path: string, text: string): void {
 	const file = openRegularSync(path, 'update');
+	const aside = `${path}.original-${process.pid}`;
 	try {
 		const status = fstatSync(file);
-		if (status.nlink === 1 && tryReplace(path, text, status)) flushParent(path);
-		else overwrite(file, Buffer.from(text));
+		const isKept = tryLink(path, aside);
+		if (!((isKept || status.nlink === 1) && tryReplace(path, text, status)))
+			overwrite(file, Buffer.from(text));
+		else {
+			if (isKept) overwriteAside(file, text, aside, path);
+			flushParent(path);
+		}
 	} catch (error) {
 		throw withPath(error, path);
 	} finally {
+		attempt(() => rmSync(aside));
 		closeSync(file);
+	}
+}
+
+/** Gives a file a second name. That fails for a mount point, and on a file system without hard links. */
+function tryLink(path: string, name: string): boolean {
+	try {
+		rmSync(name, {force: true});
+		linkSync(path, name);
+		return true;
+	} catch {
+		return false;
+	}
+}
+
+/** Overwrites the file at `aside` once its stand-in at `path` is durable, and moves it back there. */
+function overwriteAside(file: number, text: string, aside: string, path: string): void {
+	try {
+		flushParent(path);
+		overwrite(file, Buffer.from(text));
+	} finally {
+		renameSync(aside, path);
 	}
 }
 

@@ -1,4 +1,4 @@
-import {execFileSync} from 'node:child_process';
+import {execFileSync, spawnSync} from 'node:child_process';
 import {
 	chmodSync,
 	chownSync,
@@ -39,7 +39,7 @@ describe('writeConfig', () => {
 		return disk.path;
 	}
 
-	test('replaces the file in one step, and keeps its mode, its owner and a symbolic link to it', async () => {
+	test('keeps the inode, which holds the mode, the owner and the ACL, and a symbolic link to it', async () => {
 		const path = configIn(temporaryDirectory());
 		const target = join(temporaryDirectory(), 'real.json');
 		renameSync(path, target);
@@ -50,8 +50,7 @@ describe('writeConfig', () => {
 		await writeConfig(path, long);
 		expect(textOf(target)).toBe(long);
 		expect(lstatSync(path).isSymbolicLink()).toBe(true);
-		expect(statSync(target)).toMatchObject({mode, uid, gid});
-		expect(statSync(target).ino).not.toBe(ino);
+		expect(statSync(target)).toMatchObject({mode, uid, gid, ino, nlink: 1});
 	});
 
 	test('keeps a hard link, whether the text grows or shrinks', async () => {
@@ -61,6 +60,20 @@ describe('writeConfig', () => {
 			await writeConfig(path, text);
 			expect(textOf(`${path}.link`)).toBe(text);
 		}
+	});
+
+	test('leaves a whole text if it is killed while it overwrites the file', () => {
+		const path = configIn(temporaryDirectory());
+		linkSync(path, `${path}.link`);
+		const module = new URL('../../source/chat/directory/write-config.ts', import.meta.url);
+		// Only the overwriting passes a position.
+		const script = `
+			const {writeSync} = fs;
+			fs.writeSync = (...args) => args[4] === 0 ? process.kill(process.pid, 'SIGKILL') : writeSync(...args);
+			require('node:module').syncBuiltinESMExports();
+			import('${module}').then(({writeConfig}) => writeConfig(...process.argv.slice(1)));`;
+		const {signal} = spawnSync(process.execPath, ['-e', script, path, long]);
+		expect([signal, textOf(path), textOf(`${path}.link`)]).toEqual(['SIGKILL', long, old]);
 	});
 
 	for (const mode of ['rw', 'ro'])
