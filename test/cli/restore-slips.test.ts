@@ -27,9 +27,12 @@ describe('a restore on three machines', () => {
 		const machines = await new Machines().found();
 		const on = (host: string, ...lines: string[]) => lines.map(line => ({host, line}));
 		const stopAll = hosts.flatMap(host => on(host, 'stop --if-running'));
-		const restoreOn = (host: string) => on(host, 'restore data --replace', 'cluster', 'ticket');
+		const restoreOn = (host: string) => on(host, 'restore data --replace --last 9', 'cluster', 'ticket');
 		await machines.follow(on('ant', 'stop'));
 		await machines.succeed('bee', '--plain', 'july\n');
+		expect(await machines.follow(restoreOn('ant').slice(0, 1))).toEqual([
+			expect.stringMatching(/^ant: .*r1 is still running/),
+		]);
 		expect(await machines.follow([...stopAll, ...restoreOn('ant'), ...on('bee', 'enroll')])).toEqual([
 			expect.stringMatching(/^bee: .*messages up to #3, but the restored chat only up to #2/),
 		]);
