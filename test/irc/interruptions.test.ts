@@ -179,21 +179,29 @@ describe('a device that logs in', () => {
 	);
 });
 
-test("scripts that queue up during an outage count against their person's limit, but displace no client", async () => {
-	const {chat, dial, logIn} = await start();
-	const ann = await logIn();
-	await chat.cluster.stop(0);
-	const scripts = numbered(25, 'PRIVMSG #main :line').map(line => {
-		const script = dial('batch', 'ci');
-		script.socket.end(`${line}\r\n`.repeat(10));
-		return script;
-	});
-	await Promise.all(scripts.map(script => script.waitFor(/NOTICE \* /)));
-	await chat.cluster.start(0);
-	await Promise.all(scripts.map(untilClosed));
-	expect(scripts.some(({text}) => text.includes('too many connections'))).toBe(true);
-	expect(ann.text).not.toContain('ERROR');
-});
+test.each(['ends its side', 'quits'])(
+	"scripts beyond their person's limit take turns after an outage, and displace no client, if each %s",
+	async how => {
+		const {chat, dial, logIn, texts} = await start();
+		const ann = await logIn();
+		await chat.cluster.stop(0);
+		const linesOf = (name: string) => numbered(10, `from ${name}`);
+		const names = Array.from({length: 25}, (_, index) => `ci${index}`);
+		const scripts = names.map(name => {
+			const script = dial('batch', name);
+			script.send(...linesOf(name).map(text => `PRIVMSG #main :${text}`));
+			if (how === 'quits') script.send('QUIT');
+			else script.socket.end();
+			return script;
+		});
+		await Promise.all(scripts.map(script => script.waitFor(/NOTICE \* /)));
+		await chat.cluster.start(0);
+		await Promise.all(scripts.map(untilClosed));
+		expect(scripts.map(({text}) => /ERROR :(.*)/.exec(text)?.[1])).toEqual(names.map(() => 'bye'));
+		expect(texts().sort()).toEqual(names.flatMap(linesOf).sort());
+		expect(ann.text).not.toContain('ERROR');
+	},
+);
 
 test('the writer of a NOTICE is told if it is not sent, and can send it once the cause is gone', async () => {
 	const {chat, logIn, texts} = await start();
