@@ -4,6 +4,7 @@ import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {targetOf} from '../../source/chat/state/rooms.ts';
 import {UserError} from '../../source/common/errors.ts';
+import {registrationMs} from '../../source/irc/irc-connection.ts';
 import type {IrcGatewayOptions} from '../../source/irc/irc-gateway.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -202,6 +203,19 @@ test.each(['ends its side', 'quits'])(
 		expect(ann.text).not.toContain('ERROR');
 	},
 );
+
+test('a script whose login fails in an outage is told that its lines are not sent', async () => {
+	const {chat, dial} = await start();
+	await chat.cluster.stop(0);
+	const timeouts = jest.spyOn(globalThis, 'setTimeout');
+	onCleanup(() => timeouts.mockRestore());
+	const script = dial();
+	script.socket.end('PRIVMSG #main :line\r\n');
+	await script.waitFor(/ CAP /);
+	for (const [expire, ms] of timeouts.mock.calls) if (ms === registrationMs) expire();
+	await untilClosed(script);
+	expect(script.text).toMatch(/NOTICE \* :not sent: .*\r\nERROR :registration timed out\r\n$/);
+});
 
 test('the writer of a NOTICE is told if it is not sent, and can send it once the cause is gone', async () => {
 	const {chat, logIn, texts} = await start();
