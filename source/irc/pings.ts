@@ -22,10 +22,6 @@ export type PingsHost = {
 	readonly send: (token: string) => void;
 	/** Called for each ping. Returns a callback to run once the client has received all earlier output. */
 	readonly onPing: () => () => void;
-	/**
-	 * Requests a TCP-level delivery receipt. Called before sending messages to a client that is rarely pinged.
-	 */
-	readonly awaitReceipt: () => void;
 };
 
 type Ping = {
@@ -96,7 +92,6 @@ export class Pings {
 	}
 
 	onMessages(): void {
-		if (!this.#host.isQuick) this.#host.awaitReceipt();
 		this.#hasNewMessages = true;
 		this.#schedule();
 	}

@@ -12,6 +12,7 @@ import {pollUntil} from '../support/wait.ts';
 import {createDevicesFile} from './devices-file.ts';
 import {TestIrcClient} from './irc-client.ts';
 import {ClosedChat} from './model/closed-chat.ts';
+import {Relay} from './model/relay.ts';
 
 const numbered = (count: number, text: string) =>
 	Array.from({length: count}, (_, index) => `${text} ${index}`);
@@ -22,8 +23,8 @@ async function start(options: Partial<IrcGatewayOptions> = {}, f = 0) {
 	chat.keys.set('owner@laptop', await chat.cluster.operator());
 	for (const nick of ['ann', 'zoe']) await chat.invite(nick).then(() => chat.join(nick));
 	await chat.restartGateway(options);
-	const dial = (capabilities = 'server-time message-tags batch', device = 'laptop') => {
-		const client = new TestIrcClient(chat.port, options.certificate !== undefined);
+	const dial = (capabilities = 'server-time message-tags batch', device = 'laptop', port = chat.port) => {
+		const client = new TestIrcClient(port, options.certificate !== undefined);
 		client.send(`CAP REQ :${capabilities}`, `PASS ${chat.passwordOf('ann@laptop')}`);
 		client.send('NICK ann', `USER ann@${device} 0 * :-`, 'CAP END', 'JOIN #main');
 		return client;
@@ -97,6 +98,28 @@ describe('a device that logs in', () => {
 		await again.waitFor(/:new/);
 		expect(again.text).toContain(':in doubt');
 		expect(again.text).not.toContain(':seen');
+	});
+
+	test('gets the messages that a tunnel has swallowed, even if it is rarely pinged', async () => {
+		const {chat, logIn, zoe} = await start();
+		const tunnel = await Relay.start(() => chat.port);
+		// Like irssi, a client without message-tags is pinged only every three seconds.
+		const ann = await logIn('server-time', 'laptop', tunnel.port);
+		let swallowed = '';
+		tunnel.onReply = text => {
+			swallowed += text;
+		};
+		await zoe.submit('first');
+		await ann.waitFor(/:first[\s\S]*^PING/m);
+		await synchronize(ann);
+		tunnel.silence();
+		await zoe.submit('swallowed');
+		await pollUntil(() => /:swallowed[\s\S]*^PING/m.test(swallowed), 'the next ping');
+		tunnel.break();
+		const again = await logIn('server-time');
+		await zoe.submit('new');
+		await again.waitFor(/:new/);
+		expect(again.text).toContain(':swallowed');
 	});
 
 	test('is told once how to read older private messages if it is new', async () => {

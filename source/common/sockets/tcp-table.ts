@@ -10,28 +10,25 @@ type TcpRow = {
 	readonly localPort: number;
 	readonly remoteAddress: string;
 	readonly remotePort: number;
-	/** Bytes that were written, and that the other end has not acknowledged. */
-	readonly unacknowledgedBytes: number;
 	/** Whether this account created the socket, and it is still open. */
 	readonly isOwn: boolean;
 };
 
-const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w (\w{8}):\S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
+const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
 
 /**
  * Returns the TCP sockets of this network namespace, or none if the system does not list them. Each family takes
  * milliseconds, however few sockets it has.
  */
-export function readTcpTable(families: Iterable<string> = ['IPv4', 'IPv6']): readonly TcpRow[] {
+function readTcpTable(): readonly TcpRow[] {
 	const ownId = String(process.geteuid?.());
 	return Array.from(
-		Array.from(families, tcpTable).join('').matchAll(rowPattern),
-		([, localAddress, localPort, remoteAddress, remotePort, queue, uid, inode]) => ({
+		['IPv4', 'IPv6'].map(tcpTable).join('').matchAll(rowPattern),
+		([, localAddress, localPort, remoteAddress, remotePort, uid, inode]) => ({
 			localAddress: localAddress!,
 			localPort: Number.parseInt(localPort!, 16),
 			remoteAddress: remoteAddress!,
 			remotePort: Number.parseInt(remotePort!, 16),
-			unacknowledgedBytes: Number.parseInt(queue!, 16),
 			// A closed socket has no inode, and may be listed as root's, whoever created it.
 			isOwn: uid === ownId && inode !== '0',
 		}),

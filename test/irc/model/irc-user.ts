@@ -77,7 +77,6 @@ export class IrcUser {
 			if (text.includes(':paxos.chat 433 ')) this.leave('end');
 		});
 		this.#client.send(
-			// Without message tags, the gateway would take the relay's TCP acknowledgements for the client's.
 			`CAP REQ :server-time message-tags batch ${this.hasEcho ? 'echo-message' : ''}`,
 			`PASS ${this.#options.password}`,
 			`NICK ${this.nick}`,
