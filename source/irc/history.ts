@@ -10,11 +10,15 @@ import {isMentionOf} from '../chat/text/addressing.ts';
 const pageMessages = 500;
 /** Size of the LRU page cache. Clients that reconnect at the same time tend to read the same pages. */
 const keptPages = 20;
+/** How many positions before a device's absence are searched for mentions that edits have added since. */
+const editedPositions = 10_000;
 
 /** Reads past messages for replay: recent ones from memory, older ones from the log in pages. */
 export class History {
 	readonly #store: ClientStore;
 	readonly #pages = new Map<string, Promise<MessageRange>>();
+	/** The position of the latest amendment that the gateway has received. */
+	#lastAmendment = 0;
 
 	constructor(store: ClientStore) {
 		this.#store = store;
@@ -34,6 +38,11 @@ export class History {
 		this.#pages.clear();
 	}
 
+	onAmended(position: number): void {
+		this.#lastAmendment = position;
+		this.clear();
+	}
+
 	/** Returns all messages after a position, or undefined if some of them are not in memory. */
 	latest(after: number): readonly ChatMessage[] | undefined {
 		if (after < this.#start) return undefined;
@@ -41,16 +50,20 @@ export class History {
 		return messages.slice(messages.findLastIndex(({position}) => position <= after) + 1);
 	}
 
-	/** Returns the latest mentions of a nick after a position that satisfy `passes`. */
+	/** Returns the latest mentions of a nick that were written or edited after a position, and satisfy `passes`. */
 	async mentions(
 		nicks: readonly string[],
 		after: number,
 		passes: (message: ChatMessage) => boolean,
 	): Promise<readonly ChatMessage[]> {
-		const latest = this.latest(after)?.filter(message => passes(message) && isMentionOf(message, nicks));
+		const isWanted = (message: ChatMessage) =>
+			(message.lastEdit ?? message.position) > after && passes(message);
+		const mayBeEdited = after < Math.max(this.#start, this.#lastAmendment);
+		const from = mayBeEdited ? Math.max(0, after - editedPositions) : after;
+		const latest = this.latest(from)?.filter(message => isWanted(message) && isMentionOf(message, nicks));
 		return (
 			latest?.slice(-maxMentions) ??
-			readMentions(this.#store.read, nicks, after, this.#store.receivedPosition, passes)
+			readMentions(this.#store.read, nicks, from, this.#store.receivedPosition, isWanted)
 		);
 	}
 

@@ -35,9 +35,10 @@ export class MentionNotices {
 		return this.#hasSentMissed && this.#waiting.length === 0;
 	}
 
-	/** Sends the latest mentions after a position, except those in `replayedRooms`. */
+	/** Sends the latest mentions after a position, except those that the replay of `replayedRooms` shows. */
 	async sendMissed(after: number, replayedRooms: readonly string[]): Promise<void> {
-		const isWanted = (message: ChatMessage) => !replayedRooms.includes(roomOf(message));
+		const isWanted = (message: ChatMessage) =>
+			message.position <= after || !replayedRooms.includes(roomOf(message));
 		try {
 			this.#send(await this.#host.history.mentions(this.#nicks, after, isWanted));
 			this.#hasSentMissed = true;

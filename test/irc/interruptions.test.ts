@@ -151,6 +151,35 @@ describe('a device that logs in', () => {
 		expect(again.text.match(/(?<=mentioned you in ).*/g)).toEqual(numbered(25, '#ops: @ann').slice(5));
 	});
 
+	test.each([
+		['in memory', 0, 0],
+		['older than what a restarted gateway holds', 100, 0],
+		['older than that, like its edit', 0, 100],
+	])('is told once of a mention that an edit has added to a message %s', async (_name, before, after) => {
+		const {chat, logIn, zoe} = await start();
+		const fill = (count: number) =>
+			Promise.all(numbered(count, 'filler').map(text => zoe.submit(text, targetOf('#dev'))));
+		const visit = async () => {
+			const ann = await logIn();
+			const text = `visit ${chat.cluster.messages(0).length}`;
+			await zoe.submit(text);
+			await ann.waitFor(new RegExp(`:${text}\\r[\\s\\S]*^PING`, 'm'));
+			await quit(ann);
+			return ann.text.match(/(?<=mentioned you in ).*/g);
+		};
+		await zoe.submit('lunch?');
+		await zoe.submit('deploy?', targetOf('#ops'));
+		await zoe.submit('@ann hello', targetOf('#ops'));
+		await fill(before);
+		expect(await visit()).toEqual(['#ops: @ann hello']);
+		await zoe.edit(1, '@ann lunch?');
+		await zoe.edit(2, '@ann deploy?');
+		await fill(after);
+		await chat.restartGateway();
+		expect(await visit()).toEqual(['#main: @ann lunch?', '#ops: @ann deploy?']);
+		expect(await visit()).toBeNull();
+	});
+
 	test('stays connected while many rooms replay very long messages', async () => {
 		const {logIn, zoe} = await start();
 		const rooms = Array.from({length: 30}, (_, index) => `#room${index}`);
