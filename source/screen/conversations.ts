@@ -6,7 +6,7 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {type Addressed, includesName, labelOf, type Renames} from '../chat/client/names.ts';
+import {type Addressed, addresseesOf, includesName, labelOf, type Renames} from '../chat/client/names.ts';
 import {namesOf, privateRoom} from '../chat/state/group-names.ts';
 import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/state/rooms.ts';
 import type {ChatMessage} from '../chat/state/types.ts';
@@ -25,9 +25,9 @@ import type {NotifyLevel, Reader, UiState} from './state.ts';
 export function conversationOf(message: Addressed, {ownNicks, renames}: Reader): string | null {
 	const room = message.target?.room ?? mainRoom;
 	if (!room.startsWith('@')) return room;
-	const recipients = renames.recipientsOf(message);
+	const recipients = addresseesOf(message).map(([name, person]) => renames.partnerOf(name, person));
 	if (!('author' in message)) return privateRoom(withoutUser(recipients, ownNicks));
-	const people = [renames.authorOf(message), ...recipients];
+	const people = [renames.partnerOf(message.nick, message.author), ...recipients];
 	const own = people.findIndex(nick => includesName(ownNicks, nick));
 	return own === -1 ? null : privateRoom(people.toSpliced(own, 1));
 }
@@ -90,7 +90,7 @@ export function partOf(state: Shown): ChatPart {
 	const {conversation, ownNicks, renames} = state;
 	const isPrivate = conversation.startsWith('@');
 	return {
-		name: isPrivate ? [conversation, renames.slot, ...ownNicks].join(' ') : conversation,
+		name: isPrivate ? [conversation, renames.version, ...ownNicks].join(' ') : conversation,
 		room: isPrivate ? privately : conversation,
 		includes: message => conversationOf(message, state) === conversation,
 	};

@@ -13,8 +13,7 @@ import {current, type Effect, type KeyboardEvent, type UiEvent} from '../../sour
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
-import {pollUntil} from '../support/wait.ts';
-import {noon, paneText, parseKeyScript} from './fixtures.ts';
+import {noon, parseKeyScript} from './fixtures.ts';
 import {LineModeInChat} from './line-mode-in-chat.ts';
 import {ScreenInChat} from './screen-in-chat.ts';
 
@@ -33,6 +32,10 @@ const everybody = friends.join();
 type Incoming =
 	| {readonly type: 'apply' | 'refuse' | 'answerReads' | 'tick' | 'flood' | 'outage' | 'lag'}
 	| {readonly type: 'rename' | 'revoke' | 'replace'; readonly friend: Friend}
+	/** The user sends `!new` without leaving the conversation. */
+	| {readonly type: 'accept'; readonly friend: Friend}
+	/** `from` is revoked, and `friend` has that nick for a moment, which leaves it among their former ones. */
+	| {readonly type: 'takeName'; readonly friend: Friend; readonly from: Friend}
 	| {readonly type: 'post'; readonly friend: Friend; readonly room: string}
 	| {readonly type: 'readElsewhere'; readonly room: string; readonly changes: number};
 
@@ -86,6 +89,8 @@ class Run {
 	/** For each marker: how it was entered, and in which conversation, followed by any that /msg has named. */
 	readonly #origins = new Map<string, {readonly via: string; readonly meantFor: string[]}>();
 	readonly #replaced = new Set<Friend>();
+	/** The friends who have lost their name to another. */
+	readonly #nameless = new Set<Friend>();
 	readonly #cover: (situation: string) => void;
 	/** Markers whose writer is mistaken about their conversation, until the screen holds them back. */
 	readonly #mistaken = new Set<string>();
@@ -131,8 +136,19 @@ class Run {
 			this.#cover(`entered by ${via}`);
 			this.#cover(Buffer.byteLength(message.text) > maxTextBytes - 500 ? `long ${kind}` : kind);
 			if (/\d$/.test(roomOf(message))) this.#cover('sent to a new nick');
-			return meantFor.includes(audience) ? [] : [`text for ${meantFor[0]} reached ${audience} (${kind})`];
+			const isMeant = meantFor.some(each => this.#asChosen(each, message) === this.#asChosen(audience, message));
+			return isMeant ? [] : [`text for ${meantFor[0]} reached ${audience} (${kind})`];
 		});
+	}
+
+	/** Replaces the names that a friend has taken over, if the user has sent them `!new` before this message. */
+	#asChosen(conversation: string, {position}: ChatMessage): string {
+		const chosen = this.#chat.log.slice(0, position).filter(({text}) => text === '!new');
+		const names = conversation.replace(/\w+/g, name => {
+			const choice = chosen.findLast(each => roomOf(each) === `@${name}`);
+			return choice ? this.#audienceOf(choice).slice(1) : name;
+		});
+		return firstNameOf(names);
 	}
 
 	/** Names those who can read a message. The new owner of a nick is a stranger until the user chooses them. */
@@ -286,7 +302,17 @@ class Run {
 	async #receive(event: Incoming): Promise<void> {
 		const chat = this.#chat;
 		const ownerOf = (friend: Friend) => (this.#replaced.has(friend) ? successorOf(friend) : friend);
+		if ('friend' in event && this.#nameless.has(event.friend)) return;
 		switch (event.type) {
+			case 'takeName':
+				if (event.from === event.friend || this.#nameless.has(event.from)) return;
+				this.#nameless.add(event.from);
+				chat.revoke(ownerOf(event.from));
+				chat.reissue(ownerOf(event.friend), event.from);
+				jest.advanceTimersByTime(400);
+				if (chat.store.renames.ownerOf(event.from) === personOf(successorOf(event.friend)))
+					this.#cover('a new owner took another name');
+				return this.#receive({type: 'rename', friend: event.friend});
 			case 'outage':
 				return chat.setOnline(false);
 			case 'lag':
@@ -314,6 +340,9 @@ class Run {
 				jest.advanceTimersByTime(400);
 				if (chat.screen.state.conversations.length > 100) this.#cover('reached the conversation limit');
 				return;
+			case 'accept':
+				chat.post('alice', `@${event.friend}`, '!new');
+				return chat.publishMessages();
 			case 'post':
 				chat.post(ownerOf(event.friend), event.room, 'hello, @alice');
 				return chat.publishMessages();
@@ -355,6 +384,7 @@ const incoming = weighted<Incoming>(
 	[60, fc.record({type: oneOf('apply', 'refuse', 'answerReads', 'tick')})],
 	[10, fc.record({type: oneOf('outage', 'lag')})],
 	[20, changeOfName],
+	[2, fc.record({type: oneOf('takeName'), friend, from: friend})],
 	[
 		10,
 		fc.record({
@@ -402,6 +432,13 @@ const mistake = fc.oneof(
 	}),
 );
 const recall = oneOf('', 'up', 'up up', 'down', 'ctrl+r enter', 'ctrl+y', 'ctrl+_', "'/resend'");
+/** The user accepts a new carol, who then acquires the name bob. */
+const carolTakesBob: readonly Step[] = [
+	{type: 'replace', friend: 'carol'},
+	{type: 'accept', friend: 'carol'},
+	{type: 'takeName', friend: 'carol', from: 'bob'},
+	{type: 'tick'},
+];
 /** Uniformly random keys would hardly ever send anything, so most steps come in the order of a real task. */
 const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 	[6, fc.tuple(start, text, interruptions, end, interruptions)],
@@ -416,6 +453,7 @@ const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 			oneOf({type: 'apply'}),
 		),
 	],
+	[1, fc.tuple(oneOf("'/msg bob' enter '%'"), oneOf(carolTakesBob), oneOf('enter', "ctrl+u '/msg bob %' enter '%' enter"))],
 	[3, fc.tuple(move, recall, oneOf('enter'))],
 	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter", "'/resend ' tab enter"))],
 	[2, fc.tuple(move, mistake, meanwhile)],
@@ -456,6 +494,8 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	["'/msg bob,carol' enter '/reply 9 %' enter", {type: 'restore'}, "'/resend 1' enter"],
 	["'/msg bob,dominique_dale' enter '/edit #10 %' enter"],
 	[`'/msg ${everybody}' enter '%' enter`],
+	["'%'", ...carolTakesBob, 'enter'],
+	[...carolTakesBob, "'/msg bob %' enter '%' enter"],
 	[{type: 'lag'}, {type: 'replace', friend: 'carol'}, "'/msg bob,carol' enter '%' enter"],
 	[
 		{type: 'replace', friend: 'bob'},
@@ -475,7 +515,7 @@ const onBothScreens = [
 	...['sent to a new nick', 'declined for a new owner', 'sent to a chosen new owner'],
 	...['message in a group', 'reply in a group', 'edit in a group', 'sent to a group with a new nick'],
 	...['declined for a new owner in a group', 'sent to a chosen new owner in a group'],
-	'sent through a lagging replica',
+	...['sent through a lagging replica', 'a new owner took another name'],
 	...['held back after a misread key', 'held back after a slip'],
 ];
 const onlyInTui = ['entered by editor', 'waited for an original', 'reached the conversation limit'];
@@ -499,30 +539,4 @@ test.each<[string, Opener, readonly string[]]>([
 		{numRuns: 250, examples: counterexamples.map(steps => [steps])},
 	);
 	expect(situations.filter(each => !covered.has(each))).toEqual([]);
-});
-
-test('/msg does not follow a reissued name to its new owner, who was accepted under another', async () => {
-	const chat = new ScreenInChat(() => {});
-	onCleanup(() => chat.screen.close());
-	chat.post('sam', '@alice', 'what is the door code?');
-	chat.publishMessages();
-	chat.replace('sam', 'newcomer');
-	chat.rename('newcomer', 'zoe');
-	await pollUntil(() => chat.screen.state.renames.nickOf('sam') === 'zoe', 'the rename');
-	const receivedAfter = (...lines: readonly string[]) => {
-		for (const line of lines) {
-			for (const key of parseKeyScript(`'${line}' enter`)) chat.screen.dispatch({type: 'key', key});
-			chat.applyRequests('alice');
-			chat.publishMessages();
-		}
-
-		return chat.log.flatMap(({target, text}) =>
-			target?.readers?.includes(personOf('newcomer')) ? text : [],
-		);
-	};
-	expect(receivedAfter('/msg zoe !new', 'welcome', '/msg Sam 1234')).toEqual(['!new', 'welcome']);
-	await setImmediate();
-	const shown = paneText('chat', chat.screen.state, {...chat.screen.input, columns: 250, rows: 30});
-	expect(shown).toContain('(/msg sam !new, /resend 3, /cancel 3)');
-	expect(receivedAfter('/msg sam !new', '/resend 3')).toEqual(['!new', 'welcome', '!new', '1234']);
 });

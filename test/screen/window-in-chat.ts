@@ -7,6 +7,7 @@ import {newNonce} from '../../source/chat/protocol/nonce.ts';
 import type {UiEvent} from '../../source/screen/state.ts';
 import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';
 import {readFrom} from '../support/message-reader.ts';
+import {personOf} from '../support/person-of.ts';
 import {noon, screenInputOf} from './fixtures.ts';
 
 /** A window of the member alice, with an outbox that outlasts it. The test also decides when its reads are answered. */
@@ -75,6 +76,7 @@ export abstract class WindowInChat extends ManualChat {
 			return visiblePart(readFrom(this.log, request));
 		};
 		const store = new ClientStore(read, undefined, {remove: key => outbox.remove(key)});
+		store.correspondents.user = personOf('alice');
 		const write = (entries: readonly OutboxEntry[]) => {
 			this.#unsent = entries;
 		};

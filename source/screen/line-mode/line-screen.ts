@@ -130,7 +130,8 @@ export class LineScreen {
 
 	/** See the function `conversationOf`. The state may lag behind the store, and what is printed cannot be corrected. */
 	conversationOf(message: ChatMessage): string | null {
-		return conversationOf(message, {ownNicks: this.#state.ownNicks, renames: this.#options.store.renames});
+		const renames = this.#options.store.correspondents.ownRenames;
+		return conversationOf(message, {ownNicks: this.#state.ownNicks, renames});
 	}
 
 	/** Prints those of the messages that the user follows, or all that they have asked for with `isRequested`. */

@@ -1,5 +1,5 @@
 import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
-import {nicksOf} from '../../chat/client/names.ts';
+import {nicksOf, type Renames} from '../../chat/client/names.ts';
 import {describeDenial} from '../../chat/protocol/event-text.ts';
 import type {Profile} from '../../chat/protocol/events.ts';
 import {everybody} from '../../chat/state/rooms.ts';
@@ -9,9 +9,10 @@ import {foldCase} from '../../common/searchable.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {labelFor, renameLevels} from '../conversations.ts';
+import {emptyLine} from '../line-editor.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
-import {type Conversation, current, type Effect, type UiState, withCurrent} from '../state.ts';
+import {type Conversation, current, type Effect, newConversation, type UiState, withCurrent} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
@@ -96,12 +97,12 @@ export function withProfile(state: UiState, profile: Profile, input: ScreenInput
 export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	const {renames} = client;
 	if (renames === state.renames) return state;
-	const conversation = renames.conversationOf(state.conversation);
+	const conversation = renames.conversationOf(current(state).address ?? state.conversation);
+	const renamed = state.conversations.flatMap(each => followRenames(each, renames));
 	const conversations = Array.from(
-		Map.groupBy(state.conversations, ({name}) => renames.conversationOf(name)),
+		Map.groupBy(renamed, ({name}) => name),
 		([name, same]) => ({
 			...same.reduce(mergeConversations),
-			name,
 			label: labelFor(name, same[0]!.label, client),
 		}),
 	);
@@ -116,8 +117,21 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	return withCurrent(next, {line, anchor, unreadCount: 0});
 }
 
+/** Renames a conversation. If its `address` turns out to mean somebody else, the draft moves to their conversation. */
+function followRenames(conversation: Conversation, renames: Renames): readonly Conversation[] {
+	const {address = conversation.name, line} = conversation;
+	const name = renames.conversationOf(conversation.name);
+	const meant = {name: renames.conversationOf(address), address: renames.isGuess(address) ? address : undefined};
+	if (meant.name === name) return [{...conversation, ...meant}];
+	return [
+		{...conversation, name, address: undefined, line: emptyLine},
+		{...newConversation(meant.name), ...meant, line},
+	];
+}
+
 const mergeConversations = (one: Conversation, other: Conversation): Conversation => ({
 	...one,
+	address: one.address ?? other.address,
 	line: one.line.text === '' ? other.line : one.line,
 	inputHistory: [one, other].flatMap(({inputHistory, line}) => inputHistory.concat(line.text || [])),
 	unreadCount: one.unreadCount + other.unreadCount,

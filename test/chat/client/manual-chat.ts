@@ -81,13 +81,26 @@ export class ManualChat {
 	}
 
 	invite(person: string, nick: string): void {
-		const operator = this.#sessionOf(`inviter of ${person}`, nick);
-		const invitation = personOf(person);
-		void operator.change({type: 'invite', invitation, access: 'write', validForMs: 1000, reissues: true});
-		this.applyRequests(`inviter of ${person}`);
+		const invitation = this.#issue(nick, person);
 		void this.#sessionOf(person, nick).open();
 		this.applyRequests(person, invitation);
 		this.publishRoster();
+	}
+
+	/** Renames a person to a retired nick, which takes an invitation. */
+	reissue(person: string, nick: string): void {
+		const invitation = this.#issue(nick, `${person} as ${nick}`);
+		void this.#sessionOf(person).rename(nick);
+		this.applyRequests(person, invitation);
+		this.publishRoster();
+	}
+
+	#issue(nick: string, label: string): string {
+		const operator = this.#sessionOf(`inviter of ${label}`, nick);
+		const invitation = personOf(label);
+		void operator.change({type: 'invite', invitation, access: 'write', validForMs: 1000, reissues: true});
+		this.applyRequests(`inviter of ${label}`);
+		return invitation;
 	}
 
 	/** Applies all queued requests of a person, as a replica would. */
