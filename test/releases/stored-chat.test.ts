@@ -135,8 +135,10 @@ describe.each(storedSets())('the backup of %s', set => {
 		const replayed = new ReplicatedState(defaults);
 		replayed.replay(withoutState, end);
 		const {members} = decodeState(state)!;
-		// Before log version 21, a state does not record which names were given up.
-		expect(replayed.members.state()).toEqual({...members, names: {givenUp: [], ...members.names}});
+		// Before log version 21, a state does not record which names were given up, or by whom.
+		const actual = replayed.members.state();
+		const {formerOwners} = actual.names;
+		expect(actual).toEqual({...members, names: {givenUp: [], formerOwners, ...members.names}});
 	});
 
 	test('restores the whole chat, with its TLS key', async () => {

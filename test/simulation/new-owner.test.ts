@@ -8,7 +8,7 @@ import {Simulation} from './simulation.ts';
 
 const declined = {status: 'failed', denial: 'recipientChanged'};
 
-/** Starts a chat in which bob has written to ann and to cat, and has then closed his client. */
+/** Starts a chat in which bob has written to ann and to cat, formerly kitty, and has then closed his client. */
 async function startChat() {
 	const simulation = new Simulation(1, 3, noFaults, {checksClients: false, sessions: 100}).start();
 	const host = simulation.clientNetwork.addHost('users');
@@ -43,7 +43,9 @@ async function startChat() {
 	}
 
 	await simulation.until(() => simulation.leader !== undefined);
-	for (const nick of ['ann', 'cat']) await simulation.result(connect().session(nick).open());
+	const cat = connect().session('kitty');
+	for (const session of [connect().session('ann'), cat]) await simulation.result(session.open());
+	await simulation.result(cat.rename('cat'));
 	const {client, say} = restart();
 	for (const room of ['@ann', '@cat']) expect(await say(room)).toMatchObject({status: 'ok'});
 	client.close();
@@ -60,6 +62,15 @@ describe('the first message of a client to a name', () => {
 		expect(seen.searches).toBe(0);
 		expect(await say('@Ann')).toMatchObject(declined);
 		expect(seen.searches).toBeGreaterThan(0);
+	});
+
+	test('is declined if the user has written to its former owner under another nick', async () => {
+		const {passOn, restart} = await startChat();
+		await passOn('kitty');
+		const {say} = restart();
+		expect(await say('@Kitty')).toMatchObject(declined);
+		for (const text of ['!new', 'welcome']) expect(await say('@kitty', text)).toMatchObject({status: 'ok'});
+		expect(await restart().say('@kitty')).toMatchObject({status: 'ok'});
 	});
 
 	test('binds the name to its only owner, until the user accepts a new one', async () => {

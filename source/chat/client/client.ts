@@ -304,19 +304,17 @@ export class Client {
 
 	/** See `SessionClient.readCorrespondents`. It searches the log only if the name may have changed hands. */
 	async #readCorrespondent(session: Session, name: string): Promise<void> {
-		const user = session.credentials ?? this;
-		if (!this.#privateReads.has(user)) {
-			// Ask for the last known message, so that a replica answers only once it has caught up with this client.
-			const known = this.#knownPosition;
-			const range = known > 0 ? {after: known - 1, before: known + 1} : {after: 0};
-			const {onlyOwner} = await this.store.read({...range, by: 1, limit: 1, name});
-			if (onlyOwner === null) return;
-			const person = this.personOf(session);
-			// The name may change hands before the message is applied, or may have done so beyond this replica's log.
-			if (onlyOwner && person) return this.store.correspondents.bind(person, `@${name}`, onlyOwner);
-		}
-
-		await this.#readPrivateMessages(user);
+		// Ask for the last known message, so that a replica answers only once it has caught up with this client.
+		const known = this.#knownPosition;
+		const range = known > 0 ? {after: known - 1, before: known + 1} : {after: 0};
+		const {onlyOwner, formerOwners = []} = await this.store.read({...range, by: 1, limit: 1, name});
+		if (onlyOwner === null) return;
+		const {correspondents} = this.store;
+		const person = this.personOf(session);
+		// The name may change hands before the message is applied, or may have done so beyond this replica's log.
+		if (onlyOwner && person) return correspondents.bind(person, `@${name}`, onlyOwner);
+		await this.#readPrivateMessages(session.credentials ?? this);
+		if (person) correspondents.addFormerOwners(person, `@${name}`, formerOwners);
 	}
 
 	/**

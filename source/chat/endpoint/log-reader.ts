@@ -63,7 +63,7 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
 	/** Returns the id of the person who owns a nick. */
 	readonly ownerOf: (nick: string) => string | undefined;
-	readonly onlyOwnerOf: (nick: string) => MessageRange['onlyOwner'];
+	readonly ownersOf: (nick: string) => Pick<MessageRange, 'onlyOwner' | 'formerOwners'>;
 };
 
 /**
@@ -103,12 +103,8 @@ export class LogReader {
 				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
 			// A read takes several turns, during which a person may lose access or leave a gateway.
 			const messages = range.messages.filter(message => connection.mayRead(message));
-			const onlyOwner = name === undefined ? undefined : this.#options.onlyOwnerOf(name);
-			this.#options.gate.answer(connection, id, {
-				...range,
-				messages,
-				...(onlyOwner !== undefined && {onlyOwner}),
-			});
+			const owners = name !== undefined && this.#options.ownersOf(name);
+			this.#options.gate.answer(connection, id, {...range, messages, ...owners});
 		} catch (error) {
 			connection.refuse('this replica cannot read its chat log: try another');
 			this.#options.onError(error);

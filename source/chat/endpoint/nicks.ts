@@ -53,6 +53,12 @@ export function resolveNameKey({key, nick}: Name, members: Members): string {
 	return keys.includes(key) ? key : (keys[0] ?? key);
 }
 
+/** Returns what a read tells about the people for whom a nick has stood. */
+export function ownersOf(nick: string, members: Members): Pick<MessageRange, 'onlyOwner' | 'formerOwners'> {
+	const onlyOwner = onlyOwnerOf(nick, members);
+	return onlyOwner === undefined ? {formerOwners: members.formerOwnersOf(nick)} : {onlyOwner};
+}
+
 /** See `MessageRange.onlyOwner`. */
 export function onlyOwnerOf(nick: string, members: Members): MessageRange['onlyOwner'] {
 	const key = resolveNameKey({key: nameKeyOf(nick), nick}, members);

@@ -165,8 +165,9 @@ function decodeReadAnswer(value: unknown): {readonly id: number; readonly page: 
 	const answer = bySchema.read(value);
 	const page = decodeMessagePage(answer);
 	if (!answer || !page) return undefined;
-	const {id, onlyOwner, slot} = answer;
-	return {id, page: {...page, ...(slot && {slot}), ...(onlyOwner !== undefined && {onlyOwner})}};
+	const {id, formerOwners, onlyOwner, slot} = answer;
+	const owners = {...(onlyOwner !== undefined && {onlyOwner}), ...(formerOwners && {formerOwners})};
+	return {id, page: {...page, ...(slot && {slot}), ...owners}};
 }
 
 const requestsWithoutSecret = new Set<ClientRequest['type']>([

@@ -90,6 +90,8 @@ export type MessageRange = {
 	 * changed hands, and with protocol 20.
 	 */
 	readonly onlyOwner?: string | null;
+	/** The revoked people who have owned the request's `name`, as far as the replica knows any. */
+	readonly formerOwners?: readonly string[];
 };
 /** A summary of a slot and its surroundings in the log. */
 export type SlotReport = NonNullable<FromServer['read']['slot']>;

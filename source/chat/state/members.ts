@@ -197,6 +197,11 @@ export class Members {
 		return this.#names.mayHaveChangedHands(name);
 	}
 
+	/** See `NameTable.formerOwnersOf`. */
+	formerOwnersOf(nick: string): readonly string[] {
+		return this.#names.formerOwnersOf(nick);
+	}
+
 	/**
 	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode form.
 	 * This depends on the version of Unicode, so it must not be used while applying a slot.

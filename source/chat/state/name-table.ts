@@ -34,6 +34,11 @@ export type NameTableState = {
 	 * too many, or because the previous release has restored the chat. They never affect how a slot is applied.
 	 */
 	readonly givenUp?: readonly string[];
+	/**
+	 * The spellings that revoked people have owned. Absent if there are none, or if the previous release has dropped
+	 * them. They never affect how a slot is applied either.
+	 */
+	readonly formerOwners?: ReadonlyArray<readonly [spelling: string, person: string]>;
 };
 
 /** The part of the replicated state that records who owns each name. See "Nicks" in docs/chat-protocol.md. */
@@ -45,8 +50,10 @@ export class NameTable {
 	/** The owned and the retired names, by `spellingOf`. */
 	readonly #bySpelling = new Map<string, readonly Name[]>();
 	#givenUp: Set<string> | undefined;
+	readonly #formerOwners: Array<readonly [spelling: string, person: string]>;
 
-	constructor({owned, retired, givenUp}: NameTableState) {
+	constructor({owned, retired, givenUp, formerOwners = []}: NameTableState) {
+		this.#formerOwners = [...formerOwners];
 		this.#givenUp = givenUp && new Set(givenUp);
 		this.#owned = new Map(owned);
 		this.#retired = new Map(retired.map(name => [name.key, name]));
@@ -56,7 +63,8 @@ export class NameTable {
 
 	state(): NameTableState {
 		const givenUp = this.#givenUp && {givenUp: [...this.#givenUp]};
-		return {owned: [...this.#owned], retired: [...this.#retired.values()], ...givenUp};
+		const formerOwners = this.#formerOwners.length > 0 && {formerOwners: [...this.#formerOwners]};
+		return {owned: [...this.#owned], retired: [...this.#retired.values()], ...givenUp, ...formerOwners};
 	}
 
 	ownerOf(key: string): string | undefined {
@@ -87,6 +95,12 @@ export class NameTable {
 		);
 	}
 
+	/** Returns the ids of the revoked people who have owned a nick, in any case and Unicode form. */
+	formerOwnersOf(nick: string): readonly string[] {
+		const wanted = toRoomName(nick);
+		return this.#formerOwners.flatMap(([spelling, person]) => (spelling === wanted ? person : []));
+	}
+
 	/** Records that a person has appeared under `name`, which may be only a look-alike of one that they own. */
 	onUsed(person: string, name: Name): void {
 		const spelling = spellingOf(name);
@@ -111,7 +125,11 @@ export class NameTable {
 
 	/** Takes a person's names away, and keeps anyone else from claiming them. */
 	retire(person: string): void {
-		for (const name of this.namesOf(person)) this.#retired.set(name.key, name);
+		for (const name of this.namesOf(person)) {
+			this.#retired.set(name.key, name);
+			this.#formerOwners.push([spellingOf(name), person]);
+		}
+
 		this.release(person);
 	}
 

@@ -141,6 +141,7 @@ const stateSchema = v.object({
 			owned: v.array(v.tuple([text, v.array(name)])),
 			retired: v.array(name),
 			givenUp: v.exactOptional(v.array(text)),
+			formerOwners: v.exactOptional(v.array(v.tuple([text, text]))),
 		}),
 		invitations: v.array(invitationSchema),
 	}),
