@@ -164,6 +164,20 @@ describe('the chats of a device', () => {
 		expect(members.find(({nick}) => nick === 'mal')?.devices).toHaveLength(1);
 	});
 
+	test('a link keeps the nicks under which the device has written with --nick', async () => {
+		const cafe = new TestDirectory();
+		await cafe.writeConfig(0, {open: true, tls: true});
+		await start(cafe);
+		await expectNick('desk', 'clock', '--config', join(cafe.path, 'cluster.json'), '--nick', 'clock');
+		await enter('phone', cafe, 'ida');
+		expect(await run('desk', ['join'], (await run('phone', ['link'])).stdout)).toMatchObject({code: 0});
+		await expectNick('desk', 'ida');
+		for (const nick of ['clock', 'alarm']) await expectNick('desk', nick, '--nick', nick);
+		// A new nick belongs to the linked key.
+		rmSync(pathOf('desk', 'identity'));
+		await expectNick('desk', 'alarm', '--nick', 'alarm');
+	});
+
 	test("another chat's data directory is ignored, except by commands that need it", async () => {
 		const local = await TestDirectory.create(1);
 		await local.run(['--replicas', '3'], 'hello\n');

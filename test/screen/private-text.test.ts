@@ -136,7 +136,9 @@ class Run {
 			this.#cover(`entered by ${via}`);
 			this.#cover(Buffer.byteLength(message.text) > maxTextBytes - 500 ? `long ${kind}` : kind);
 			if (/\d$/.test(roomOf(message))) this.#cover('sent to a new nick');
-			const isMeant = meantFor.some(each => this.#asChosen(each, message) === this.#asChosen(audience, message));
+			const isMeant = meantFor.some(
+				each => this.#asChosen(each, message) === this.#asChosen(audience, message),
+			);
 			return isMeant ? [] : [`text for ${meantFor[0]} reached ${audience} (${kind})`];
 		});
 	}
@@ -453,7 +455,14 @@ const task = weighted<ReadonlyArray<Step | readonly Step[]>>(
 			oneOf({type: 'apply'}),
 		),
 	],
-	[1, fc.tuple(oneOf("'/msg bob' enter '%'"), oneOf(carolTakesBob), oneOf('enter', "ctrl+u '/msg bob %' enter '%' enter"))],
+	[
+		1,
+		fc.tuple(
+			oneOf("'/msg bob' enter '%'"),
+			oneOf(carolTakesBob),
+			oneOf('enter', "ctrl+u '/msg bob %' enter '%' enter"),
+		),
+	],
 	[3, fc.tuple(move, recall, oneOf('enter'))],
 	[1, fc.tuple(oneOf({type: 'refuse'}), move, oneOf("'/resend' enter", "'/resend ' tab enter"))],
 	[2, fc.tuple(move, mistake, meanwhile)],

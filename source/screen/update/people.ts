@@ -12,7 +12,14 @@ import {labelFor, renameLevels} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn} from '../presence.ts';
-import {type Conversation, current, type Effect, newConversation, type UiState, withCurrent} from '../state.ts';
+import {
+	type Conversation,
+	current,
+	type Effect,
+	newConversation,
+	type UiState,
+	withCurrent,
+} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
@@ -121,7 +128,10 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 function followRenames(conversation: Conversation, renames: Renames): readonly Conversation[] {
 	const {address = conversation.name, line} = conversation;
 	const name = renames.conversationOf(conversation.name);
-	const meant = {name: renames.conversationOf(address), address: renames.isGuess(address) ? address : undefined};
+	const meant = {
+		name: renames.conversationOf(address),
+		address: renames.isGuess(address) ? address : undefined,
+	};
 	if (meant.name === name) return [{...conversation, ...meant}];
 	return [
 		{...conversation, name, address: undefined, line: emptyLine},
