@@ -306,15 +306,17 @@ class Run {
 		const ownerOf = (friend: Friend) => (this.#replaced.has(friend) ? successorOf(friend) : friend);
 		if ('friend' in event && this.#nameless.has(event.friend)) return;
 		switch (event.type) {
-			case 'takeName':
-				if (event.from === event.friend || this.#nameless.has(event.from)) return;
+			case 'takeName': {
+				const {nick} = chat.members.namesOf(personOf(ownerOf(event.friend)));
+				if (nick === null || event.from === event.friend || this.#nameless.has(event.from)) return;
 				this.#nameless.add(event.from);
 				chat.revoke(ownerOf(event.from));
 				chat.reissue(ownerOf(event.friend), event.from);
 				jest.advanceTimersByTime(400);
 				if (chat.store.renames.ownerOf(event.from) === personOf(successorOf(event.friend)))
 					this.#cover('a new owner took another name');
-				return this.#receive({type: 'rename', friend: event.friend});
+				return chat.rename(ownerOf(event.friend), nick);
+			}
 			case 'outage':
 				return chat.setOnline(false);
 			case 'lag':
@@ -504,7 +506,9 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	["'/msg bob,dominique_dale' enter '/edit #10 %' enter"],
 	[`'/msg ${everybody}' enter '%' enter`],
 	["'%'", ...carolTakesBob, 'enter'],
-	[...carolTakesBob, "'/msg bob %' enter '%' enter"],
+	[{type: 'rename', friend: 'bob'}, {type: 'tick'}, "'%' enter"],
+	["'/msg bob,carol' enter", {type: 'rename', friend: 'bob'}, {type: 'tick'}, "'%' enter"],
+	["'/reply 6 '", {type: 'type', bytes: 2 * maxTextBytes}, 'enter'],
 	[{type: 'lag'}, {type: 'replace', friend: 'carol'}, "'/msg bob,carol' enter '%' enter"],
 	[
 		{type: 'replace', friend: 'bob'},
