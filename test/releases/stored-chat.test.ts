@@ -95,7 +95,7 @@ describe.each(storedSets())('the crashed data directory of %s', set => {
 		expect(await verifyStorage(chat.path('data'))).toMatchObject({ok: true});
 	});
 
-	test('keeps its `clusterId` and its msgids when the log version is raised', async () => {
+	test('keeps its `clusterId` and its msgids, even if the log version is raised', async () => {
 		const chat = await StoredChat.copy(set);
 		await chat.start();
 		const isRaised = () => chatLogIn(chat.path('data')).includes(`"logVersion":${latestLogVersion}`);
@@ -103,7 +103,10 @@ describe.each(storedSets())('the crashed data directory of %s', set => {
 		const {client} = await chat.connect('alice');
 		await client.untilProfile();
 		const secret = await readSecret({data: chat.path('data')});
-		expect([client.clusterId, client.foundings]).toEqual([clusterIdOf(secret!), []]);
+		const [, id] = /"founding":"(\w+)"/.exec(chatLogIn(join(storedDirectory, set, 'data'))) ?? [];
+		expect([client.clusterId, client.foundings]).toEqual(
+			id === undefined ? [clusterIdOf(secret!), []] : [`${clusterIdOf(secret!)}.${id}`, [{id, after: 0}]],
+		);
 	});
 
 	test('can be restored with all members and devices', async () => {

@@ -1,6 +1,6 @@
 /**
  * Opens the files that each release has left on people's devices, mostly with the real program. These formats have no
- * version, so whatever this build writes in their place must have the keys of the last release.
+ * version, so whatever this build writes in their place must have the keys that the previous release knows.
  */
 import {readFileSync, renameSync} from 'node:fs';
 import {dirname, join} from 'node:path';
@@ -8,15 +8,16 @@ import {describe, expect, test} from '@jest/globals';
 import {decodeInvitation, encodeInvitation} from '../../source/chat/client/invitation.ts';
 import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../source/chat/monitor/recording.ts';
 import {annotatedText} from '../../source/chat/state/amendments.ts';
+import {latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand, TestProcess, waitUntil} from '../cli/test-process.ts';
 import {TestIrcClient} from '../irc/irc-client.ts';
 import {onCleanup} from '../support/cleanup.ts';
-import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {parseValues, pathsMissingFrom} from './key-paths.ts';
+import {setClockBack} from './set-clock-back.ts';
 import {StoredChat} from './stored-chat.ts';
-import {deviceVariables, findFile, newestSet, storedDirectory, storedSets} from './stored-files.ts';
+import {chatLogOf, findFile, newestSet, setsFrom, storedDirectory, storedSets} from './stored-files.ts';
 
 /** Where each format is found, below a device's directory. */
 const patterns = {
@@ -29,29 +30,26 @@ const patterns = {
 type Format = keyof typeof patterns;
 
 /**
- * The paths that have been added since the last release, such as `state: ['.conversations[].cursor']`. Add one only if
+ * The paths that have been added since the previous release, such as `state: ['.conversations[].cursor']`. Add one only if
  * this build does without it, and if that release may drop it.
  */
 const addedPaths: Partial<Record<Format, readonly string[]>> = {};
 
+/** The oldest set whose programs still work with this build's replicas, and so may share a device with it. */
+const previousSet = setsFrom(latestLogVersion - 1)[0]!;
+
 const valuesIn = (root: string, device: string, format: Format) =>
 	parseValues(readFileSync(findFile(join(root, 'devices', device), patterns[format]), 'utf8'));
 
-/** Checks that a device's file has the structure that the last release wrote for `storedDevice`. */
+/** Checks that a device's file has the structure that the previous release wrote for `storedDevice`. */
 function expectReleasedKeys({root}: StoredChat, format: Format, device: string, storedDevice = device): void {
 	const written = valuesIn(root, device, format);
-	const stored = valuesIn(join(storedDirectory, newestSet()), storedDevice, format);
+	const stored = valuesIn(join(storedDirectory, previousSet), storedDevice, format);
 	expect({
 		added: pathsMissingFrom(stored, written).filter(path => !addedPaths[format]?.includes(path)),
 		removed: pathsMissingFrom(written, stored),
 	}).toEqual({added: [], removed: []});
 }
-
-/** Returns the options that run a command as a device, away from the replicas' cluster.json. */
-const onDevice = ({root}: StoredChat, device: string) => ({
-	cwd: temporaryDirectory(),
-	environment: deviceVariables(root, device),
-});
 
 async function startChat(set: string): Promise<StoredChat> {
 	const chat = await StoredChat.copy(set);
@@ -68,7 +66,7 @@ async function enter(screen: TestTerminal, line: string): Promise<void> {
 describe.each(storedSets())('the files of devices of %s', set => {
 	test('give the TUI its key, drafts and settings', async () => {
 		const chat = await startChat(set);
-		const screen = new TestTerminal([], onDevice(chat, 'bob'));
+		const screen = new TestTerminal([], chat.onDevice('bob'));
 		await screen.waitUntil(/goodbye from carol.*robert> half a public thought/s);
 		screen.write('\u001b2');
 		await screen.waitUntil(/still between us.*half a private thought/s);
@@ -99,7 +97,7 @@ describe.each(storedSets())('the files of devices of %s', set => {
 
 	test('give the TUI the unsent message, which can then be sent', async () => {
 		const chat = await StoredChat.copy(set);
-		const screen = new TestTerminal([], onDevice(chat, 'carol'));
+		const screen = new TestTerminal([], chat.onDevice('carol'));
 		await screen.waitUntil(/typed in the outage/);
 		await enter(screen, 'typed today');
 		const outbox = () => JSON.stringify(valuesIn(chat.root, 'carol', 'outbox'));
@@ -120,7 +118,7 @@ describe.each(storedSets())('the files of devices of %s', set => {
 		const [port] = await freePorts(1);
 		const file = findFile(chat.root, patterns.irc);
 		renameSync(file, join(dirname(file), `irc-${port}.json`));
-		const gateway = new TestProcess(['irc', '--listen', `127.0.0.1:${port}`], onDevice(chat, 'alice'));
+		const gateway = new TestProcess(['irc', '--listen', `127.0.0.1:${port}`], chat.onDevice('alice'));
 		onCleanup(() => gateway.stop('SIGKILL'));
 		await gateway.waitForLog(/IRC clients connect/);
 		const client = new TestIrcClient(port!);
@@ -139,12 +137,14 @@ describe.each(storedSets())('the files of devices of %s', set => {
 	});
 
 	test('include an invitation that `join` redeems', async () => {
+		// The replicas, which run in this process, decide whether it has expired.
+		setClockBack(Number([...chatLogOf(join(storedDirectory, set)).matchAll(/"at":(\d+)/g)].at(-1)![1]));
 		const chat = await startChat(set);
 		const {cluster, invitation} = decodeInvitation(readFileSync(chat.path('invitation'), 'utf8').trim());
 		expect(cluster.replicas).toHaveLength(3);
 		const replicas = cluster.replicas.map(each => ({...each, port: chat.config.replicas[each.id]!.port}));
 		const input = `${encodeInvitation({...cluster, replicas}, invitation)}\n`;
-		const options = onDevice(chat, 'dave');
+		const options = chat.onDevice('dave');
 		expect(await runCommand(['join'], {...options, input})).toMatchObject({code: 0});
 		expect(await runCommand(['--json'], {...options, input: '{"text":"hi"}\n'})).toMatchObject({code: 0});
 		const {read} = await chat.connect('alice');

@@ -1,6 +1,6 @@
 /** The layout of the sets in `stored/`, which `test/tools/store-release.ts` writes and the tests beside this file open. */
 import {chmodSync, cpSync, readdirSync, readFileSync, statSync, truncateSync} from 'node:fs';
-import {join} from 'node:path';
+import {join, relative} from 'node:path';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 export const storedDirectory = join(import.meta.dirname, 'stored');
@@ -28,10 +28,22 @@ export const storedSets = (): string[] =>
 /** Returns the set of the last release, whose formats this build must write until it raises their versions. */
 export const newestSet = (): string => storedSets().at(-1)!;
 
+/** Returns the chat log of replica 0 in a set, or in its folder `personal`. */
+export const chatLogOf = (root: string): string =>
+	readFileSync(findFile(join(root, 'data'), /^replica-0.chat\./), 'utf8');
+
+export const logVersionIn = (root: string): number =>
+	Math.max(...Array.from(chatLogOf(root).matchAll(/"logVersion":(\d+)/g), ([, version]) => Number(version)));
+
+/** Lists the sets that have at least this log version, oldest first. */
+export const setsFrom = (logVersion: number): string[] =>
+	storedSets().filter(set => logVersionIn(join(storedDirectory, set)) >= logVersion);
+
 /** Lists the files below a directory, relative to it. */
 export const filesBelow = (directory: string): string[] =>
-	readdirSync(directory, {recursive: true, encoding: 'utf8'})
-		.filter(name => statSync(join(directory, name)).isFile())
+	readdirSync(directory, {recursive: true, withFileTypes: true})
+		.filter(entry => entry.isFile())
+		.map(({parentPath, name}) => relative(directory, join(parentPath, name)))
 		.sort();
 
 /** Returns the path of the first file below a directory whose relative path matches. */

@@ -1,13 +1,17 @@
 /** Opens the directory and the backups of each release's node. `stored/README.md` lists their content. */
-import {readFileSync} from 'node:fs';
+import {readFileSync, writeFileSync} from 'node:fs';
 import {Server} from 'node:net';
 import {join} from 'node:path';
+import {inspect} from 'node:util';
+import {gunzipSync} from 'node:zlib';
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
+import {groupsLogVersion} from '../../source/chat/state/log-version.ts';
 import {recoverCluster, startNode} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
-import {createApplication} from './stored-application.ts';
-import {copySet, filesBelow, findFile, storedDirectory, storedSets} from './stored-files.ts';
+import {setClockBack} from './set-clock-back.ts';
+import {createApplication, createLargeApplication, recordOf, resultOf} from './stored-application.ts';
+import {copySet, filesBelow, findFile, setsFrom, storedDirectory, storedSets} from './stored-files.ts';
 
 // A node's address is part of its hashed state. A sole member never dials it, so it can listen on any port instead.
 const {listen} = Server.prototype;
@@ -71,3 +75,33 @@ describe.each(storedSets())('the node of %s', set => {
 		await expectState(options, keys);
 	});
 });
+
+test.each(setsFrom(groupsLogVersion))(
+	'the large node of %s is recovered with its binary state, and with the ids whose results were displaced',
+	async set => {
+		const backup = gunzipSync(readFileSync(join(storedDirectory, set, 'large-node-backup.gz')));
+		const header = JSON.parse(backup.toString().split('\n')[1]!);
+		expect(header.displacedBytes).toBeGreaterThan(0);
+		expect(backup.includes('\xff\x0f', 0, 'latin1')).toBe(true);
+		// A displaced id is remembered for two minutes.
+		setClockBack(header.time);
+		const from = join(temporaryDirectory(), 'backup');
+		writeFileSync(from, backup, {mode: 0o600});
+		const directory = join(temporaryDirectory(), 'new');
+		const options = {...createLargeApplication(), address: header.members[0].address, directory, log() {}};
+		await recoverCluster({...options, from});
+		const node = await startNode(options);
+		onCleanup(() => node.stop());
+
+		const records = await node.read(() => [...options.snapshot()]);
+		// Unlike Jest's matchers, `inspect` ignores which realm a value comes from, and still shows its type.
+		const describeAll = (value: unknown) => inspect(value, {depth: null, maxArrayLength: null});
+		expect(describeAll(records)).toBe(
+			describeAll(Array.from({length: 20}, (_, key) => [key, recordOf(key)])),
+		);
+		await expect(node.submit(0, {id: 'id-0'})).rejects.toMatchObject({code: 'RESULT_LOST'});
+		await expect(node.submit(99, {id: 'id-1'})).rejects.toMatchObject({code: 'ID_CONFLICT'});
+		await expect(node.submit(99, {id: 'id-19'})).rejects.toMatchObject({code: 'ID_CONFLICT'});
+		expect((await node.submit(19, {id: 'id-19'})) === resultOf(19)).toBe(true);
+	},
+);

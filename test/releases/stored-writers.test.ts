@@ -15,7 +15,7 @@ import {readStateCache, writeStateCache} from '../../source/chat/log/state-cache
 import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
 import {chatValues} from '../../source/chat/protocol/value-codec.ts';
 import {decodeLogLines, encodeLogLine} from '../../source/chat/state/log-lines.ts';
-import {latestLogVersion} from '../../source/chat/state/log-version.ts';
+import {groupsLogVersion, latestLogVersion} from '../../source/chat/state/log-version.ts';
 import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
 import {decodeState} from '../../source/chat/state/state-codec.ts';
 import {encodeBackup, readBackupFile} from '../../source/node/backup-file.ts';
@@ -30,16 +30,26 @@ import {pollUntil} from '../support/wait.ts';
 import {parseValues, pathsMissingFrom} from './key-paths.ts';
 import {createApplication} from './stored-application.ts';
 import {StoredChat} from './stored-chat.ts';
-import {copySet, findFile, newestSet, storedDirectory, storedSets} from './stored-files.ts';
+import {
+	chatLogOf,
+	copySet,
+	logVersionIn,
+	newestSet,
+	setsFrom,
+	storedDirectory,
+	storedSets,
+} from './stored-files.ts';
 
-/** The log version that may still change, because no release has it. Storing a release with it ends that. */
-const unreleasedLogVersion = 21;
+/** The log version that may still change, because no set has it yet. Undefined if there is none. */
+const unreleasedLogVersion: number | undefined = undefined;
 
 const textOf = (path: string) => readFileSync(path, 'utf8');
-const chatLogOf = (root: string) => textOf(findFile(root, /^data.replica-0.chat\./));
-const versionOf = (chatLog: string) =>
-	Math.max(...Array.from(chatLog.matchAll(/"logVersion":(\d+)/g), ([, version]) => Number(version)));
-const logVersionOf = (set: string) => versionOf(chatLogOf(join(storedDirectory, set)));
+const logVersionOf = (set: string) => logVersionIn(join(storedDirectory, set));
+/** The folders of all stored chats, each as its set and its path in that. */
+const storedChats = [
+	...storedSets().map(set => [set, '.'] as const),
+	...setsFrom(groupsLogVersion).map(set => [set, 'personal'] as const),
+];
 
 /** Checks that a file that begins with a JSON object has the stored bytes, or else a higher `format`. */
 function expectSameOrNewer(written: string, stored: string): void {
@@ -64,20 +74,18 @@ test('every log version up to the latest has a stored release, except for the un
 	for (let version = 19; version <= latestLogVersion; version++) expect(versions).toContain(version);
 });
 
-describe.each(storedSets())('what %s has decided', set => {
+describe.each(storedChats)('what the chat of %s in %s has decided', (set, folder) => {
 	test('is encoded as the same lines of the chat log', () => {
-		const chatLog = chatLogOf(join(storedDirectory, set));
+		const chatLog = chatLogOf(join(storedDirectory, set, folder));
 		expect(decodeLogLines(chatLog)!.map(encodeLogLine).join('')).toBe(chatLog);
 	});
 
-	test('is encoded as the same entries in the journals of the chat and the node', async () => {
-		const root = copySet(set);
-		await expectSameEntries(chatValues, join(root, 'data/replica-0/journal'));
-		await expectSameEntries(nodeCodecs.values, join(root, 'node-directory/node/journal'));
+	test('is encoded as the same entries in the journal', async () => {
+		await expectSameEntries(chatValues, join(copySet(set), folder, 'data/replica-0/journal'));
 	});
 
 	test('is applied with the same bytes of the chat log as its result', async () => {
-		const root = copySet(set);
+		const root = join(copySet(set), folder);
 		const values = new JournalValues();
 		await readJournal(systemDisk, chatValues, join(root, 'data/replica-0/journal'), values.add);
 		const {end, state} = JSON.parse(textOf(join(root, 'data/replica-0/snapshot')));
@@ -85,13 +93,20 @@ describe.each(storedSets())('what %s has decided', set => {
 		let text = '';
 		for (let slot = end.slot + 1; values.latest(slot); slot++)
 			text += chat.apply(slot, values.latest(slot)!).logText;
-		expect(text).toMatch(/addDevice.*goodbye from carol/s);
+		expect(text).toMatch(
+			folder === '.' ? /addDevice.*goodbye from carol/s : /who books.*cyd is now cynthia/s,
+		);
 		expect(text).toBe(Buffer.from(chatLogOf(root)).toString('utf8', end.bytes));
 	});
 });
 
+test.each(storedSets())(
+	'what the node of %s has decided is encoded as the same entries in the journal',
+	set => expectSameEntries(nodeCodecs.values, join(copySet(set), 'node-directory/node/journal')),
+);
+
 // A replica of an earlier version can no longer take part, so it need not read what is added to its log.
-const joinableSets = storedSets().filter(set => logVersionOf(set) >= latestLogVersion - 1);
+const joinableSets = setsFrom(latestLogVersion - 1);
 
 test.each(joinableSets)(
 	'new requests add no key to the log of %s while its version is in effect',
@@ -128,7 +143,7 @@ test.each(joinableSets)(
 		await chat.stop();
 
 		const written = chatLogOf(chat.root);
-		expect(versionOf(written)).toBe(versionOf(stored));
+		expect(logVersionIn(chat.root)).toBe(logVersionOf(set));
 		expect(pathsMissingFrom(parseValues(stored), parseValues(written))).toEqual([]);
 		const [before, after] = [storedPeers, textOf(chat.path('data/replica-0/peers'))].map(text =>
 			JSON.parse(text),
@@ -138,6 +153,14 @@ test.each(joinableSets)(
 );
 
 describe('a file of the last release keeps its bytes when it is read and written, unless its format is new', () => {
+	async function rewriteSnapshot(from: string, to: string): Promise<void> {
+		// A build that has raised the format of this cache need not read the old one.
+		const {end, state} = JSON.parse(textOf(from));
+		const {marks = []} = (await readStateCache(from, systemDisk)) ?? {};
+		const chat = new ReplicatedState(defaults, {...decodeState(state)!, end});
+		await writeStateCache(to, {state: chat.state(), marks}, systemDisk);
+	}
+
 	const rewriters: Record<string, (from: string, to: string) => Promise<void>> = {
 		'data/replica-0/meta': async (from, to) =>
 			writeReplicaIdentity(
@@ -154,13 +177,8 @@ describe('a file of the last release keeps its bytes when it is read and written
 				await appendRedactions(to, slots, systemDisk);
 			}
 		},
-		async 'backup/replica-0/snapshot'(from, to) {
-			// A build that has raised the format of this cache need not read the old one.
-			const {end, state} = JSON.parse(textOf(from));
-			const {marks = []} = (await readStateCache(from, systemDisk)) ?? {};
-			const chat = new ReplicatedState(defaults, {...decodeState(state)!, end});
-			await writeStateCache(to, {state: chat.state(), marks}, systemDisk);
-		},
+		'backup/replica-0/snapshot': rewriteSnapshot,
+		'personal/data/replica-0/snapshot': rewriteSnapshot,
 	};
 
 	test.each(Object.entries(rewriters))('%s', async (name, rewrite) => {

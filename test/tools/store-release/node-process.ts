@@ -5,12 +5,12 @@
 import {existsSync, readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
-import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {createApplication} from '../releases/stored-application.ts';
-import {pollUntil} from '../support/wait.ts';
+import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
+import {createApplication} from '../../releases/stored-application.ts';
+import {pollUntil} from '../../support/wait.ts';
 
 const entryPoint = pathToFileURL(join(process.argv[2]!, 'dist/source/node/index.js')).href;
-const {startNode}: typeof import('../../source/node/index.ts') = await import(entryPoint);
+const {startNode}: typeof import('../../../source/node/index.ts') = await import(entryPoint);
 const [port] = await freePorts(1);
 const options = {directory: 'node-directory', address: `127.0.0.1:${port}`};
 
