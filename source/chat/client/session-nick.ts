@@ -49,7 +49,10 @@ export class SessionNick {
 	}
 }
 
-/** Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… */
+/**
+ * Returns the next nick to try when one is taken: `alice`, `alice2`, `alice3`… Each try is a line of the log, so a script
+ * that makes a new key for every run pays N lines for its Nth.
+ */
 function similarNick(nick: string): string {
 	const [, stem = '', number = ''] = /^(.*?)(\d*)$/u.exec(nick) ?? [];
 	const next = `${Number(number || 1) + 1}`;

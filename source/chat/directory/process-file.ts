@@ -9,7 +9,10 @@ import type {ReplicaId} from '../../consensus/index.ts';
 import {isLeased, isLocked, systemDisk, withLock} from '../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
-/** Describes the process that is using a replica directory, or that last used it. */
+/**
+ * Describes the process that is using a replica directory, or that last used it. Commands signal that process, so whoever
+ * can write to the directory can direct their signals.
+ */
 export type ReplicaProcessFile = v.InferOutput<typeof fileSchema>;
 
 /** A replica running from a data directory, with its process details. */
