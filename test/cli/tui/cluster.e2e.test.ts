@@ -16,6 +16,9 @@ import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const escapeByte = '\u001b';
 const withoutControls = /^(?:[\r\n]|\P{Cc})*$/u;
+/** Removes the one request to mark pastes, and its reset, which line mode sends to a terminal that it reads. */
+const withoutPasteMode = (output: string) =>
+	output.replace(`${escapeByte}[?2004h`, '').replace(`${escapeByte}[?2004l`, '');
 /** Extracts each replica's applied slot from the replica table. */
 const appliedSlots = (text: string) =>
 	[...text.matchAll(/r\d +● up +\d+ +r\d +(\d+) /g)].map(([, slot]) => slot);
@@ -181,7 +184,7 @@ describe('TUI on a running cluster', () => {
 			"$@" <&-; echo "closed: code $?"
 			"$@" --batch 50 --clients 5 --size 40 --json 2> progress | ${read}
 			"$@" monitor --once --json | ${read}
-			"$@" | cat; echo "all done"`;
+			"$@" | tee piped; echo "all done"`;
 		const screen = open(['--nick', 'pat'], {
 			program: ['/bin/sh', '-c', script, 'sh', process.execPath, resolve('cli/bin.js')],
 		});
@@ -193,7 +196,11 @@ describe('TUI on a running cluster', () => {
 		screen.write('\u0004');
 		await screen.waitUntil(/all done/);
 		expect(await screen.waitForExit()).toBe(0);
-		expect(screen.rawOutput).toMatch(withoutControls);
+		const piped = readFileSync(join(directory.path, 'piped'), 'utf8');
+		expect(piped).toContain('pat: typed');
+		expect(piped).toMatch(withoutControls);
+		// Only the last command reads from the terminal.
+		expect(withoutPasteMode(screen.rawOutput)).toMatch(withoutControls);
 	});
 
 	test('switches replicas on request and after a crash, and sends queued messages later', async () => {
@@ -348,7 +355,7 @@ describe('TUI on a running cluster', () => {
 
 		screen.write('/quit\r');
 		expect(await screen.waitForExit()).toBe(0);
-		const output = screen.rawOutput.replace(`${escapeByte}[?2004h`, '').replace(`${escapeByte}[?2004l`, '');
+		const output = withoutPasteMode(screen.rawOutput);
 		expect(output).not.toContain(escapeByte);
 		expect(output).toMatch(withoutControls);
 		// A new session replays private messages, which may have arrived while the user was offline.
