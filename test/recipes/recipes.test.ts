@@ -221,6 +221,26 @@ describe('the recipes for a host', () => {
 			const first = await setUp();
 			expect(await setUp()).toEqual(first);
 		});
+
+	test('fail if the systemd service already has another chat, but can be repeated for the same one', async () => {
+		const operator = new Operator({sudo: 'case $1 in ls | mkdir | mv | test) exec "$@"; esac'});
+		const recipe = recipeOf('examples/systemd/README.md', 'sudo mv').replaceAll(
+			'/var/lib/paxos-chat',
+			'service',
+		);
+		const createChat = () => {
+			writeFileSync(join(operator.home, 'cluster.json'), textOf('examples/docker/cluster.json'));
+			return operator.run('paxos-chat secret');
+		};
+		await operator.paste(recipe, 'fails');
+		await createChat();
+		await operator.paste(recipe);
+		await operator.paste(recipe);
+		await createChat();
+		const secret = read(operator.home, 'data/secret');
+		await operator.paste(recipe, 'fails');
+		expect(read(operator.home, 'data/secret')).toBe(secret);
+	});
 });
 
 testWithNetwork(
