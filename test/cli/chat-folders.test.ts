@@ -6,6 +6,7 @@ import {
 	decodeInvitation,
 	encodeInvitation,
 	identityOfInvitation,
+	identityOfNick,
 	inviteeConfig,
 } from '../../source/chat/client/invitation.ts';
 import {connect} from '../../source/chat/index.ts';
@@ -164,17 +165,22 @@ describe('the chats of a device', () => {
 		expect(members.find(({nick}) => nick === 'mal')?.devices).toHaveLength(1);
 	});
 
-	test('a link keeps the nicks under which the device has written with --nick', async () => {
+	test('a device that is linked again makes no person with --nick from its removed key', async () => {
 		const cafe = new TestDirectory();
 		await cafe.writeConfig(0, {open: true, tls: true});
 		await start(cafe);
-		await expectNick('desk', 'clock', '--config', join(cafe.path, 'cluster.json'), '--nick', 'clock');
-		await enter('phone', cafe, 'ida');
-		expect(await run('desk', ['join'], (await run('phone', ['link'])).stdout)).toMatchObject({code: 0});
-		await expectNick('desk', 'ida');
-		for (const nick of ['clock', 'alarm']) await expectNick('desk', nick, '--nick', nick);
-		// A new nick belongs to the linked key.
-		rmSync(pathOf('desk', 'identity'));
+		const config = ['--config', join(cafe.path, 'cluster.json')];
+		const link = async (from: string, to: string, ...args: readonly string[]) =>
+			expect(await run(to, ['join'], (await run(from, ['link', ...args])).stdout)).toMatchObject({code: 0});
+		expect(await run('desk', config, 'hello\n')).toMatchObject({code: 0});
+		await link('desk', 'phone', ...config);
+		const [, id = ''] = /^(\w+) .*first device/m.exec((await run('phone', ['devices'])).stdout) ?? [];
+		expect(await run('phone', ['unlink', id])).toMatchObject({code: 0});
+		await link('phone', 'desk');
+		// Whoever has a copy of the removed key can use the keys that derive from it.
+		const removed = readFileSync(pathOf('desk', 'identity'), 'utf8').trim();
+		writeUserFile(pathOf('copy', 'identity'), `${identityOfNick(removed, 'alarm').word}\n`);
+		expect(await run('copy', config, 'hello\n')).toMatchObject({code: 0});
 		await expectNick('desk', 'alarm', '--nick', 'alarm');
 	});
 

@@ -5,7 +5,6 @@ import {
 	hasIdentity,
 	identityPath,
 	readStoredIdentity,
-	relinkedMarkerPath,
 	replaceIdentity,
 } from '../../../source/chat/directory/identity-file.ts';
 import {inheritTexts, recordPerson} from '../../../source/chat/directory/typed-texts.ts';
@@ -28,8 +27,6 @@ export function installKey(
 		const directory = keyDirectory(isNew ? {...context, folder: staging} : context, identity);
 		inheritTexts(directory, person);
 		recordPerson(directory, person);
-		if (!isNew && context.identityDirectory !== folder.path)
-			writeUserFile(relinkedMarkerPath(folder.path), '');
 	}
 
 	if (isNew) {
