@@ -229,7 +229,7 @@ describe('a member of a chat', () => {
 			code: 0,
 		});
 		expect(await runIn(cwd, config, closed('local'), 'hi\n')).toEqual(
-			failure(1, /which key is yours: EACCES.*local/),
+			failure(1, /which key is yours: EACCES.* rename \S+local,/),
 		);
 		// This is the name of a chat on another host.
 		renameSync(join(cwd, chats, 'local'), join(cwd, chats, 'ant'));

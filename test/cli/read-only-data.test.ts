@@ -1,4 +1,4 @@
-import {chmodSync, globSync, readFileSync, rmSync, statSync, symlinkSync} from 'node:fs';
+import {chmodSync, globSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect} from '@jest/globals';
 import {onCleanup} from '../support/cleanup.ts';
@@ -95,6 +95,15 @@ describe('a folder that is closed to the user', () => {
 		restrict(HOME, 0);
 		expect(await runObeyingModes(cwd, '--plain', {HOME})).toMatchObject({code: 0});
 		expect(await runObeyingModes(temporaryDirectory(), 'secret', {HOME})).toEqual(success(/new chat/));
+	});
+
+	test("does not keep the user from a personal chat if it is a joined chat's on this machine", async () => {
+		const {path} = await TestDirectory.create(0, {open: undefined});
+		const XDG_DATA_HOME = temporaryDirectory();
+		const folder = join(XDG_DATA_HOME, 'paxos-chat/chats/local');
+		mkdirSync(folder, {recursive: true});
+		restrict(folder, 0);
+		expect(await runObeyingModes(path, '--plain', {XDG_DATA_HOME})).toMatchObject({code: 0});
 	});
 
 	test('does not hide the target of a link to cluster.json', async () => {
