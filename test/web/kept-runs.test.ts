@@ -36,13 +36,14 @@ describe.each([
 			await button(page, 'Hint').dblclick();
 			expect(await page.locator('.aside').textContent()).toContain('Hint.');
 			await button(page, 'Solution')[press]();
-			await button(page, 'Next move')[press]();
+			// A further tap here could count as a double tap, which does not press a button that has replaced another.
+			await button(page, 'Next move').click();
 			expect(page.url()).toBe(address);
 			await button(page, 'Your run').dblclick();
 			await expectRun(page);
 
-			await button(page, 'Solution')[press]();
-			// Two quick taps would be a double tap, which does not press a button that has replaced another.
+			await button(page, 'Solution').click();
+			await button(page, 'Your run').waitFor();
 			await button(page, 'r2: Restart').click();
 			await page.getByText('Earlier runs').waitFor();
 			await reopen(page);
