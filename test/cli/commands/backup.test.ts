@@ -344,7 +344,8 @@ describe('a backup of a chat with TLS', () => {
 			const path = join(machine.path, 'data/secret');
 			const [secret] = readFileSync(path, 'utf8').split('\n');
 			damage(path);
-			const advice = /^paxos-chat: the private key in data.secret is damaged: replace all lines after .*\n$/;
+			const advice =
+				/^paxos-chat: the private key in data.secret is damaged: .*, or replace all lines after .*\n$/;
 			expect(await machine.run(['backup', 'friday'])).toMatchObject(damaged(6, advice));
 			expect(readFileSync(join(machine.path, 'friday/replica-0/chat.jsonl'), 'utf8')).toContain('hello');
 			expect(await machine.run(['replica'])).toMatchObject(damaged(2, advice));
