@@ -112,8 +112,10 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 			await operator.paste(restore.replace('monday.tar', globSync('salvaged-*', {cwd: operator.home})[0]!));
 			if (example === 'kubernetes') {
 				// Somebody works in a copy of the directory from before the restore.
+				const newSecret = read(operator.home, 'secret');
 				writeFileSync(join(operator.home, 'secret'), oldSecret, 'latin1');
 				await operator.paste('kubectl apply -k .', 'fails');
+				writeFileSync(join(operator.home, 'secret'), newSecret, 'latin1');
 			}
 
 			expect(read(volumes, 'config/secret')).not.toBe(oldSecret);
