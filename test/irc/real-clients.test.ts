@@ -252,11 +252,11 @@ testWithClients(
 		const {directory, startGateway, startClient, contentOf} = await startReplicas(0);
 		const [port] = await freePorts(1);
 		const gateway = await startGateway(String(port));
-		const irssi = new Tmux(directory.path, `irssi --home=irssi -c 127.0.0.1 -p ${port} -n carl`, {
-			columns: 100,
-			rows: 50,
-		});
-		await irssi.waitUntil(/Welcome/);
+		const irssi = new Tmux(directory.path, 'irssi --home=irssi -n carl', {columns: 100, rows: 50});
+		await irssi.waitUntil(/\(status\)/);
+		// An unnamed device would be refused the nick whenever WeeChat reconnects first.
+		irssi.sendKeys('/set user_name carl@irssi', 'Enter', `/connect 127.0.0.1 ${port}`, 'Enter');
+		await irssi.waitUntil(/Welcome to the chat/);
 		irssi.sendKeys('/set server_reconnect_time 1', 'Enter', '/join #main', 'Enter');
 		await irssi.waitUntil(/has joined/);
 		const commands = [
