@@ -1,4 +1,5 @@
 import {viewerProof} from '../source/chat/monitor/viewer-proof.ts';
+import {isWord} from '../source/chat/protocol/nonce.ts';
 
 /** The server sends a heartbeat every 5 s, so a stream that is silent for this long has missed two. */
 const silenceMs = 12_000;
@@ -62,9 +63,7 @@ async function requestEvents(port: number, signal: AbortSignal): Promise<Respons
 	const response = await fetch('challenge', options);
 	if (!response.ok) return response;
 	const challenge = (await response.text()).trim();
-	// Mail programs and messengers add their own parameters to links, so any of them may be the key.
-	const proofs = [...new URLSearchParams(location.search).keys()].map(key =>
-		viewerProof(key, port, challenge),
-	);
-	return fetch(`events?${proofs.join('&')}`, options);
+	// Mail programs and messengers add their own parameters to links.
+	const key = [...new URLSearchParams(location.search).keys()].find(isWord);
+	return fetch(key === undefined ? 'events' : `events?${viewerProof(key, port, challenge)}`, options);
 }
