@@ -19,6 +19,6 @@ export async function readCredentials(
 		throw new UsageError(
 			`${identityPath(folder.path)} is missing: restore it from a copy, or run \`${programName} join --chat ${folder.name}\` and paste a line from \`paxos-chat invite ${cluster.invitation?.nick ?? 'NAME'} --recover\` (a reader pastes their invitation again)`,
 		);
-	const identity = await readIdentity(secret, identityDirectory, warn);
+	const identity = await readIdentity(secret, identityDirectory, warn, context.isStandIn);
 	return {identity, invitation: cluster.invitation?.word, secret};
 }

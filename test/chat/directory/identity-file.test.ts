@@ -1,5 +1,14 @@
 import * as fs from 'node:fs';
-import {chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync} from 'node:fs';
+import {
+	chmodSync,
+	mkdirSync,
+	readdirSync,
+	readFileSync,
+	rmSync,
+	statSync,
+	symlinkSync,
+	writeFileSync,
+} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
@@ -71,6 +80,15 @@ describe('readIdentity', () => {
 			expect((await ofSecret(1)).publicKey).not.toBe((await ofSecret(2)).publicKey);
 			await expect(readStoredIdentity(directory)).rejects.toThrow(/ENOTDIR|ENOENT|EACCES|EROFS/);
 		}
+	});
+
+	test('takes no other key if it cannot tell whether the file exists, unless any key will do', async () => {
+		const directory = join(home, 'loop');
+		symlinkSync(directory, directory);
+		await expect(readIdentity(undefined, directory, warn)).rejects.toThrow('ELOOP');
+		expect(warn).not.toHaveBeenCalled();
+		await readIdentity(undefined, directory, warn, true);
+		expect(warn).toHaveBeenCalledTimes(1);
 	});
 
 	test('rejects a file that is damaged, not a regular file, or readable by others', async () => {
