@@ -63,7 +63,7 @@ async function requestEvents(port: number, signal: AbortSignal): Promise<Respons
 	const response = await fetch('challenge', options);
 	if (!response.ok) return response;
 	const challenge = (await response.text()).trim();
-	// Mail programs and messengers add their own parameters to links.
-	const key = [...new URLSearchParams(location.search).keys()].find(isWord);
+	// Mail programs and messengers add their own parameters to links, some with a second question mark.
+	const key = [...new URLSearchParams(location.search.replaceAll('?', '&')).keys()].find(isWord);
 	return fetch(key === undefined ? 'events' : `events?${viewerProof(key, port, challenge)}`, options);
 }

@@ -89,7 +89,7 @@ testInBrowser(
 	async () => {
 		const {address, serve, web} = await start();
 		const link = new URL(address);
-		const page = await open(`${address}&utm_source=mail`, undefined, lostConnection);
+		const page = await open(`${address}?utm_source=mail&id=1`, undefined, lostConnection);
 		await waitForScreen(page, 'line 210.');
 		await web.stop('SIGTERM');
 
