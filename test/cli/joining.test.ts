@@ -514,7 +514,7 @@ describe('a line with another address', () => {
 		expect(files()).toEqual(before);
 	});
 
-	test('is followed to a restored chat, but not silently', async () => {
+	test('is followed to a restored chat only with --force', async () => {
 		const {line, accept, portOf, port} = await setUp();
 		const config = JSON.parse(configText());
 		const earlier = {
@@ -523,16 +523,21 @@ describe('a line with another address', () => {
 		};
 		writeFileSync(chatNamed('local').config, JSON.stringify({...config, ...earlier}));
 		const before = configText();
-		expect(await accept(line)).toMatch(new RegExp(`restored from a backup, .*: r0 at 127.0.0.1:${port}$`));
-		expect([configText(), await portOf()]).toEqual([before, port]);
+		await expect(accept(line)).rejects.toThrow(/^no replica is responding .* join --force`$/);
+		expect([configText(), await portOf()]).toEqual([before, 1]);
+		await accept(line, force);
+		expect(await portOf()).toBe(port);
 	});
 
-	test('is followed back to a former replica, but not silently', async () => {
-		const {directory, line, accept, port} = await setUp();
+	test('is followed back to a former replica only with --force', async () => {
+		const {directory, line, accept, portOf, port} = await setUp();
 		const places = [{id: 1, host: 'successor', port: 1}];
 		const later = {slot: 9, places, nextId: 2, cluster: line.invitation.cluster};
 		rememberReplicas(await loadContext(flagsOf({directory, flags: {}})), later);
-		expect(await accept(line)).toContain(`this device now uses r0 at 127.0.0.1:${port}`);
+		await expect(accept(line)).rejects.toThrow(/^no replica is responding .* join --force`$/);
+		expect(await portOf()).toBe(1);
+		await accept(line, force);
+		expect(await portOf()).toBe(port);
 	});
 
 	test('supersedes, with --force, a list of replicas that claims to be newer', async () => {

@@ -22,14 +22,13 @@ import {isPresent} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import type {Flags} from '../../arguments/flags.ts';
-import {probe} from '../../cluster/cluster-probe.ts';
 import {type Context, secretOf, withCurrentReplicas} from '../../cluster/context.ts';
 
 /** Where an invitation leads on this device, and what the device already knows about its chat. */
 export type JoinPlan = {
 	/** The invitation, with the addresses to dial. */
 	readonly invited: DecodedInvitation;
-	/** The invitation's own addresses, if they are not dialed because the chat still answers at those that are known. */
+	/** The invitation's own addresses, if they are not dialed because the device knows the chat at others. */
 	readonly ignored: ClusterConfig | undefined;
 	/** The folder to join, with the addresses to dial. */
 	readonly context: Context;
@@ -61,7 +60,7 @@ export async function planJoin(invited: DecodedInvitation, flags: Flags): Promis
 	// Keep the id with its addresses: a different id means that a restore has superseded them.
 	const token = {...invitation, cluster: ((!flags.force && known?.invitation) || invitation).cluster};
 	const previous = source && withCurrentReplicas(contextIn(source, source.stored));
-	const home = flags.force ? undefined : await findHome(cluster, previous ?? atHand);
+	const home = flags.force ? undefined : findHome(cluster, previous ?? atHand);
 	const dialed = home ? {...cluster, f: home.f, replicas: home.replicas} : cluster;
 	return {
 		invited: {cluster: dialed, invitation},
@@ -77,18 +76,13 @@ export async function planJoin(invited: DecodedInvitation, flags: Flags): Promis
 }
 
 /**
- * Resolves with the known configuration if an invitation has other addresses, although the chat still answers at the
- * known ones. The certificate does not make those addresses trustworthy, because every backup has its key.
+ * Returns the known configuration if an invitation has other addresses. The certificate does not make those trustworthy,
+ * because every backup has its key, and neither does an outage at the known ones.
  */
-async function findHome(given: ClusterConfig, known?: ClusterConfig): Promise<ClusterConfig | undefined> {
+function findHome(given: ClusterConfig, known?: ClusterConfig): ClusterConfig | undefined {
 	if (known?.replicas[0]?.certificate === undefined) return undefined;
 	const addresses = known.replicas.map(formatAddress);
-	if (given.replicas.every(place => addresses.includes(formatAddress(place)))) return undefined;
-	const answers = known.replicas.map(async address => (await probe(address)).challenge ?? Promise.reject());
-	return Promise.any(answers).then(
-		() => known,
-		() => undefined,
-	);
+	return given.replicas.every(place => addresses.includes(formatAddress(place))) ? undefined : known;
 }
 
 /** Throws a UserError if a plain `join` has led to the folder of somebody else, such as a bot. */

@@ -118,7 +118,7 @@ describe('restore --since', () => {
 	});
 });
 
-test("a thief's restored copy of the chat gets a member's device only once the chat is gone", async () => {
+test("a thief's restored copy of the chat gets a member's device only with --force, even in an outage", async () => {
 	const chat = await TestDirectory.create(0, {tls: true, open: false});
 	await chat.run(['secret']);
 	await chat.run(['--leave-running'], 'genuine\n');
@@ -139,8 +139,14 @@ test("a thief's restored copy of the chat gets a member's device only once the c
 	expect(stdout + stderr).toMatch(advice);
 	expect((await asMember(['export'])).stdout).toMatch(/genuine\n$/);
 
-	// This is what a genuine move looks like.
 	await chat.run(['stop']);
-	expect((await asMember(['join'], recovery)).stdout).toContain('this device follows it');
+	for (const args of [['join'], ['join', '--chat', 'bot']])
+		expect(await asMember(args, recovery)).toMatchObject({
+			code: 3,
+			stderr: expect.stringMatching(/has kept its own addresses; .* join --force( --chat bot)?`\n$/),
+		});
+
+	// A genuine move looks the same, so the advice must work.
+	expect(await asMember(['join', '--force'], recovery)).toMatchObject({code: 0});
 	expect((await asMember(['export'])).stdout).toMatch(/copy\n$/);
 });
