@@ -529,6 +529,15 @@ describe('a line with another address', () => {
 		expect(await portOf()).toBe(port);
 	});
 
+	test('is advised with --force if another chat has taken the known address', async () => {
+		const {line, accept, portOf, port} = await setUp();
+		const replicas = [{id: 0, host: '127.0.0.1', port: chats[1]!.cluster.replicas[0]!.port}];
+		writeFileSync(chatNamed('local').config, JSON.stringify({...JSON.parse(configText()), replicas}));
+		await expect(accept(line)).rejects.toThrow(/different cluster .* join --force`$/);
+		await accept(line, force);
+		expect(await portOf()).toBe(port);
+	});
+
 	test('is followed back to a former replica only with --force', async () => {
 		const {directory, line, accept, portOf, port} = await setUp();
 		const places = [{id: 1, host: 'successor', port: 1}];

@@ -156,7 +156,7 @@ function connectOnce(
 			onServerEvent: () => {},
 			onClosed(failure) {
 				const {kind, reason} = failure;
-				if (kind === 'otherCertificate') reject(new UserError(otherCluster));
+				if (kind === 'otherCertificate') reject(new DeniedError({reason: otherCluster}, invitation));
 				else if (connection.challenge !== null) reject(new DeniedError(failure, invitation));
 				else reject(new UserError(`${formatAddress(address)} ${reason}`, exitCodes.unreachable));
 			},
