@@ -136,10 +136,8 @@ function replyByName({people, transcript}: Community, seat: Seat, random: Random
 	const named = peopleOf(original).filter(each => each !== person);
 	if (random.chance(0.2)) named.splice(random.below(named.length), 1);
 	if (random.chance(0.2)) named.push(random.pick(people));
-	const to = addresseesOf(
-		seat,
-		named.map(({nicks}) => random.pick(nicks)),
-	);
+	// A reply is for the readers of its original, whomever the sender has known by their nicks before.
+	const to = named.map(({nicks}) => ({nick: random.pick(nicks)}));
 	return seat.terminal.say(seat, {kind: 'reply', original, to}, randomText(random));
 }
 

@@ -57,6 +57,30 @@ describe.each([
 		expect(bot.terminal.client.store.getSnapshot().messages).toMatchObject([{position: 2}]);
 	});
 
+	test('lets a reply, but no new message, reach the new owner of a known name', async () => {
+		const {simulation, community, seats, entries, perform} = await startWith(['ann', 'bob', 'cat'], open);
+		const {transcript} = community;
+		const [ann, , cat] = seats as [Seat, Seat, Seat];
+		const formerBob = transcript.ownerOf('bob')!;
+		expect(await perform(say(ann, to('bob')))).toMatchObject({status: 'ok'});
+		await perform(community.revoke(formerBob));
+		const bob = community.seats.findLast(({device}) => device.person.nick === 'bob')!;
+		expect(bob.device.person).not.toBe(formerBob);
+		expect(await perform(say(bob, to('ann', 'cat')))).toMatchObject({status: 'ok'});
+		await simulation.advance(1000);
+
+		const group = [{nick: 'bob'}, {nick: 'cat'}];
+		const reply = await perform(say(ann, {kind: 'reply', original: entries.at(-1)!, to: group}));
+		expect(reply).toMatchObject({status: 'ok', position: 3});
+		await simulation.advance(1000);
+		const [, , logged] = ann.terminal.client.store.getSnapshot().messages;
+		expect(logged!.target!.readers).toEqual([ann, bob, cat].map(({device}) => device.person.id));
+		expect(await perform(say(ann, to('bob', 'cat')))).toMatchObject({
+			denial: 'recipientChanged',
+			name: 'bob',
+		});
+	});
+
 	test.each(['bob', 'cat', 'dan'])(
 		'gets nothing from a replica that has missed the reissue of %s',
 		async nick => {
