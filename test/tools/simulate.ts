@@ -45,7 +45,9 @@ async function simulateMany(): Promise<boolean> {
 		for (const line of report.profiles.flatMap(formatProfile)) print(line);
 		for (const [name, times] of Object.entries(report.coverage))
 			if (name.startsWith('expected failure')) print(`${name}, in ${times} runs`);
-		if (!report.ok) for (const name of report.missing) print(`FAIL never covered: ${name}`);
+		// A failed run may have ended the campaign before it could cover everything.
+		if (!report.ok && report.failedSeed === null)
+			for (const name of report.missing) print(`FAIL never covered: ${name}`);
 	}
 
 	return report.ok;
