@@ -2,7 +2,7 @@ import {hash} from 'node:crypto';
 import {mkdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {build, type Plugin} from 'esbuild';
+import {build, type Plugin, transform} from 'esbuild';
 
 /** Builds dist/playground.html, a single self-contained file. */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -60,9 +60,10 @@ if (missing.size > 0)
 		`the playground uses ${[...missing].join(', ')}, which browsers lack: avoid that code, or add a replacement to web/node.ts`,
 	);
 const script = outputFiles[0]!.text.replaceAll('</script', '<\\/script');
-const style = ['style.css', 'diagram/diagram.css', 'terminal.css']
-	.map(name => readFileSync(pathOf(name), 'utf8'))
-	.join('');
+const sheets = ['style.css', 'diagram/diagram.css', 'terminal.css'].map(name =>
+	readFileSync(pathOf(name), 'utf8'),
+);
+const {code: style} = await transform(sheets.join(''), {loader: 'css', minifyWhitespace: true});
 const sourceOf = (text: string) => `'sha256-${hash('sha256', text, 'base64')}'`;
 const policy = `default-src 'none'; script-src ${sourceOf(script)}; style-src ${sourceOf(style)}; connect-src 'self'; base-uri 'none'; form-action 'none'`;
 const parts: Readonly<Record<string, string>> = {
