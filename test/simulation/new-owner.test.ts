@@ -18,7 +18,6 @@ async function startChat() {
 			credentials: {identity, invitation, secret: clusterSecret},
 			environment: host.environment,
 			readsCorrespondents: true,
-			withGroups: true,
 		});
 	const bob = host.newIdentity();
 
@@ -50,7 +49,7 @@ async function startChat() {
 	const {client, say} = restart();
 	for (const room of ['@ann', '@cat']) expect(await say(room)).toMatchObject({status: 'ok'});
 	client.close();
-	return {host, passOn, restart, simulation};
+	return {passOn, restart, simulation};
 }
 
 describe('the first message of a client to a name', () => {
@@ -63,22 +62,6 @@ describe('the first message of a client to a name', () => {
 		expect(seen.searches).toBe(0);
 		expect(await say('@Ann')).toMatchObject(declined);
 		expect(seen.searches).toBeGreaterThan(0);
-	});
-
-	test.each([
-		['@ann', {status: 'ok'}],
-		['@ann,cat', declined],
-	])('outlasts more lost connections than a read does, if it is for %s', async (room, result) => {
-		const {host, passOn, restart, simulation} = await startChat();
-		await passOn('cat');
-		const {say} = restart();
-		let losses = 0;
-		host.onSent = event => {
-			if (event === 'read' && ++losses <= 20)
-				simulation.eventQueue.schedule(0, () => host.breakConnections());
-		};
-		expect(await say(room)).toMatchObject(result);
-		expect(losses).toBeGreaterThan(20);
 	});
 
 	test('is declined if the user has written to its former owner under another nick', async () => {

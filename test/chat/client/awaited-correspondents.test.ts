@@ -38,12 +38,12 @@ describe('a session that reads its correspondents', () => {
 		expect(reads).toHaveLength(1);
 	});
 
-	test('fails the message if the read is denied, and reads again for the next', async () => {
+	test('fails the message if the read fails, and reads again for the next', async () => {
 		const {chat, finishRead, reads, session, texts} = restart();
 		const [first, second] = ['one', 'two'].map(text => session.submit(text, targetOf('@bob')));
 		chat.applyRequests('alice');
-		reads[0]!.reject(new ClientError('denied', 'not a member'));
-		expect(await first).toMatchObject({status: 'failed', code: 'denied', sequence: null});
+		reads[0]!.reject(new ClientError('unanswered', 'no answer'));
+		expect(await first).toMatchObject({status: 'failed', code: 'unanswered', sequence: null});
 		await finishRead();
 		expect(await second).toMatchObject({denial: 'recipientChanged'});
 		expect(texts()).toEqual([]);
