@@ -28,7 +28,7 @@ export type LogReadsOptions = {
 	readonly onReadFailed?: (error: Error) => void;
 };
 
-/** A read fails after it has been the oldest one on this many connections without an answer. */
+/** The oldest read fails after this many connections on which it has timed out, or that were lost while it was under way. */
 const maxAttempts = 3;
 
 type PendingRead = {
@@ -54,8 +54,9 @@ export class LogReads {
 	readonly #waiting: PendingRead[] = [];
 	#isBehind = () => false;
 	#nextId = 0;
-	/** The number of connections on which the oldest read has waited for its answer. */
+	/** The number of failed attempts of the oldest read. */
 	#attempts = 0;
+	#hasTimedOut = false;
 	/** When the oldest read times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
 
@@ -85,6 +86,9 @@ export class LogReads {
 	onConnected(connection: ReplicaConnection, isBehind: () => boolean): void {
 		this.#isBehind = isBehind;
 		this.#connection = connection;
+		// A replica refuses a read by closing the connection, but an unsent read cannot have been the cause.
+		if (this.#hasTimedOut || this.#waiting[0]?.state === 'sent') this.#attempts++;
+		this.#hasTimedOut = false;
 		if (this.#attempts === maxAttempts) {
 			const error = new ClientError(
 				'unanswered',
@@ -99,7 +103,6 @@ export class LogReads {
 
 		for (const read of this.#waiting) read.state = 'unsent';
 		this.#deadline = null;
-		if (this.#attempts > 0) this.#attempts++;
 		this.#send();
 	}
 
@@ -113,8 +116,6 @@ export class LogReads {
 			if (this.#isBehind()) read.state = 'behind';
 			else if (this.#connection.emit('read', {...read.request, ...limit})) read.state = 'sent';
 		}
-
-		if (this.#attempts === 0 && (this.#waiting[0]?.state ?? 'unsent') !== 'unsent') this.#attempts = 1;
 	}
 
 	onAnswer(id: number, part: MessageRange): void {
@@ -141,6 +142,7 @@ export class LogReads {
 		if (this.#waiting.length === 0 || this.#connection === null) return;
 		this.#deadline ??= now + this.#timeoutMs;
 		if (now >= this.#deadline + backlogMs) {
+			this.#hasTimedOut = true;
 			this.#connection.fail('did not answer a read request');
 			return;
 		}
@@ -152,6 +154,7 @@ export class LogReads {
 	/** Rejects every unanswered read. */
 	fail(error: ClientError): void {
 		this.#attempts = 0;
+		this.#hasTimedOut = false;
 		this.#deadline = null;
 		for (const {result} of this.#waiting.splice(0)) result.reject(error);
 	}

@@ -43,6 +43,40 @@ test('a message that a busy replica still holds is not reported as failed when a
 	expect(await result).toMatchObject({status: 'unknown', denial: 'nameUnknown'});
 });
 
+test('a private message outlasts connections on which its recipient could not be looked up', async () => {
+	const lagging = 2;
+	const simulation = new PeopleSimulation(1, 3, {open: false}, new Random(1)).start();
+	const {community, links} = simulation;
+	for (const nick of ['zoë', 'bob']) await simulation.perform(community.join(nick));
+	const seat = community.seats[0]!;
+	const {terminal} = seat;
+	const {client, host} = terminal;
+	host.restrictTo([0]);
+	links.isolate(lagging);
+	await simulation.perform(terminal.say(seat, {kind: 'public', room: '#main'}, 'hello'));
+	await simulation.until(() => client.store.receivedPosition === 1);
+
+	let welcomes = 0;
+	const {onReceived} = host;
+	host.onReceived = (event, ...rest) => {
+		onReceived?.(event, ...rest);
+		if (event === 'welcome') welcomes++;
+	};
+	host.restrictTo([lagging]);
+	const reconnect = async () => {
+		const before = welcomes;
+		host.breakConnections();
+		await simulation.until(() => welcomes > before);
+	};
+	await reconnect();
+	const result = terminal.say(seat, {kind: 'private', to: [{nick: 'bob'}]}, 'psst');
+	community.start(result);
+	for (let count = 0; count < 5; count++) await reconnect();
+	heal(simulation, simulation.ids);
+	await simulation.perform(result);
+	expect(await result).toMatchObject({status: 'ok', position: 2});
+});
+
 test('no key of a revoked person reads their private messages in an open chat', async () => {
 	const simulation = new PeopleSimulation(1, 3, {open: true}, new Random(1)).start();
 	const {community} = simulation;
