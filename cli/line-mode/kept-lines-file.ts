@@ -7,12 +7,13 @@ import type {LineScreenOptions} from '../../source/screen/line-mode/line-screen.
 /**
  * Stores the lines that are not messages yet in a file of the outbox's format, which gives them its locking and its
  * handover between windows. It is never a client's outbox. Each line is an entry, and a group shares its `sinceMs`.
+ * An entry is `failed` if it may be for a private conversation that was never reached.
  */
 export function keptLinesIn(file: OutboxFile | undefined): LineScreenOptions['kept'] {
 	const groups = Map.groupBy(file?.entries ?? [], ({sinceMs, target}) => `${sinceMs} ${target?.room}`);
 	return {
 		lines: Array.from(groups.values(), entries => ({
-			conversation: entries[0]!.target?.room ?? mainRoom,
+			conversation: entries[0]!.delivery.state === 'failed' ? null : (entries[0]!.target?.room ?? mainRoom),
 			cluster: entries[0]!.cluster,
 			texts: entries.map(({text}) => text),
 		})),
@@ -28,8 +29,8 @@ const toEntries = ({conversation, cluster, texts}: KeptLines, sinceMs: number): 
 		id: randomBytes(16).toString('hex'),
 		nick: '',
 		text,
-		target: targetOf(conversation),
+		target: targetOf(conversation ?? mainRoom),
 		sinceMs,
 		cluster,
-		delivery: {state: 'queued'},
+		delivery: conversation === null ? {state: 'failed', reason: 'may be private'} : {state: 'queued'},
 	}));

@@ -23,6 +23,11 @@ export type Line = {
 	 * Whether the start of the text was pasted or loaded rather than typed, so that a slash there may be text.
 	 */
 	readonly isPasted: boolean;
+	/**
+	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed in an unsure place.
+	 * `interrupted`: Alt and a digit have left it behind. `joinedEscape`: it began with what may have been Esc and a letter.
+	 */
+	readonly doubt?: 'misplaced' | 'interrupted' | 'joinedEscape' | undefined;
 };
 
 export const emptyLine: Line = {
@@ -168,6 +173,7 @@ export const withText = (line: Line, text: string, cursor = text.length): Line =
 	cursor: snapToGrapheme(text, cursor),
 	undoStack: pushUndo(line),
 	lastEdit: 'other',
+	...(text === '' && line.doubt && {doubt: undefined}),
 });
 
 const pushUndo = ({undoStack, text, cursor}: Line): Line['undoStack'] => [

@@ -54,6 +54,90 @@ describe('the first message after Alt and a digit', () => {
 	});
 });
 
+describe('a pause after Alt and a digit', () => {
+	const inPrivate = typed("'/join #ops' enter '/msg ann' enter").state;
+	const sentAfter = (before: string, pauseMs: number) =>
+		sent(press(typed(before, inPrivate).state, "'hi' enter", {...input, now: input.now + pauseMs}));
+
+	test.each([
+		['alt+1', 999, []],
+		['alt+1', 1000, ['#main hi']],
+		['alt+1 alt+2', 1000, ['#ops hi']],
+		["'it is' alt+1", 60_000, []],
+		["'it is' alt+1 alt+2", 60_000, []],
+		["'it is ' alt+1 alt+3", 0, ['@ann it is hi']],
+	])('after %s and %d ms sends %j', (before, pauseMs, messages) => {
+		expect(sentAfter(before, pauseMs)).toEqual(messages);
+	});
+});
+
+describe('the message after a refused command', () => {
+	test.each(['/mgs ann 1234', '/msg ann, bob 1234', '/reply 99 1234', '/join @ann'])(
+		'asks after %s',
+		line => {
+			expectQuestion(`'${line}' enter 'more' enter`, 'An earlier line may have named', '#main more');
+		},
+	);
+
+	test.each([
+		"'/hlep' enter",
+		"'/jion #ops' enter",
+		"'/kill r9' enter",
+		"'/mgs ann 1234' enter ctrl+c",
+		"'/mgs ann 1234' enter '/join #main' enter",
+	])('does not ask after %s', script => {
+		expect(sent(typed(`${script} 'hi' enter`))).toEqual(['#main hi']);
+	});
+});
+
+describe('text that is typed into a question', () => {
+	const asked = "'/msg ann' enter alt+1 'one' enter";
+
+	test('continues the message, which asks again', () => {
+		expectQuestion(`${asked} 'two' enter`, 'You left @ann', '#main one\ntwo');
+	});
+
+	test('runs as a command, and leaves the message in the history', () => {
+		const result = typed(`${asked} '/msg eve two' enter alt+1 up up`);
+		expect(sent(result)).toEqual(['@eve two']);
+		expect(current(result.state).line.text).toBe('one');
+	});
+
+	test('neither confirms a deletion nor is sent unasked', () => {
+		expectQuestion("'/delete 1' enter 'y' enter", 'without answering a question', '#main y');
+	});
+});
+
+describe('Esc that the terminal has joined to a letter', () => {
+	const afterEdit = (script: string) => typed(`'/edit' enter ${script}`);
+
+	test.each(['f', 'd', 'm'])('cancels an edit and types the letter, if Alt+%s would do nothing', letter => {
+		expect(afterEdit(`alt+${letter} 'ine' enter`).effects).toEqual([
+			{type: 'say', text: `${letter}ine`, target: undefined},
+			{type: 'atEnd'},
+		]);
+	});
+
+	test('asks before it saves an edit that began with Alt+B and typing', () => {
+		expectQuestion("'/edit' enter alt+b 'ut ' enter", 'Alt and a letter', '#main two people are ut comming');
+	});
+
+	test.each(['alt+s', 'shift+up alt+m'])('asks before it sends a message that began with %s', keys => {
+		expectQuestion(`${keys} 'ore' enter`, 'Alt and a letter', '#main ore');
+	});
+
+	test('does not ask after a pause, a second move, or within a draft', () => {
+		const later = {...input, now: input.now + 1000};
+		expect(sent(press(afterEdit('alt+b').state, "'not ' enter", later))).toHaveLength(1);
+		expect(sent(afterEdit("alt+b alt+b 'here ' enter"))).toHaveLength(1);
+		expect(sent(typed("'a c' alt+b 'b ' enter"))).toEqual(['#main a b c']);
+	});
+
+	test('lets a run of moves overshoot the end', () => {
+		expect(sent(afterEdit('alt+b alt+f alt+f enter'))).toEqual(['#main two people are comming']);
+	});
+});
+
 describe('a message with a private command in it', () => {
 	test.each([
 		'a thought/msg ann 1234',

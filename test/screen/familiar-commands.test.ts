@@ -31,7 +31,7 @@ describe('a command that is typed as in other chats', () => {
 			...enterLine('/quit', input).state.mode,
 			type: 'dialog',
 		});
-		expect(sharedCommandOf({text: '/exit', begunAtMs: 0})).toBe('quit');
+		expect(sharedCommandOf({text: '/exit'})).toBe('quit');
 	});
 });
 

@@ -192,7 +192,7 @@ describe('the text of a message', () => {
 	});
 });
 
-test.each(['right 1', 'ctrl+y', 'alt+m', 'up ctrl+e'])(
+test.each(['right 1', 'ctrl+y', 'up ctrl+e'])(
 	'text arrives as typed after the action %s on a selected message',
 	keys => {
 		const {state} = press(start, `shift+up ${keys}`, input);

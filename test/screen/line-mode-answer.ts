@@ -4,7 +4,7 @@ import {initialLineState, type LineResult, onLine} from '../../source/screen/lin
 
 /** Returns what line mode makes of a line that alice types in #main. */
 export function inLineMode(text: string, input: ScreenInput): LineResult {
-	const line = {text, begunAtMs: 0};
+	const line = {text};
 	const parsed = parseTypedLine(line, input);
 	if (parsed.type === 'own') throw new Error(`/${parsed.name} needs a LineScreen`);
 	return onLine(initialLineState('alice'), line, parsed, input);

@@ -33,6 +33,10 @@ export class LineModeInChat extends WindowInChat {
 		return this.#draft.echo;
 	}
 
+	get unsentTexts(): readonly string[] {
+		return this.#kept.flatMap(({texts}) => texts);
+	}
+
 	hasHeldBack(text: string): boolean {
 		return this.output.some(line => line.startsWith('held back') && line.includes(text));
 	}
@@ -54,7 +58,7 @@ export class LineModeInChat extends WindowInChat {
 		if (event.type === 'hold') for (const each of event.events) this.dispatch(each);
 		else if (event.type !== 'key' && event.type !== 'paste') this.screen.dispatch(event);
 		else {
-			const {line} = this.#draft.edit(event, Date.now());
+			const {line} = this.#draft.edit(event);
 			// Only `reopen` ends the window.
 			if (line && line.text !== '/quit') this.#enter(line);
 		}

@@ -302,11 +302,11 @@ describe('folding', () => {
 		expect(textOf(spansOf(press(chat, 'alt+m', input).state, input))).toContain('↓ more');
 	});
 
-	test('Alt+M unfolds from the bottom up, and says if there is nothing to unfold', () => {
+	test('Alt+M unfolds from the bottom up, and /more says if there is nothing to unfold', () => {
 		const input = chatOf([numbered(13), numbered(13)], 120, 36);
 		expect([...press(chat, 'alt+m', input).state.expanded]).toEqual([2]);
 		expect([...press(chat, 'alt+m alt+m', input).state.expanded]).toEqual([2, 1]);
-		expect(press(chat, 'alt+m', chatOf(['short'])).state.toast?.text).toBe(
+		expect(press(chat, "'/more' enter", chatOf(['short'])).state.toast?.text).toBe(
 			'no long message is on the screen',
 		);
 	});

@@ -180,7 +180,7 @@ class Run {
 		if (effect.type === 'forget')
 			this.#forgotten = this.#chat.store.getSnapshot().pending.find(({key}) => key === effect.key);
 		if (effect.type !== 'say') return;
-		const failed = this.#forgotten?.text === effect.text ? this.#forgotten : undefined;
+		const failed = this.#forgotten?.text.includes(effect.text) ? this.#forgotten : undefined;
 		if (failed) this.#cover('resent');
 		if (failed?.reason?.includes('window closed')) this.#cover('resent after an exit');
 		if (failed?.reason?.includes('restore')) this.#cover('resent after a restore');

@@ -42,6 +42,10 @@ export class ScreenInChat extends WindowInChat {
 		return state.mode.type === 'normal' && state.view === 'chat' && reference === null ? text : undefined;
 	}
 
+	get unsentTexts(): readonly string[] {
+		return this.screen.state.conversations.flatMap(({line, inputHistory}) => [line.text, ...inputHistory]);
+	}
+
 	hasHeldBack(text: string): boolean {
 		return current(this.screen.state).line.text.includes(text);
 	}

@@ -28,6 +28,8 @@ export abstract class WindowInChat extends ManualChat {
 	abstract get conversation(): string;
 	/** The text that she has not entered yet, or undefined if keys would not go to an ordinary message. */
 	abstract get draft(): string | undefined;
+	/** The texts that are in no message, and that she can still get back. */
+	abstract get unsentTexts(): readonly string[];
 	/** Whether the screen has shown her that a text was not sent. */
 	abstract hasHeldBack(text: string): boolean;
 	/** Whether the screen shows her all the people of a private conversation, each name in full. */

@@ -36,6 +36,8 @@ export type ParsedLine =
 	| ParsedInput
 	/** See `TypedLine.hasStrayKey`. */
 	| {readonly type: 'garbled'}
+	/** One of `ownCommands` with a wrong argument. */
+	| {readonly type: 'misused'; readonly reason: string}
 	/** `isForced` is set by a trailing `!`. */
 	| {readonly type: 'own'; readonly name: OwnName; readonly number: number; readonly isForced: boolean};
 
@@ -90,7 +92,8 @@ function parseOwn(name: OwnName, rest: string): ParsedLine {
 	if (number !== undefined) return {type: 'own', name, number, isForced: rest.endsWith('!')};
 	const {argument, example} = ownCommands[name];
 	return {
-		type: 'wrong',
+		// `/send bob hello` is an attempt at a private message.
+		type: name === 'send' && /^\D\S*\s+\S/.test(rest) ? 'wrong' : 'misused',
 		reason: `${usageOfOwn(name)}: ${argument} must be ${expected}, as in /${name} ${example}`,
 	};
 }

@@ -12,46 +12,58 @@ import type {ChatMessage} from '../../chat/state/types.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
+import {conversationOf, labelFrom, roomLines, spacedLabel} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeRenames} from '../panes/participants.ts';
 import {describeChat} from '../slash-commands/chat.ts';
-import {moreRoomsHint} from '../slash-commands/rooms.ts';
-import {exampleOf, isIndentedCommand, type ParsedInput, usageOf} from '../slash-commands.ts';
+import {exampleOf, type ParsedInput, usageOf} from '../slash-commands.ts';
 import {
 	current,
-	type DialogState,
 	initialUiState,
 	joinedRooms,
-	leaveMode,
-	newConversation,
 	type UiEvent,
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
-import {switchingHint} from '../update/conversations.ts';
-import {andThen, withLine} from '../update/results.ts';
+import {showConversation} from '../update/conversations.ts';
+import {startsPrivately} from '../update/doubts.ts';
+import {withLine} from '../update/results.ts';
+import {submit, submitConfirmed} from '../update/submit.ts';
 import {markNameOf} from '../update/unread.ts';
+import {mayMeanPrivate, withRefusedLine} from '../update/unsure-place.ts';
 import {update} from '../update/update.ts';
 import {helpLines, type ParsedLine, refersToMessage, settingHelp} from './commands.ts';
 import type {TypedLine} from './draft.ts';
+import {openerOf} from './held-advice.ts';
 
 /** The result of an event or a line. */
 export type LineResult = UpdateResult & {
 	/** The lines to print. */
 	readonly output: readonly string[];
-	/**
-	 * The line's effect on those behind it. `chosen`: it has selected their conversation. `doubtful`: the person may
-	 * have expected that, but it has not.
-	 */
-	readonly destination?: 'chosen' | 'doubtful';
-	/** The line to hold back, in the form in which /send enters it. `action` names what that does, if not sending. */
-	readonly held?: {readonly line: TypedLine; readonly action?: string};
+	/** Set if the line has chosen the conversation of those behind it. */
+	readonly hasMoved?: true;
+	/** The other conversation that the line's message has gone to, if any. */
+	readonly aside?: string;
+	readonly held?: Held;
+};
+
+/** A line to hold back. */
+export type Held = {
+	/** The line in the form in which /send enters it. */
+	readonly line: TypedLine;
+	/** See `KeptLines.conversation`. */
+	readonly conversation: string | null;
+	/** What /send does, if not simply sending the line. */
+	readonly action?: string;
+	/** Set if the line is held only because the place is unsure. Such lines form one group. */
+	readonly isFollower?: true;
 };
 
 export type LineInput = ScreenInput & {
 	/** The groups of which a message was printed, and with it their names; see `markNameOf`. */
 	readonly printedGroups: ReadonlySet<string | null>;
+	/** The `aside` of the user's last message, unless they have moved since. */
+	readonly aside?: string | undefined;
 };
 
 type Command = Extract<ParsedInput, {type: 'command'}>;
@@ -79,12 +91,11 @@ export function describeDestination(conversation: string, {client}: ScreenInput)
 	return conversation.startsWith('@') ? `${label.slice(1)}, privately` : label;
 }
 
-const describeNextLine = ({conversation}: UiState, input: ScreenInput): string =>
-	`the next line goes to ${describeDestination(conversation, input)}`;
+export const describeNextLine = ({conversation, unsure}: UiState, input: ScreenInput): string =>
+	unsure === null
+		? `the next line goes to ${describeDestination(conversation, input)}`
+		: 'text is held back until you choose a place with /msg NICK or /join #ROOM';
 
-/** Runs the reducer without the rooms that other devices have joined, which are not printed here. */
-const reduce = (state: UiState, event: UiEvent, input: ScreenInput): UpdateResult =>
-	update(state, event, {...input, client: {...input.client, readMarks: noReadMarks}});
 const noReadMarks: ScreenInput['client']['readMarks'] = [];
 
 /** Turns the notices and the toast into output, and closes the conversations that only a list would show. */
@@ -94,15 +105,16 @@ function withOutput({state, effects}: UpdateResult): LineResult {
 	return {
 		state: withLine({...state, conversations, notices: [], toast: null}, emptyLine),
 		effects,
-		output: [...new Set(texts)]
-			.filter(text => text !== switchingHint)
-			.map(text => text.replace(moreRoomsHint, '')),
+		output: [...new Set(texts)],
 	};
 }
 
 /** Handles an event that is not a line. */
 export function onEvent(state: UiState, event: UiEvent, input: ScreenInput): LineResult {
-	const result = withOutput(reduce(state, event, input));
+	// The rooms that other devices have joined are not printed here.
+	const result = withOutput(
+		update(state, event, {...input, client: {...input.client, readMarks: noReadMarks}}),
+	);
 	if (event.type !== 'storeUpdate') return result;
 	// The TUI rewrites its notices about people and incidents in place. Of all that, only new nicks are printed.
 	const people = result.state.people === state.people ? [] : (state.people ?? []);
@@ -117,165 +129,211 @@ export function onLine(
 	parsed: Exclude<ParsedLine, {type: 'own'}>,
 	input: LineInput,
 ): LineResult {
-	if (parsed.type === 'garbled') {
-		const reason = 'the line has a control character, as from an arrow key; edit with Backspace or Ctrl+U';
-		const held = line.text.trim() === '' ? undefined : {line: {...line, hasStrayKey: false}};
-		return {...refuse(state, `not sent: ${reason}`), ...(held && {held})};
+	if (parsed.type === 'misused') return answer(state, parsed.reason);
+	if (state.unsure !== null && needsPlace(line, parsed, input)) {
+		const held = {
+			line: {...line, hasStrayKey: false},
+			conversation: placeOf(state),
+			isFollower: true,
+		} as const;
+		return {...answer(state), held};
 	}
 
-	if (parsed.type === 'wrong') return refuse(state, parsed.reason);
-	if (parsed.type === 'text') return enter(state, line, input);
-	// The reducer would resolve an abbreviation among all of the TUI's commands.
-	const spelled = {...line, text: line.text.replace(/^[^\s!]+/, `/${parsed.name}`)};
-	return onCommand(state, spelled, parsed, input);
+	if (parsed.type === 'garbled') {
+		const reason =
+			'not sent: the line has a control character, as from an arrow key; edit with Backspace or Ctrl+U';
+		if (line.text.trim() === '')
+			return answer({...state, unsure: state.unsure ?? {type: 'unanswered'}}, reason);
+		// The key may have spoiled a private command.
+		const conversation = line.text.normalize('NFKC').includes('/') ? null : state.conversation;
+		return ask(state, reason, {line: {...line, hasStrayKey: false}, conversation});
+	}
+
+	if (parsed.type === 'command') return onCommand(state, line, parsed, input);
+	return line.text.trim() === '' ? answer(state) : enter(state, line, parsed, input);
+}
+
+/** Returns where the user believes a text to go; see `KeptLines.conversation`. */
+export const placeOf = (state: UiState): string | null => (mayMeanPrivate(state) ? null : state.conversation);
+
+const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
+	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
+
+/** Whether a line has a text, and names no place for it but perhaps a public message, whose number may be mistyped. */
+function needsPlace(line: TypedLine, parsed: ParsedInput | {type: 'garbled'}, input: ScreenInput): boolean {
+	if (parsed.type !== 'command') return parsed.type !== 'wrong' && line.text.trim() !== '';
+	if (parsed.name === 'msg' || parsed.values.texts.text === undefined) return false;
+	const original = originalOf(parsed, input);
+	return original ? !isPrivate(original) : parsed.values.numbers.number === undefined;
 }
 
 const answer = (state: UiState, ...output: readonly string[]): LineResult => ({state, effects: [], output});
-const refuse = (state: UiState, reason: string): LineResult => ({
-	...answer(state, reason),
-	destination: 'doubtful',
+
+/** Holds a line back. The lines behind it may depend on it, so they are held too. */
+const ask = (state: UiState, question: string, held: Held): LineResult => ({
+	...answer({...state, unsure: {type: 'unanswered'}}, question),
+	held,
 });
 
-const enterKey: UiEvent = {type: 'key', key: {name: 'enter'}};
-
-/** Puts a whole line into the reducer's input line and presses Enter. A question holds the line back. */
-function enter(state: UiState, line: TypedLine, input: ScreenInput): LineResult {
-	const {text, isPasted = false, isConfirmed} = line;
-	let result = reduce(withLine(state, {...emptyLine, text, cursor: text.length, isPasted}), enterKey, input);
-	if (isConfirmed)
-		result = andThen(result, asked =>
-			asked.mode.type === 'dialog'
-				? reduce({...asked, mode: {...asked.mode, selectedButton: 'confirm'}}, enterKey, input)
-				: {state: asked, effects: []},
-		);
-	const {mode, toast} = result.state;
-	if (mode.type === 'dialog') return withQuestion(leaveMode(state), mode, line);
-	return toast?.isError ? refuse(state, toast.text) : withOutput(result);
+/** Refuses a line, and holds it back whole if it may have a private text. */
+function refuse(
+	state: UiState,
+	line: TypedLine,
+	parsed: ParsedInput,
+	reason: string,
+	input: ScreenInput,
+): LineResult {
+	const next = withRefusedLine(state, line.text, parsed);
+	const hasText =
+		parsed.type === 'command' ? parsed.values.texts.text !== undefined : /\S\s+\S/.test(line.text);
+	const conversation = placeOf(next);
+	if (!hasText || conversation?.startsWith('#')) return answer(next, reason);
+	// A command that names no existing place would only be refused again, so it can be sent only as a text.
+	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || originalOf(parsed, input));
+	const held = canRun
+		? {line, conversation, action: 'tries it again'}
+		: {line: {text: `/${line.text}`, isConfirmed: true}, conversation};
+	return {...answer(next, reason), held};
 }
 
-function withQuestion(state: UiState, dialog: DialogState, line: TypedLine): LineResult {
-	const {title, lines, confirmLabel, onConfirm} = dialog;
-	// A line that turns out to be a command must pass through `onCommand` like a typed one.
-	const isCommand =
-		onConfirm.type === 'submit' &&
-		onConfirm.as === 'command' &&
-		(line.isPasted || isIndentedCommand(line.text));
-	const next = isCommand
-		? {text: line.text.trimStart(), begunAtMs: line.begunAtMs}
-		: {...line, isConfirmed: true};
+type Entry = {
+	/** The state in which the line runs, if that differs from the one that it leaves if it does not. */
+	readonly from?: UiState;
+	/** Adapts the result of a line that has run. */
+	readonly onDone?: (result: LineResult) => LineResult;
+};
+
+/** Submits a line. A question holds it back. */
+function enter(
+	state: UiState,
+	line: TypedLine,
+	parsed: ParsedInput,
+	input: ScreenInput,
+	{from = state, onDone = result => result}: Entry = {},
+): LineResult {
+	const {text, isPasted = false, isConfirmed} = line;
+	const entered = withLine(from, {...emptyLine, text, cursor: text.length, isPasted});
+	const result = (isConfirmed ? submitConfirmed : submit)(entered, parsed, input);
+	const {outcome} = result;
+	if (outcome.type === 'done') return onDone(withOutput(result));
+	if (outcome.type === 'refused') return refuse(state, line, parsed, outcome.reason, input);
+	const {title, lines, confirmLabel, onConfirm} = outcome.question;
+	const as = onConfirm.type === 'submit' ? onConfirm.as : undefined;
 	const question = [title, ...lines.map(each => (/[.?!]$/.test(each) ? each : `${each}.`))].join(' ');
-	return {...refuse(state, `not sent: ${question}`), held: {line: next, action: confirmLabel ?? 'send'}};
+	return ask(state, `not sent: ${question}`, {
+		// A line that turns out to be a command must pass through `onCommand` like a typed one.
+		line:
+			as === 'command' && parsed.type === 'text' ? {text: text.trimStart()} : {...line, isConfirmed: true},
+		conversation: as === 'message' && startsPrivately(text) ? null : placeOf(state),
+		action: `answers "${confirmLabel}"`,
+	});
 }
 
 function onCommand(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {
 	const {name, values} = command;
+	const run = (onDone?: Entry['onDone'], given: ScreenInput = input) =>
+		enter(state, line, command, given, onDone && {onDone});
 	if (refersToMessage(name)) return onReference(state, line, command, input);
 	switch (name) {
 		case 'help': {
 			const lines = helpLines(values.texts.command);
-			return lines ? answer(state, ...lines) : enter(state, line, input);
+			return lines ? answer(state, ...lines) : run();
 		}
 		// Line mode has no monitor, and no label that shows the conversation.
 		case 'status': {
 			const advice = input.info.isMember ? [] : [`for all replicas ${input.info.monitorAdvice}`];
 			return answer(state, [describeChat(input), describeNextLine(state, input), ...advice].join('; '));
 		}
+		case 'list':
+			return answer(state, ...roomLines(input.client));
 		case 'set':
 			return values.texts.setting === 'notify'
-				? withoutDoubt(enter(state, line, input))
+				? run()
 				: answer(state, `line mode has one setting, ${settingHelp}`);
 		case 'join':
-			return withPlace(enter(state, line, input));
+			return run(withPlace);
 		case 'msg':
-			return onPrivateMessage(state, line, command, input);
+			if (values.texts.text === undefined) return run(withPlace);
+			// Switching to a room would publish the next line of a private conversation.
+			return run(result =>
+				(result.state.conversation.startsWith('#') ? withoutMove : withMove)(result, state),
+			);
 		// The fate of a message is printed wherever the user is, and no list suggests another place than #main.
-		case 'part': {
-			const result = enter(state, line, {...input, client: {...input.client, pending: []}});
-			return result.destination
-				? result
-				: withPlace({...result, state: {...result.state, conversation: mainRoom}});
-		}
+		case 'part':
+			return run(result => withPlace({...result, state: {...result.state, conversation: mainRoom}}), {
+				...input,
+				client: {...input.client, pending: []},
+			});
 		// The new nick is announced a moment later.
-		case 'nick': {
-			const result = enter(state, line, input);
-			return result.destination ? withoutDoubt(result) : {...result, output: []};
-		}
-		case 'cancel': {
-			const result = enter(state, line, input);
-			return result.destination ? withoutDoubt(result) : {...result, output: ['cancelled']};
-		}
-		default: {
-			const result = enter(state, line, input);
-			return result.held ? result : withoutDoubt(result);
-		}
+		case 'nick':
+			return run(result => ({...result, output: []}));
+		case 'cancel':
+			return run(result => ({...result, output: ['cancelled']}));
+		default:
+			return run();
 	}
 }
 
-/** For a command that nobody expects to change the conversation. */
-const withoutDoubt = ({destination: _, ...result}: LineResult): LineResult => result;
-
-/** Says where a line that was not refused has taken the user. */
+/** Says where a line has taken the user. */
 function withPlace(result: LineResult): LineResult {
-	if (result.destination) return result;
 	const {conversation} = result.state;
 	const label = spacedLabel(current(result.state).label);
 	const place = conversation.startsWith('@') ? `to ${label.slice(1)}, privately` : `in ${label}`;
 	const line = `writing ${place}; showing ${joinedRooms(result.state).join(' ')}`;
-	return {...result, output: [line, ...result.output], destination: 'chosen'};
+	return {...result, output: [line, ...result.output], hasMoved: true};
 }
 
-/** Returns to the conversations of `before`. */
-const withoutMove = (result: LineResult, {conversation, conversations}: UiState): LineResult => ({
-	...result,
-	state: {...result.state, conversation, conversations},
-});
-
-function onPrivateMessage(
-	state: UiState,
-	line: TypedLine,
-	{values}: Command,
-	input: ScreenInput,
-): LineResult {
-	const result = enter(state, line, input);
-	if (result.destination || values.texts.text === undefined) return withPlace(result);
-	// Switching to a room would publish the next line of a private conversation.
-	if (result.state.conversation.startsWith('#')) return withoutMove(result, state);
-	return result.state.conversation === state.conversation
-		? {...result, destination: 'chosen'}
+/** Stays in the conversation that a text has gone to, and says so if that is news. */
+const withMove = (result: LineResult, {conversation, unsure}: UiState): LineResult =>
+	result.state.conversation === conversation && unsure === null
+		? {...result, hasMoved: true}
 		: withPlace(result);
-}
+
+/** Returns to the conversation of `before`. */
+const withoutMove = (
+	result: LineResult,
+	{conversation, conversations, roomChanges, unsure}: UiState,
+): LineResult => ({
+	...result,
+	state: {...result.state, conversation, conversations, roomChanges, unsure},
+	...(result.state.conversation !== conversation && {aside: result.state.conversation}),
+});
 
 /**
  * Runs a command about a message in that message's conversation, since all are printed together. What it sends thus
- * names that conversation, and stays in it if a restore turns it into an ordinary message.
+ * names that conversation, and stays in it if a restore turns it into an ordinary message. A text for a private
+ * conversation also takes the user there.
  */
 function onReference(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {
 	const {name, values} = command;
-	const position = values.numbers.number;
+	const refusal = (reason: string) => refuse(state, line, command, reason, input);
 	const hasText = name === 'reply' || name === 'edit';
 	if (hasText && values.texts.text === undefined)
-		return refuse(state, `${usageOf(name)}: text is missing, as in ${exampleOf(name)}`);
-	const original = position === undefined ? undefined : findOriginal(input.client, position);
+		return refusal(`${usageOf(name)}: text is missing, as in ${exampleOf(name)}`);
+	if (values.numbers.number === undefined && input.aside !== undefined)
+		return refusal(`not sent: your last message went to ${input.aside}, so give /edit a number`);
+	const original = originalOf(command, input);
 	const conversation = original ? conversationOf(original, state) : state.conversation;
-	if (conversation === null) return refuse(state, `not sent: ${describeDenial('messageUnknown')}`);
-	const isElsewhere = original && conversation !== state.conversation;
+	if (conversation === null || (hasText && !original && values.numbers.number !== undefined))
+		return refusal(`not sent: ${describeDenial('messageUnknown')}`);
 	// A wrong number must not take a text out of a private conversation, nor to a group that the user has not seen.
 	const isUnseen = original && isGroup(original) && !input.printedGroups.has(markNameOf(original, state));
-	if (isElsewhere && hasText && (isUnseen || state.conversation.startsWith('@'))) {
-		const label = labelFrom(original, conversation, input.client);
-		const opener = isPrivate(original) ? `/msg ${label.slice(1)}` : `/join ${label}`;
-		return refuse(state, `not sent: #${position} is in another conversation; ${opener} opens it`);
+	if (conversation !== state.conversation && hasText && (isUnseen || state.conversation.startsWith('@'))) {
+		const opener = openerOf(labelFrom(original!, conversation, input.client));
+		return refusal(`not sent: #${original!.position} is in another conversation; ${opener} opens it`);
 	}
 
-	const there = {...state, conversation, conversations: [newConversation(conversation)]};
-	const result = withoutMove(enter(there, line, input), state);
-	if (name === 'delete' && result.held && original) return answer(state, describeDeletion(original));
-	if (!hasText) return withoutDoubt(result);
-	if (result.destination) return result.held ? result : refuse(state, `not sent: ${result.output[0]}`);
-	if (!isElsewhere || !isPrivate(original)) return result;
-	const subject = `${name === 'reply' ? 'a reply to' : 'an edit of'} #${position}`;
-	const warning = `${subject} is private, but ${describeNextLine(state, input)}`;
-	return {...result, output: [...result.output, warning], destination: 'doubtful'};
+	const from =
+		conversation === state.conversation
+			? {...state, unsure: null}
+			: showConversation(state, conversation, input).state;
+	const confirmed = line.isConfirmed
+		? {...command, values: {...values, skipConfirmation: true as const}}
+		: command;
+	const onDone = (result: LineResult) =>
+		(hasText && conversation.startsWith('@') ? withMove : withoutMove)(result, state);
+	const result = enter(state, line, confirmed, input, {from, onDone});
+	return name === 'delete' && result.held ? answer(state, describeDeletion(original!)) : result;
 }
 
 /** A screen reader does not speak the mark itself. */

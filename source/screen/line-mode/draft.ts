@@ -6,8 +6,6 @@ import {widthOf} from '../text-rows.ts';
 /** A line that a person has entered in line mode. */
 export type TypedLine = {
 	readonly text: string;
-	/** When its first character arrived, in milliseconds of the screen's clock. */
-	readonly begunAtMs: number;
 	/** Whether it starts with pasted text; see `Line.isPasted`. */
 	readonly isPasted?: boolean;
 	/** Whether a key such as an arrow was pressed in it, after which the person may believe it to be another line. */
@@ -34,7 +32,6 @@ const echoOf = (text: string): string =>
  */
 export class Draft {
 	#text = '';
-	#begunAtMs = 0;
 	#isPasted = false;
 	/** Whether the last input did not fit, which is reported only once. */
 	#isTruncated = false;
@@ -44,7 +41,6 @@ export class Draft {
 		if (this.#text === '') return undefined;
 		return {
 			text: this.#text.replaceAll(strayKey, ''),
-			begunAtMs: this.#begunAtMs,
 			isPasted: this.#isPasted,
 			hasStrayKey: this.#text.includes(strayKey),
 		};
@@ -55,10 +51,9 @@ export class Draft {
 		return echoOf(this.#text);
 	}
 
-	edit(event: KeyboardEvent, nowMs: number): Edit {
-		if (this.#text === '') this.#begunAtMs = nowMs;
+	edit(event: KeyboardEvent): Edit {
 		if (this.#text.trim() === '') this.#isPasted = event.type === 'paste';
-		if (event.type !== 'paste') return this.#press(event.key, nowMs);
+		if (event.type !== 'paste') return this.#press(event.key);
 		return this.#append(sanitizeInput(event.text), event.text.length >= maxPasteLength);
 	}
 
@@ -66,7 +61,7 @@ export class Draft {
 		this.#text = '';
 	}
 
-	#press(key: Key, nowMs: number): Edit {
+	#press(key: Key): Edit {
 		if ('text' in key) return this.#append(key.text.replace(/\p{Cc}/gu, strayKey));
 		switch (key.name) {
 			case 'enter':
@@ -86,7 +81,7 @@ export class Draft {
 			case 'ctrl+r':
 				return {echo: `^R\n${this.echo}`};
 			case 'ctrl+d':
-				return this.#text === '' ? {echo: '', line: {text: '/quit', begunAtMs: nowMs}} : {echo: ''};
+				return this.#text === '' ? {echo: '', line: {text: '/quit'}} : {echo: ''};
 			default:
 				// Esc and a character that follows it quickly arrive as one key.
 				return this.#append(strayKey + (/^alt\+(.)$/u.exec(key.name)?.[1] ?? ''));

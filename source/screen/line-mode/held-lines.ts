@@ -3,15 +3,14 @@ import type {TypedLine} from './draft.ts';
 
 /** Lines that were not sent, in the form in which they outlast their window. */
 export type KeptLines = {
-	/** The conversation that they were typed in. */
-	readonly conversation: string;
+	/** The conversation that they were typed in, or null if they may be for a private one that was never reached. */
+	readonly conversation: string | null;
 	/** The id of the cluster that their message numbers refer to, or null if none was reached. */
 	readonly cluster: string | null;
 	readonly texts: readonly string[];
 };
 
-type Group = {
-	readonly conversation: string;
+type Group = Pick<KeptLines, 'conversation'> & {
 	readonly lines: TypedLine[];
 	/** Set if an earlier window has left the lines. */
 	readonly origin?: Pick<KeptLines, 'cluster'>;
@@ -28,7 +27,7 @@ export class HeldLines {
 
 	constructor(kept: readonly KeptLines[]) {
 		for (const {conversation, cluster, texts} of kept) {
-			const lines = texts.map(text => ({text, begunAtMs: 0}));
+			const lines = texts.map(text => ({text}));
 			this.#groups.set(++this.#lastNumber, {conversation, lines, origin: {cluster}});
 		}
 	}
@@ -43,7 +42,7 @@ export class HeldLines {
 	}
 
 	/** Adds a line to the group `number` if that exists, or else to a new one. Returns the number of its group. */
-	add(line: TypedLine, conversation: string, number = 0): number {
+	add(line: TypedLine, conversation: string | null, number = 0): number {
 		const group = this.#groups.get(number);
 		group?.lines.push(line);
 		if (group) return number;
@@ -51,8 +50,11 @@ export class HeldLines {
 		return this.#lastNumber;
 	}
 
-	delete(number: number): void {
+	/** Removes a group, and returns its lines. */
+	take(number: number): readonly TypedLine[] {
+		const {lines} = this.#groups.get(number)!;
 		this.#groups.delete(number);
+		return lines;
 	}
 
 	/** Whether a group names a message by a number that may have changed in a restore. */

@@ -3,6 +3,7 @@ import type {ClientStore, PendingMessage} from '../../chat/client/client-store.t
 import {findOriginal} from '../../chat/client/message-history.ts';
 import type {Session} from '../../chat/client/session.ts';
 import type {MonitorSnapshot} from '../../chat/monitor/monitor-store.ts';
+import {isAmendment} from '../../chat/state/amendments.ts';
 import {isGroup} from '../../chat/state/group-names.ts';
 import {isLoad, mainRoom} from '../../chat/state/rooms.ts';
 import type {ChatMessage} from '../../chat/state/types.ts';
@@ -16,13 +17,17 @@ import {performChatAction} from '../user-actions.ts';
 import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
 import {
 	describeDestination,
+	describeNextLine,
+	type Held,
 	initialLineState,
 	isPrinted,
 	type LineResult,
 	onEvent,
 	onLine,
+	placeOf,
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
+import {adviceOnHeld, adviceOnKept, refusalOfMoved, refusalOfUnknown} from './held-advice.ts';
 import {HeldLines, type KeptLines, keptTextOf} from './held-lines.ts';
 
 /** A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`). */
@@ -33,7 +38,6 @@ export type LineScreenOptions = {
 	readonly session: Session;
 	readonly monitor: MonitorSnapshot;
 	readonly info: Omit<SessionInfo, 'client'>;
-	/** The clock that `TypedLine.begunAtMs` is read from. */
 	readonly now: () => number;
 	/** Returns the id of the cluster, or null until one was reached. */
 	readonly cluster: () => string | null;
@@ -53,8 +57,6 @@ export type LineScreenOptions = {
 
 type Task = 'rename' | 'ignore' | 'original' | 'history';
 
-/** Nobody reacts to an answer within this time, so a line that is begun sooner was meant without it. */
-const reactionMs = 250;
 const retryDelayMs = 1000;
 
 /**
@@ -76,8 +78,11 @@ export class LineScreen {
 	#arrivals: ChatMessage[] = [];
 	#state: UiState;
 	#phase: 'starting' | 'open' | 'closed' = 'starting';
-	/** Set after a `doubtful` answer: lines that are begun before `untilMs` are held back, in the group `number`. */
-	#doubt: {readonly untilMs: number; readonly number?: number} | null = null;
+	/** The group that takes the lines which are held because the place is unsure. */
+	#followers: number | undefined;
+	/** Whether the person has chosen the conversation since their last line that may have been for an unknown one. */
+	#isPlaceChosen = false;
+	#aside: string | undefined;
 	/** The groups of held lines that have grown, and still need their advice. */
 	readonly #unexplained = new Set<number>();
 	#hasShownKept = false;
@@ -264,82 +269,81 @@ export class LineScreen {
 	}
 
 	#run(line: TypedLine, parsed: ParsedLine): void {
-		const {now, onEffect} = this.#options;
-		const doubt = this.#doubt;
-		if (doubt && line.begunAtMs < doubt.untilMs && writesHere(parsed)) {
-			if (doubt.number === undefined) this.#options.print('not sent, as it was typed before that answer:');
-			this.#doubt = {untilMs: now() + reactionMs, number: this.#hold(line, doubt.number)};
-			this.#unexplained.add(this.#doubt.number!);
-			return;
-		}
-
 		if (parsed.type === 'own') this.#runOwn(parsed);
 		else if (parsed.type === 'command' && parsed.name === 'quit') {
 			this.close();
-			onEffect({type: 'quit'});
+			this.#options.onEffect({type: 'quit'});
 		} else {
-			const result = onLine(this.#state, line, parsed, {...this.#input, printedGroups: this.#printedGroups});
+			const input = {...this.#input, printedGroups: this.#printedGroups, aside: this.#aside};
+			const result = onLine(this.#state, line, parsed, input);
+			const {state, effects, hasMoved, held} = result;
+			if (state.unsure !== this.#state.unsure) this.#followers = undefined;
+			if (hasMoved || state.unsure !== null) this.#isPlaceChosen = hasMoved === true;
+			if (hasMoved || effects.some(each => each.type === 'say' && !isAmendment(each)))
+				this.#aside = result.aside;
 			this.#apply(result);
-			if (result.held) this.#explain(this.#hold(result.held.line), result.held.action);
-			if (result.destination)
-				this.#doubt = result.destination === 'chosen' ? null : {untilMs: now() + reactionMs};
+			if (held) this.#hold(held, line);
 		}
 	}
 
 	#runOwn({name, number, isForced}: ParsedLine & {type: 'own'}): void {
 		const {print, printHistory} = this.#options;
-		const group = this.#held.groups.get(number);
 		if (name === 'history') this.#read('history', () => printHistory(number));
-		else if (group === undefined) print(`no lines are held back as ${number}`);
-		else if (name === 'drop') {
-			this.#held.delete(number);
-			print(`dropped ${countOf(group.lines.length, 'line')}`);
-		} else {
-			const typedIn = this.#state.renames.conversationOf(group.conversation);
-			const refusal = this.#refusalToSend(number, typedIn, isForced);
-			if (refusal === null) this.#enterAgain(number, group.lines, typedIn);
-			else print(`not sent: ${refusal}`);
+		else if (!this.#held.groups.has(number)) print(`no lines are held back as ${number}`);
+		else if (name === 'send') this.#send(number, isForced);
+		else {
+			const wasUnsure = this.#state.unsure !== null;
+			const dropped = `dropped ${countOf(this.#release(number).length, 'line')}`;
+			print(wasUnsure ? `${dropped}; ${describeNextLine(this.#state, this.#input)}` : dropped);
 		}
 	}
 
-	#refusalToSend(number: number, typedIn: string, isForced: boolean): string | null {
+	/** Takes a group out of the held lines. The person has heard of it, so the holding ends too. */
+	#release(number: number): readonly TypedLine[] {
+		this.#state = {...this.#state, unsure: null};
+		return this.#held.take(number);
+	}
+
+	#send(number: number, isForced: boolean): void {
+		const {conversation} = this.#held.groups.get(number)!;
+		const typedIn = conversation && this.#state.renames.conversationOf(conversation);
+		const refusal = this.#refusalToSend(number, typedIn, isForced);
+		// A yes counts only for the conversation that the question was about.
+		const isElsewhere = typedIn !== null && typedIn !== this.#state.conversation;
+		const again = (line: TypedLine) => (isElsewhere ? {...line, isConfirmed: false} : line);
+		if (refusal === null) this.#waiting.unshift(...this.#release(number).map(again));
+		else this.#options.print(`not sent: ${refusal}`);
+	}
+
+	#refusalToSend(number: number, typedIn: string | null, isForced: boolean): string | null {
 		if (this.#held.isOutdated(number, this.#options.cluster()))
 			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
 		const {conversation} = this.#state;
-		if (!typedIn.startsWith('@') || typedIn === conversation || isForced) return null;
-		const [there, here] = [typedIn, conversation].map(each => describeDestination(each, this.#input));
-		return `it was typed for ${there}; /msg ${typedIn.slice(1)} goes back there, and /send ${number}! (with the exclamation mark) sends it to ${here}`;
+		if (isForced || typedIn === conversation || typedIn?.startsWith('#')) return null;
+		if (typedIn !== null)
+			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.#input), this.#here);
+		return this.#isPlaceChosen && conversation.startsWith('@') ? null : refusalOfUnknown(number, this.#here);
 	}
 
-	#enterAgain(number: number, lines: readonly TypedLine[], typedIn: string): void {
-		this.#held.delete(number);
-		this.#doubt = null;
-		// A yes counts only for the conversation that the question was about.
-		const again = lines.map(line => ({
-			...line,
-			begunAtMs: this.#options.now(),
-			isConfirmed: line.isConfirmed === true && typedIn === this.#state.conversation,
-		}));
-		this.#waiting.unshift(...again);
+	get #here(): string {
+		return describeDestination(this.#state.conversation, this.#input);
 	}
 
-	#hold(line: TypedLine, earlierNumber?: number): number {
-		const number = this.#held.add(line, this.#state.conversation, earlierNumber);
-		this.#options.print(`held back as ${number}: ${safeLine(line.text)}`);
-		return number;
+	#hold({line, conversation, action, isFollower}: Held, typed: TypedLine): void {
+		const {print} = this.#options;
+		if (isFollower && this.#followers === undefined)
+			print(`not sent: ${describeNextLine(this.#state, this.#input)}`);
+		const number = this.#held.add(line, conversation, isFollower && this.#followers);
+		print(`held back as ${number}: ${safeLine(typed.text)}`);
+		if (isFollower) {
+			this.#followers = number;
+			this.#unexplained.add(number);
+		} else this.#explain(number, action);
 	}
 
-	/** Says how to go on with held lines. `action` is the yes to their question, if there was one. */
 	#explain(number: number, action?: string): void {
-		const count = this.#held.groups.get(number)?.lines.length;
-		if (count === undefined) return;
-		const it = count === 1 ? 'it' : 'them';
-		const place = describeDestination(this.#state.conversation, this.#input);
-		const send =
-			action === undefined
-				? `/send ${number} sends ${it} to ${place}, unless you first choose another place with /msg NICK or /join #ROOM`
-				: `/send ${number} answers "${action}"`;
-		this.#options.print(`${send}; /drop ${number} discards ${it}`);
+		const group = this.#held.groups.get(number);
+		if (group) this.#options.print(adviceOnHeld(number, group.conversation, this.#here, action));
 	}
 
 	#showKept(): void {
@@ -348,12 +352,12 @@ export class LineScreen {
 		const {print} = this.#options;
 		for (const [number, {conversation, lines, origin}] of this.#held.groups) {
 			if (!origin) continue;
-			print(
-				`not sent before the window closed, while you wrote to ${describeDestination(conversation, this.#input)}:`,
-			);
+			const place = conversation && `while you wrote to ${describeDestination(conversation, this.#input)}`;
+			print(`not sent before the window closed, ${place ?? 'and possibly private'}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text)}`);
-			const opener = conversation.startsWith('@') ? `/msg ${conversation.slice(1)}` : `/join ${conversation}`;
-			print(`to go on there, enter ${opener} and then /send ${number}; /drop ${number} discards the text`);
+			print(
+				conversation === null ? adviceOnHeld(number, null, this.#here) : adviceOnKept(number, conversation),
+			);
 		}
 	}
 
@@ -381,7 +385,7 @@ export class LineScreen {
 	#save(): void {
 		const cluster = this.#options.cluster();
 		const texts = this.#waitingTexts;
-		const waiting = texts.length === 0 ? [] : [{conversation: this.#state.conversation, cluster, texts}];
+		const waiting = texts.length === 0 ? [] : [{conversation: placeOf(this.#state), cluster, texts}];
 		const lines = [...this.#held.toKept(cluster), ...waiting];
 		const content = JSON.stringify(lines);
 		if (content !== this.#saved) this.#options.kept.save(lines);
@@ -417,11 +421,4 @@ export class LineScreen {
 		};
 		this.#track(type, repeat());
 	}
-}
-
-/** Whether a line has a text for the current conversation, rather than naming a place for it. */
-function writesHere(parsed: ParsedLine): boolean {
-	if (parsed.type !== 'command') return parsed.type === 'text' && parsed.text.trim() !== '';
-	const {name, values} = parsed;
-	return name !== 'msg' && values.texts.text !== undefined && values.numbers.number === undefined;
 }

@@ -9,6 +9,7 @@ import {
 	faultIn,
 	type LoadState,
 	normalMode,
+	type Question,
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
@@ -17,8 +18,7 @@ import {showError, withCommandEvent, withEffects, withoutReference, withToast} f
 
 const quitConfirmMs = 2000;
 
-type DialogContent = Omit<DialogState, 'type' | 'selectedButton'>;
-type ActionDialog = DialogContent & {readonly onConfirm: ConfirmedAction};
+type ActionDialog = Question & {readonly onConfirm: ConfirmedAction};
 
 /**
  * Opens a dialog with Cancel preselected, so a stray Enter is harmless. If `isConfirmed` is set, the action
@@ -34,7 +34,7 @@ export function ask(
 	return openDialog(state, question);
 }
 
-export const openDialog = (state: UiState, question: DialogContent): UpdateResult =>
+export const openDialog = (state: UiState, question: Question): UpdateResult =>
 	withEffects({...state, toast: null, mode: {type: 'dialog', selectedButton: 'cancel', ...question}});
 
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>

@@ -2,16 +2,15 @@
 
 import {foldCase} from '../../common/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {spacedLabel} from '../conversations.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import {current, type UiState} from '../state.ts';
+import {current, type UiState, type UnsurePlace} from '../state.ts';
 import {knownNicks} from './people.ts';
 
 /** Input methods for Chinese and Japanese type `、` or `・` with the slash key. */
 const privateCommand = /(?:[/、・]|^\\)(msg|query|dm)\s+\S/i;
 
 /** Returns the name of a command for private messages that a text has outside code, also in full-width characters. */
-const findPrivateCommand = (text: string): string | undefined =>
+export const findPrivateCommand = (text: string): string | undefined =>
 	privateCommand.exec(text.normalize('NFKC').replace(/`[^`]*`/g, ''))?.[1];
 
 /** A word that ends like a private command, and the word after it. */
@@ -36,11 +35,25 @@ function withoutPaths(text: string, state: UiState, input: ScreenInput): string 
 export const startsPrivately = (line: string): boolean =>
 	/^\s*[/、・\\](?:msg?|que(?:ry?)?|dm|rep(?:ly?)?)(?!\S)/i.test(line.normalize('NFKC'));
 
-/** Returns the label of the private conversation that the input line is for, if any. */
-export function privateDestinationOf(state: UiState): string | null {
-	const {label, line} = current(state);
-	if (state.conversation.startsWith('@')) return spacedLabel(label);
-	return findPrivateCommand(line.text) === undefined ? null : 'a private message';
+const lineDoubts = {
+	misplaced: 'You began this text where you may have meant another conversation.',
+	interrupted: 'The line starts with a draft that you left by Alt and a digit.',
+	joinedEscape:
+		'You began with Alt and a letter, which is also how a terminal can report Esc and that letter.',
+} as const;
+
+function doubtAboutPlace(unsure: UnsurePlace | null): string | null {
+	switch (unsure?.type) {
+		case 'digit':
+			return `You left ${unsure.label} by Alt and a digit, which a terminal can mistake for typing.`;
+		case 'refused':
+		case 'waiting':
+			return 'An earlier line may have named a private conversation, but it has not taken you there.';
+		case 'unanswered':
+			return 'You typed on without answering a question.';
+		default:
+			return null;
+	}
 }
 
 /** Returns why the user must confirm that the input line is to be sent, or null. `next` is the state after sending. */
@@ -50,9 +63,12 @@ export function doubtAboutSending(
 	sentText: string,
 	input: ScreenInput,
 ): string | null {
-	const {text} = current(state).line;
-	if (next.leftByDigit !== null)
-		return `You left ${next.leftByDigit} by Alt and a digit, which a terminal can mistake for typing.`;
+	const {text, doubt} = current(state).line;
+	const aboutPlace = doubtAboutPlace(next.unsure);
+	if (aboutPlace !== null) return aboutPlace;
+	// A line that names its own place cannot be misplaced.
+	if (doubt !== undefined && !(doubt === 'misplaced' && /^\/(?:msg?|que(?:ry?)?)\s/i.test(text)))
+		return lineDoubts[doubt];
 	if (text.length === maxDraftLength)
 		return `The end may be missing, because a draft holds only ${maxDraftLength} characters.`;
 	// A doubled slash says that the command behind it is meant as text.

@@ -101,7 +101,8 @@ function pressButton(state: InMode<'dialog'>, input: ScreenInput): UpdateResult 
 	if (state.mode.confirmLabel === null) return withEffects(leaveMode(state));
 	if (selectedButton === 'cancel') return cancelDialog(state, input);
 	const confirmed = selectedButton === 'alternative' && alternative ? alternative.onConfirm : onConfirm;
-	const closed = leaveMode(state);
+	// Whoever confirms a question has looked at the screen.
+	const closed: UiState = {...leaveMode(state), unsure: null};
 	return confirmed.type === 'submit'
 		? submitAs(confirmed.as, closed, input)
 		: runConfirmed(closed, confirmed, input);

@@ -2,7 +2,6 @@
 import {existsSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
 import {startCluster} from '../../chat/server/test-cluster.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
@@ -32,20 +31,36 @@ test.each([
 	expect(existsSync(join(cwd, 'ran'))).toBe(false);
 });
 
-describe('lines that are begun before an answer', () => {
-	test.each(['/mgs ann head', '/msg ann: head', '/reply 2 head'])('to "%s" are held back', async first => {
-		const {ann, openAndWrite, logThrough} = await startChat();
-		const bob = await openAndWrite();
-		await ann.submit('question', targetOf('@bob'));
-		await bob.waitUntil(/question/);
-		bob.write(`${first}\rone\rtw`);
-		await bob.waitUntil(/^held back as 1: one$/m);
-		await bob.ask('o', /^held back as 1: two$/m);
-		bob.enter('/msg ann', '/send 1');
-		expect((await logThrough('two')).slice(2).filter(row => row !== '@ann head')).toEqual([
-			'@ann one',
-			'@ann two',
-		]);
+describe('the lines after a refused one', () => {
+	test.each(['/mgs ann head', '/msg ann: head', '/msg ann, eve head', '/reply 99 head'])(
+		'are held back with "%s" until they are sent to a chosen place',
+		async first => {
+			const {openAndWrite, logThrough} = await startChat();
+			const bob = await openAndWrite();
+			await bob.ask(first, /^held back as 1: .*head$/m);
+			await bob.ask('one', /^held back as 2: one$/m);
+			await bob.ask('/status', /text is held back until you choose a place/);
+			await bob.ask('two', /^held back as 2: two$/m);
+			await bob.ask('/send 2', /^not sent: it may be private; \/msg NICK and then \/send 2/m);
+			bob.enter('/join #main', 'public');
+			await bob.ask('/send 1', /^not sent: it may be private; .*\/send 1! .* sends it to #main$/m);
+			bob.enter('/send 1!', '/msg ann', '/send 2');
+			expect((await logThrough('two')).slice(1)).toEqual([
+				'#main public',
+				`#main ${first}`,
+				'@ann one',
+				'@ann two',
+			]);
+		},
+	);
+
+	test('need only /send if the line has named nobody, and are not held after a command without a place', async () => {
+		const {open, logThrough} = await startChat();
+		const bob = await open();
+		bob.enter('/history 0', '/nick', 'one', '/hlep');
+		await bob.ask('two', /^held back as 1: two\n\/send 1 sends it to #main/m);
+		bob.enter('/send 1', 'three');
+		expect(await logThrough('three')).toEqual(['#main one', '#main two', '#main three']);
 	});
 
 	test('are held back in an outage too', async () => {
@@ -53,11 +68,22 @@ describe('lines that are begun before an answer', () => {
 		const bob = await openAndWrite();
 		await cluster.stop(0);
 		bob.enter('waits', '/mgs ann', 'secret');
-		await bob.waitUntil(/^held back as 1: secret$/m);
+		await bob.waitUntil(/^held back as 2: secret$/m);
 		await cluster.start(0);
-		await bob.ask('/drop 1', /^dropped 1 line$/m);
-		bob.enter('/join #main', 'last');
+		await bob.ask('/drop 2', /^dropped 1 line; the next line goes to #main$/m);
+		bob.enter('last');
 		expect(await logThrough('last')).toEqual(['#main hello', '#main waits', '#main last']);
+	});
+
+	test('stay private in the next window', async () => {
+		const {open, logThrough} = await startChat();
+		const first = await open();
+		first.enter('/mgs ann', 'secret', '/quit');
+		await first.untilEnd();
+		const bob = await open();
+		await bob.ask('/send 2', /^not sent: it may be private/m);
+		bob.enter('/msg ann', '/send 2');
+		expect(await logThrough('secret')).toEqual(['@ann secret']);
 	});
 
 	test('are one message if the terminal marks them as a paste', async () => {
@@ -67,6 +93,15 @@ describe('lines that are begun before an answer', () => {
 		bob.enter(`/msg ann ${pasted('one\ntwo')}`);
 		expect(await logThrough('one\ntwo')).toEqual(['@ann one\ntwo']);
 	});
+});
+
+test('/edit without a number is refused after a message to another room', async () => {
+	const {openAndWrite, logThrough} = await startChat();
+	const bob = await openAndWrite();
+	bob.enter('/msg #dev tpyo');
+	await bob.ask('/edit typo', /^not sent: your last message went to #dev, so give \/edit a number$/m);
+	bob.enter('/edit #2 typo');
+	expect(await logThrough('typo')).toEqual(['#main hello', '#dev tpyo', '#dev typo']);
 });
 
 describe('a question', () => {
@@ -86,7 +121,7 @@ describe('a question', () => {
 			'/edit 1 more is coming',
 			/^not sent: Replace #1\? bob: hello.*^\/send 1 answers "replace"/ms,
 		);
-		bob.enter('/edit #1 hi', '/send 1');
+		bob.enter('/join #main', '/edit #1 hi', '/send 1');
 		expect((await logThrough('more is coming')).slice(2)).toEqual(['#main hi', '#main more is coming']);
 	});
 });

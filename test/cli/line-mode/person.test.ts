@@ -228,7 +228,7 @@ describe('/msg with a text', () => {
 		const bob = await open();
 		await bob.ask('/status', /; the next line goes to #main;/);
 		bob.enter('/msg ann one', 'two', '/msg Ann three', '/msg #main aside', 'four', '/msg ann: invalid');
-		await bob.ask('/status', /; the next line goes to ann, privately;/);
+		await bob.ask('/status', /; text is held back until you choose a place/);
 		bob.enter('/msg nobody lost', 'lost too', '/join #main', 'last');
 		expect(await logThrough('last')).toEqual([
 			'@ann one',
@@ -258,34 +258,39 @@ describe.each(['have just arrived', 'are read from the log'])('the numbers of me
 
 	test('cannot take a text out of a private conversation', async () => {
 		const {bob, logThrough} = await openWithMessages();
-		bob.enter('/msg ann');
-		await bob.ask('/reply 6 slip', /^not sent: #6 is in another conversation; \/join #main opens it$/m);
-		await bob.ask('/reply 4 slip', /^not sent: #4 is in another conversation; \/join #dev opens it$/m);
-		await bob.ask('/reply 3 slip', /^not sent: #3 is in another conversation; \/msg eve opens it$/m);
-		await bob.ask('/edit 1 slip', /^not sent: #1 is in another conversation; \/join #main opens it$/m);
+		for (const [command, opener] of [
+			['/reply 6', '/join #main'],
+			['/reply 4', '/join #dev'],
+			['/reply 3', '/msg eve'],
+			['/edit 1', '/join #main'],
+		]) {
+			bob.enter('/msg ann');
+			await bob.ask(
+				`${command} slip`,
+				new RegExp(`^not sent: #\\d is in another conversation; ${opener} opens it$`, 'm'),
+			);
+		}
+
 		for (const position of [5, 7])
 			await bob.ask(`/reply ${position} slip`, /^not sent: there is no message with this number$/m);
 		bob.enter('/reply 2 typo', '/edit 7 answer', '/msg eve', '/reply 3 solution');
 		expect((await logThrough('solution')).slice(6)).toEqual(['@ann typo', '@ann answer', '@eve solution']);
 	});
 
-	test('all work from a room, where a private reply says that the next line is public', async () => {
+	test('all work from a room, and a private reply or edit moves into its conversation', async () => {
 		const {bob, logThrough} = await openWithMessages();
-		bob.enter('/reply 2 one', '/reply 3 two', '/reply 4 three', '/edit 7 four', 'five');
-		await bob.waitUntil(/^held back as 1: five$/m);
-		bob.enter('/send 1');
-		expect((await logThrough('five')).slice(6)).toEqual([
-			'@ann one',
-			'@eve two',
-			'#dev three',
+		bob.enter('/reply 4 one', 'two', '/reply 2 three', '/edit four', '/join #main', '/reply 3 five');
+		bob.enter('/join #main', '/edit #9 six', 'seven');
+		expect((await logThrough('seven')).slice(6)).toEqual([
+			'#dev one',
+			'#main two',
+			'@ann three',
 			'@ann four',
-			'#main five',
+			'@eve five',
+			'@ann six',
+			'@ann seven',
 		]);
-		expect((await bob.waitUntil(/bob: five/)).match(/.*next line.*/g)).toEqual([
-			'a reply to #2 is private, but the next line goes to #main',
-			'a reply to #3 is private, but the next line goes to #main',
-			'an edit of #7 is private, but the next line goes to #main',
-		]);
+		expect(bob.text.match(/writing to \w+/g)).toEqual(['writing to ann', 'writing to eve', 'writing to ann']);
 	});
 
 	test('delete a message only with an exclamation mark, after a quotation', async () => {
@@ -396,8 +401,11 @@ describe('the bell', () => {
 test('a line with a control character is not sent, but one that was edited at its end is', async () => {
 	const {open, logThrough} = await startChat();
 	const bob = await open();
-	for (const key of ['\u001b[D', '\u001b', '\u0000', '\u0001', '\u009b'])
+	for (const key of ['\u001b[D', '\u001b', '\u0000', '\u0001', '\u009b']) {
+		await bob.ask('/join #main', /writing in/);
 		await bob.ask(`${key}/msg ann secret`, /^not sent: .* Backspace or Ctrl\+U$/m);
+	}
+
 	bob.enter('/join #main', 'a\ttab', '👨‍👩‍👧', `wrong${ctrlU}righx\bt`, `lasx${backspace}t`);
 	expect(await logThrough('last')).toEqual(['#main a\ttab', '#main 👨‍👩‍👧', '#main right', '#main last']);
 });

@@ -1,0 +1,120 @@
+/** Keeps `UiState.unsure`: whether the user may believe that they are writing in another conversation. */
+
+import type {ScreenInput} from '../cluster-view.ts';
+import {spacedLabel} from '../conversations.ts';
+import {withLineInHistory} from '../input-history.ts';
+import {edits, type Line, maxDraftLength} from '../line-editor.ts';
+import {nameOf, type ParsedInput} from '../slash-commands.ts';
+import {current, type InMode, leaveMode, type UiState, type UnsurePlace, withCurrent} from '../state.ts';
+import {findPrivateCommand} from './doubts.ts';
+import {withNotice} from './results.ts';
+
+/** A key that follows Alt and a character within this time suggests that the terminal has made up the Alt. */
+export const joinedKeyMs = 1000;
+
+/** Returns what a command line that does not run leaves open, or null if it cannot have named a place. */
+function placeLeftOpen(text: string, parsed: ParsedInput): UnsurePlace | null {
+	const [, word, rest = ''] = /^\s*(\/(?!\/)\S*)\s*(.*)/s.exec(text) ?? [];
+	if (word === undefined || parsed.type === 'text') return null;
+	switch (parsed.type === 'command' ? parsed.name : nameOf(word)) {
+		case 'msg':
+		case 'reply':
+			return {type: 'refused'};
+		case 'edit':
+			return /^#?\d/.test(rest) ? {type: 'refused'} : null;
+		case 'join':
+		case 'part':
+			return {type: rest.startsWith('@') ? 'refused' : 'refusedRoom'};
+		case undefined: {
+			const namesNobody = /^(?:#\D\S*)?$/.test(rest) && !/^\/(?:msg|query|dm)/i.test(word);
+			return {type: namesNobody ? 'refusedRoom' : 'refused'};
+		}
+		default:
+			return null;
+	}
+}
+
+/** Whether the user may believe that they are writing privately to somebody else. */
+export const mayMeanPrivate = ({unsure}: UiState): boolean =>
+	unsure !== null && unsure.type !== 'refusedRoom';
+
+/** Records that a line was refused. */
+export function withRefusedLine(state: UiState, text: string, parsed: ParsedInput): UiState {
+	const unsure = placeLeftOpen(text, parsed);
+	return unsure === null || (unsure.type === 'refusedRoom' && state.unsure !== null)
+		? state
+		: {...state, unsure};
+}
+
+/** Returns the label of the private conversation that the input line may be for, if any. */
+function privateDestinationOf(state: UiState): string | null {
+	const {label, line} = current(state);
+	if (state.conversation.startsWith('@')) return spacedLabel(label);
+	if (findPrivateCommand(line.text) !== undefined) return 'a private message';
+	return /^\s*\/(?!\/)/.test(line.text.normalize('NFKC')) ? 'an unfinished command' : null;
+}
+
+/**
+ * Records a switch by Alt and a digit, which terminals also report for Esc and a digit, or for AltGr. `shown` is the
+ * state after an ordinary switch.
+ */
+export function withSwitchByDigit(state: UiState, shown: UiState, {now}: ScreenInput): UiState {
+	const {unsure} = state;
+	if (shown.conversation === state.conversation) return {...shown, unsure};
+	const destination = privateDestinationOf(state);
+	const {line} = current(state);
+	const leavesDraft = destination !== null && line.text !== '';
+	const conversations = shown.conversations.map(each => {
+		if (each.name === state.conversation && leavesDraft)
+			return {...each, line: {...line, doubt: line.doubt ?? ('interrupted' as const)}};
+		const isResumed = each.name === shown.conversation && each.line.doubt === 'interrupted';
+		return isResumed ? {...each, line: {...each.line, doubt: undefined}} : each;
+	});
+	const next = {...shown, conversations};
+	if (unsure?.type === 'digit' && unsure.from === shown.conversation) return next;
+	if (unsure?.type === 'digit' ? unsure.lapsesAt === null : mayMeanPrivate(state)) return {...next, unsure};
+	const lapsesAt = leavesDraft ? null : now + joinedKeyMs;
+	if (unsure?.type === 'digit') return {...next, unsure: {...unsure, lapsesAt}};
+	if (destination === null) return next;
+	return {...next, unsure: {type: 'digit', from: state.conversation, label: destination, lapsesAt}};
+}
+
+/** Settles a switch by Alt and a digit at the next input. `name` is undefined for text. */
+export function afterSwitchByDigit(state: UiState, name: string | undefined, {now}: ScreenInput): UiState {
+	const {unsure} = state;
+	if (unsure?.type !== 'digit' || unsure.lapsesAt === null) return state;
+	if (now >= unsure.lapsesAt) return {...state, unsure: null};
+	return /^alt\+\d$/.test(name ?? '') ? state : {...state, unsure: {...unsure, lapsesAt: null}};
+}
+
+/** Marks new text in an unsure place, so that it still needs a confirmation if the user returns to it later. */
+export const withPlaceMarked = (line: Line, state: UiState): Line =>
+	mayMeanPrivate(state) ? {...line, doubt: 'misplaced'} : line;
+
+/** Whoever corrects or clears a refused line has seen the refusal. */
+export function afterNamedKey(before: UiState, state: UiState): UiState {
+	const hasSeen =
+		before.unsure?.type === 'refused' &&
+		current(before).line.lastEdit === 'refused' &&
+		state.conversation === before.conversation &&
+		current(state).line.lastEdit !== 'refused';
+	return hasSeen ? {...state, unsure: null} : state;
+}
+
+/**
+ * Closes a question about a message, because the user has gone on with `text`, which the input line is to take. A message
+ * continues on a new line. A command cannot, so the questioned line then moves to the history.
+ */
+export function withoutQuestion(state: InMode<'dialog'>, text: string, input: ScreenInput): UiState {
+	const next: UiState = {
+		...leaveMode(state),
+		unsure: mayMeanPrivate(state) ? state.unsure : {type: 'unanswered'},
+	};
+	const tell = (told: UiState, more = '') =>
+		withNotice(told, `not answered: ${state.mode.title}${more}`, input, {kind: 'answer'});
+	if (state.mode.onConfirm.type !== 'submit') return tell(next);
+	const {line} = current(state);
+	if (line.text.length >= maxDraftLength || [line.text, text].some(each => each.startsWith('/')))
+		return tell(withLineInHistory(next), ' The line is in the history, under ↑.');
+	return withCurrent(next, {line: edits.newline({...line, cursor: line.text.length})});
+}
