@@ -65,7 +65,14 @@ export function parseArguments(argv: readonly string[]): ParsedCommand {
 	const command: Command = commands[name];
 	checkFlags(name, command, given);
 	checkArgumentCount(name, command, args);
-	return {type: 'run', name, args, flags: parseFlags(given, chatUseOf(name, command))};
+	// After `--`, a dash is the text itself, as in `-- "$TEXT"`.
+	const readsInput = command.takesText && args.length === 2 && args[1] === '-' && !argv.includes('--');
+	return {
+		type: 'run',
+		name,
+		args: readsInput ? args.slice(0, 1) : args,
+		flags: parseFlags(given, chatUseOf(name, command)),
+	};
 }
 
 function chatUseOf(name: CommandName, {isStandalone}: Command): ChatUse {

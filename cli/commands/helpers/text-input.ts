@@ -1,23 +1,42 @@
 import {isUtf8} from 'node:buffer';
-import {stripVTControlCharacters} from 'node:util';
+import {fstatSync} from 'node:fs';
 import {toUtf8} from '../../../source/common/decode-text.ts';
 import {UsageError} from '../../../source/common/errors.ts';
 import {sanitizeInput} from '../../../source/screen/line-editor.ts';
+import {log} from '../../output.ts';
+import {shownText} from './terminal-text.ts';
 
 /** About 64 messages, which is well within the burst that the default write rate allows. */
-const maxInputBytes = 256 * 1024;
+const maxTextKibibytes = 256;
+/** The limit of standard input before its progress meters and escape sequences are removed. */
+const maxInputMebibytes = 8;
+const adviceOnLength = 'shorten it, as with tail -n 200';
 
 /**
- * Returns the text for `send`: the words or, without any, standard input. It has no colour codes, control characters or
+ * Returns the text for `send`: the words or, without any, standard input. It is what a terminal would show, without
  * surrounding blank lines. Throws a UserError if there is no such text.
  */
 export async function readText(words: readonly string[]): Promise<string> {
-	const given = words.length > 0 ? words.join(' ') : await readInput();
-	// An unfinished escape sequence must not swallow the lines after it.
-	const text = sanitizeInput(given.replaceAll(/.+/g, line => stripVTControlCharacters(line)))
+	const given = words.length > 0 ? joinWords(words) : await readInput();
+	const text = sanitizeInput(shownText(given))
 		.trimEnd()
 		.replace(/^\s*\n/, '');
 	if (text === '') throw new UsageError('the text is empty');
+	if (Buffer.byteLength(text) > maxTextKibibytes * 1024)
+		throw new UsageError(`the text is longer than ${maxTextKibibytes} KiB: ${adviceOnLength}`);
+	return text;
+}
+
+/** Standard input stays unread, because it may belong to a `while read` loop, or never end. */
+function joinWords(words: readonly string[]): string {
+	const text = words.join(' ');
+	// Node has replaced the bytes that are not UTF-8.
+	if (text.includes('\ufffd'))
+		throw new UsageError(
+			'TEXT is not UTF-8, or has the character U+FFFD: convert it, as with iconv, or pipe it in',
+		);
+	if (!fstatSync(0).isCharacterDevice())
+		log('standard input is not read beside TEXT; to post it, write - as the only word');
 	return text;
 }
 
@@ -31,10 +50,8 @@ async function readInput(): Promise<string> {
 	for await (const chunk of toUtf8(process.stdin)) {
 		chunks.push(chunk);
 		bytes += chunk.length;
-		if (bytes > maxInputBytes)
-			throw new UsageError(
-				`the input is longer than ${maxInputBytes / 1024} KiB: shorten it, as with tail -n 200`,
-			);
+		if (bytes > maxInputMebibytes * 1024 * 1024)
+			throw new UsageError(`the input is longer than ${maxInputMebibytes} MiB: ${adviceOnLength}`);
 	}
 
 	const input = Buffer.concat(chunks);

@@ -5,11 +5,12 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
+const unreadInput = expect.stringMatching(/^standard input is not read .* write - as the only word\n$/);
 const trace = Array.from({length: 400}, (_, index) => `\tat frame${index} (Main.java:12)`).join('\n');
 const failure = (code: number, reason: RegExp) => ({
 	code,
 	stdout: '',
-	stderr: expect.stringMatching(new RegExp(`^paxos-chat: .*${reason.source}.*\n$`)),
+	stderr: expect.stringMatching(new RegExp(`^(?:standard input .*\n)?paxos-chat: .*${reason.source}.*\n$`)),
 });
 
 /** Returns the messages in the log of a chat with one replica. */
@@ -48,10 +49,11 @@ describe('paxos-chat send', () => {
 		[['deploys', '--', '- item', '--help', '1.0'], '#deploys', '- item --help 1.0'],
 		[['deploys', '--code', 'true'], '#deploys', '```\ntrue\n```'],
 		[['deploys', '--', 'push', '--force', '--', 'x'], '#deploys', 'push --force -- x'],
+		[['deploys', '--', '-'], '#deploys', '-'],
 		[['@Bob', '/quit'], '@bob', '/quit'],
 		[['@bob', '--force', '!new'], '@bob', '!new'],
 	])('posts the arguments %j', async (args, room, text) => {
-		expect(await send(args, 'not read')).toEqual(stored(room, text));
+		expect(await send(args, 'not read')).toEqual({...stored(room, text), stderr: unreadInput});
 	});
 
 	test('posts its input as one text, which is never a command', async () => {
@@ -60,6 +62,13 @@ describe('paxos-chat send', () => {
 		expect(code).toBe(0);
 		expect(added.map(({room}) => room)).toEqual(['#deploys', '#deploys', '#deploys']);
 		expect(added.map(each => each.text).join('\n')).toBe(text);
+	});
+
+	test('posts its input for -, and only the last state of a long progress meter', async () => {
+		const steps = Array.from({length: 5000}, (_, step) => `${'#'.repeat(70)} ${step}`);
+		expect(await send(['deploys', '-'], `start\n${steps.join('\r')}\n`)).toEqual(
+			stored('#deploys', `start\n${steps.at(-1)}`),
+		);
 	});
 
 	const saved = '\ufeff\r\n  żółć\r\n\u001b[1;31mfailed\u001b(B\u001b[m\r\n';
@@ -90,7 +99,9 @@ describe('paxos-chat send', () => {
 		['a flag in the text', ['deploys', 'with', '--timeout', '9', 'too'], '', 2, /put flags before TEXT/],
 		['-- in the text', ['deploys', 'red', '--', 'again'], '', 2, /put flags before TEXT/],
 		['binary input', ['deploys'], Buffer.from('hi', 'utf16le'), 2, /not text in UTF-8/],
-		['too much input', ['deploys'], 'x'.repeat(256 * 1024 + 1), 2, /longer than 256 KiB/],
+		['too much raw input', ['deploys'], '\r'.repeat(8 * 1024 * 1024 + 1), 2, /longer than 8 MiB/],
+		['an argument that was not UTF-8', ['deploys', 'a\ufffdo'], '', 2, /TEXT is not UTF-8/],
+		['too much text', ['deploys'], 'x'.repeat(256 * 1024 + 1), 2, /longer than 256 KiB/],
 		[
 			'an invitation at the end',
 			['deploys'],
@@ -105,7 +116,10 @@ describe('paxos-chat send', () => {
 
 	test('does not take the rest of a list of names for the text', async () => {
 		expect(await send(['@bob', ',kim', 'secret'])).toEqual({...failure(2, /a name is missing/), added: []});
-		expect(await send(['@ann', '--', ', ok'])).toEqual(stored('@ann', ', ok'));
+		expect(await send(['@ann', '--', ', ok'])).toMatchObject({
+			code: 0,
+			added: [{room: '@ann', text: ', ok'}],
+		});
 	});
 
 	test('does not wait for a text from a terminal', async () => {
