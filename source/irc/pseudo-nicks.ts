@@ -8,12 +8,27 @@ const maxPseudoNickBytes = 230;
 /** Maximum number of group queries remembered per device. The least recently used are evicted first. */
 const keptQueries = 20;
 
-/** Returns the nicks in a message's target: two for the group `ann+bob`. Split before folding, which can add a `+`. */
-export const nicksIn = (target: string): readonly string[] => target.split('+');
+/** HexChat keeps 63 bytes of a nick, or up to three fewer so as not to split a letter. */
+const cutNickBytes = {min: 60, max: 63};
 
-/** Returns the name of the query with these people: `ann+bob` for a group, and the nick itself for one person. */
-export const pseudoNickOf = (nicks: readonly string[]): string =>
-	nicks.toSorted((one, other) => (toRoomName(one) < toRoomName(other) ? -1 : 1)).join('+');
+/** Returns the nicks in a message's target: two for the group `ann+bob`. Split before folding, which can add a `+`. */
+export const nicksIn = (target: string): readonly string[] => target.replace(/^\[(.*)\]$/s, '$1').split('+');
+
+/**
+ * Returns the name of the query with these people: `ann+bob` for a group, and the nick itself for one person. A name that
+ * a client may cut is in brackets, which no nick has, so that its remainder names nobody.
+ */
+export function pseudoNickOf(nicks: readonly string[]): string {
+	const name = nicks.toSorted((one, other) => (toRoomName(one) < toRoomName(other) ? -1 : 1)).join('+');
+	return nicks.length > 1 && Buffer.byteLength(name) >= cutNickBytes.min ? `[${name}]` : name;
+}
+
+/** Whether a target lacks its closing bracket, or has no brackets and the length to which a client cuts a name. */
+export function mayBeCut(target: string): boolean {
+	if (target.startsWith('[')) return !target.endsWith(']');
+	const bytes = Buffer.byteLength(target);
+	return target.includes('+') && bytes >= cutNickBytes.min && bytes <= cutNickBytes.max;
+}
 
 export const fitsQuery = (pseudoNick: string): boolean => Buffer.byteLength(pseudoNick) <= maxPseudoNickBytes;
 

@@ -115,6 +115,42 @@ describe('a group', () => {
 		expect(new Set(laptop.text.match(/!chat@group\/[\da-f]{24} /g)).size).toBe(2);
 	});
 
+	test('is reached by no name that a client has cut', async () => {
+		const names = ['alexander', 'charlotte', 'elizabeth', 'francesca', 'katherine', 'nathaniel', 'samantha'];
+		const {chat, logIn, sessionOf} = await startChat([...names, 'sam', 'zoe']);
+		const zoe = await logIn('zoe@laptop');
+		await sessionOf('alexander').submit('question', targetOf(`@${[...names.slice(1), 'zoe']}`));
+		await zoe.waitFor(/question/);
+		const [query] = linesIn(zoe.text)[0]!.split(' ');
+		for (let length = 1; length < query!.length; length++)
+			zoe.send(`PRIVMSG ${query!.slice(0, length)} :cut`);
+		expect(await ask(zoe, `PRIVMSG ${names.join('+').slice(0, 63)} :cut`)).toMatch(
+			/ 404 zoe \S+\+sam :not sent/,
+		);
+		await ask(zoe, `PRIVMSG ${query} :answer`);
+		expect(chat.cluster.messages(0).map(({text, target}) => [text, target!.readers!.length])).toEqual([
+			['question', 8],
+			['answer', 8],
+		]);
+	});
+
+	test.each([
+		['bob+dna :hello', 'bob+dna'],
+		['bob+eve :hello', 'bob+eve'],
+		['eve+bob :hello', 'bob+eve'],
+		['bob+ :hello', 'bob+'],
+		['bob+cat two words', 'bob+cat'],
+		['NickServ :identify', 'NickServ'],
+	])('reports the failure of "PRIVMSG %s" in its query', async (line, query) => {
+		const {chat, logIn} = await startChat();
+		await chat.cluster
+			.connect({credentials: await chat.cluster.operator()})
+			.administer({type: 'revoke'}, 'eve');
+		expect(await ask(await logIn('ann@laptop'), `PRIVMSG ${line}`)).toContain(
+			` 404 ann ${query} :not sent: `,
+		);
+	});
+
 	test('is not what a list of targets means', async () => {
 		const {chat, logIn} = await startChat();
 		await ask(await logIn('cat@laptop'), 'PRIVMSG ann,bob :hello');
@@ -177,7 +213,7 @@ describe('a group', () => {
 		const {chat, logIn} = await startChat();
 		const cat = await logIn('cat@laptop');
 		const unknown = await ask(cat, 'PRIVMSG ann+zed :hello');
-		expect(unknown).toContain(' 401 cat zed :');
+		expect(unknown).toContain(' 404 cat ann+zed :not sent: nobody has the name zed');
 		expect(unknown).toMatch(/NOTICE cat :not sent: .*zed.*: hello/);
 		expect(await ask(cat, 'NOTICE ann+zed :hello')).toMatch(/NOTICE cat :not sent: .*zed/);
 		await chat.change('operator', client => client.administer({type: 'revoke'}, 'bob'));
@@ -249,7 +285,7 @@ describe('a group', () => {
 		const nicks = Array.from(initials, initial => initial + filler.repeat(15));
 		const {logIn, sessionOf} = await startChat(nicks);
 		const reader = await logIn(`${nicks[1]}@laptop`);
-		const names = nicks.toSpliced(1, 1).toSorted().join('+');
+		const names = `[${nicks.toSpliced(1, 1).toSorted().join('+')}]`;
 		await ask(reader, `PRIVMSG ${names} :hello`);
 		await positionOf(sessionOf(nicks[0]!).submit(`${'z'.repeat(1000)}.`, targetOf(`@${nicks.slice(1)}`)));
 		await reader.waitFor(/z\./);
