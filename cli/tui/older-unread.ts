@@ -1,6 +1,7 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
 import {readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
+import {isGroup} from '../../source/chat/state/group-names.ts';
 import {mainRoom, privately} from '../../source/chat/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/state/types.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
@@ -46,3 +47,10 @@ export async function readOlderUnread(
 	const unique = new Map(found.filter(isUnread).map(message => [message.position, message]));
 	return [...unique.values()].sort((one, other) => one.position - other.position);
 }
+
+/** Reads the messages of the user's groups in the range (`after`, `through`], oldest first. */
+export const readGroupMessages = (
+	{read}: Pick<ClientStore, 'read'>,
+	{after, through}: {readonly after: number; readonly through: number},
+): Promise<readonly ChatMessage[]> =>
+	readMatching(read, {room: privately, after, before: through + 1, by: 1, limit: through - after}, isGroup);

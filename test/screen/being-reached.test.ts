@@ -189,13 +189,17 @@ describe('a flood of conversations', () => {
 			'many people in rooms',
 			(position: number) => inRoom(`#spam${position}`, position, '@alice buy', `m${position}`),
 		],
-		['many people in private', (position: number) => toAlice(`m${position}`, position)],
 	])('from %s displaces neither drafts, nor what came before or after it', (_, messageOf) => {
 		const messages = [toAlice('dave', 3), ...flood(messageOf), toAlice('erin', 400)];
 		const {state} = receive(withCarol, messages);
 		expect(namesOf(state)).toEqual(expect.arrayContaining(['#main', '#ops', '@carol', '@dave', '@erin']));
 		expect(state.conversations[2]?.line.text).toBe('a draft');
-		expect(state.conversations).toHaveLength(103);
+		expect(state.conversations).toHaveLength(105);
+	});
+
+	test('closes no private conversation', () => {
+		const messages = Array.from({length: 1000}, (_, index) => toAlice(`m${index}`, index + 10));
+		expect(receive(alice, messages).state.conversations.filter(each => each.unreadCount > 0)).toHaveLength(1000);
 	});
 
 	test('from one person does not displace a room in which somebody else needs the user', () => {
