@@ -1,6 +1,6 @@
 import type {Client} from '../../source/chat/client/client.ts';
-import {choosesNewOwner} from '../../source/chat/client/correspondents.ts';
 import type {SubmitResult} from '../../source/chat/client/session-results.ts';
+import {choosesNewOwner} from '../../source/chat/state/contacts.ts';
 import {namesSeveral} from '../../source/chat/state/group-names.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
 import {CredentialFinder} from '../../source/chat/text/invitations.ts';

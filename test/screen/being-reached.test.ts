@@ -199,7 +199,9 @@ describe('a flood of conversations', () => {
 
 	test('closes no private conversation', () => {
 		const messages = Array.from({length: 1000}, (_, index) => toAlice(`m${index}`, index + 10));
-		expect(receive(alice, messages).state.conversations.filter(each => each.unreadCount > 0)).toHaveLength(1000);
+		expect(receive(alice, messages).state.conversations.filter(each => each.unreadCount > 0)).toHaveLength(
+			1000,
+		);
 	});
 
 	test('from one person does not displace a room in which somebody else needs the user', () => {

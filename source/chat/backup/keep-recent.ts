@@ -1,22 +1,34 @@
 import {rename} from 'node:fs/promises';
 import {openRegular} from '../../common/regular-file.ts';
-import type {LogPoint} from '../../replication/index.ts';
 import {logStart} from '../../replication/index.ts';
 import {addMark} from '../log/chat-log.ts';
 import {linesOf, readSlots} from '../log/log-file.ts';
+import {type Contact, contactsIn, maxContacts} from '../state/contacts.ts';
 import {encodeLogLine} from '../state/log-lines.ts';
 import type {LogSlot} from '../state/log-walk.ts';
 import {LogWalk} from '../state/log-walk.ts';
-import {ReplicatedState} from '../state/replicated-state.ts';
+import {ReplicatedState, type StateSnapshot} from '../state/replicated-state.ts';
 
 /** Where the messages to keep begin: at the first one that is after a position, and not before a time in milliseconds. */
 type Cutoff = {readonly after: number; readonly since: number};
 
 /**
  * Rewrites a chat.jsonl to hold only its recent messages, preceded by a line with the state before them.
- * Resolves with the log's new end and marks. The file is not fsynced.
+ * Resolves with the log's new end and marks, and the contacts in all messages dropped so far. The file is not fsynced.
  */
-export async function keepRecent({after, since}: Cutoff, path: string, end: LogPoint, sessions: number) {
+export async function keepRecent(
+	{after, since}: Cutoff,
+	path: string,
+	{end, members}: StateSnapshot,
+	sessions: number,
+) {
+	const contacts = new Map<string, Contact>();
+	const remember = (contact: Contact): void => {
+		const [user, name, , rank] = contact;
+		const known = contacts.get(`${user} ${name}`);
+		if (known ? rank > known[3] : contacts.size < maxContacts) contacts.set(`${user} ${name}`, contact);
+	};
+	members.names.droppedContacts?.forEach(remember);
 	const chat = new ReplicatedState({sessions});
 	let hasBegun = false;
 	const keep = (slot: LogSlot): Buffer => {
@@ -24,7 +36,8 @@ export async function keepRecent({after, since}: Cutoff, path: string, end: LogP
 		const lines = linesOf(path, slot);
 		const first = lines.findIndex(line => 'text' in line && line.position > after && line.at >= since);
 		hasBegun = first >= 0;
-		chat.replay(hasBegun ? lines.slice(0, first) : lines, slot.end);
+		const dropped = chat.replay(hasBegun ? lines.slice(0, first) : lines, slot.end);
+		dropped.flatMap(contactsIn).forEach(remember);
 		if (!hasBegun) return Buffer.alloc(0);
 		const {end: _, ...state} = chat.state();
 		const begin = {position: chat.position, slot: slot.end.slot, state};
@@ -47,5 +60,9 @@ export async function keepRecent({after, since}: Cutoff, path: string, end: LogP
 	await rename(shorter, path);
 	walk.finish();
 	// If no message was kept, the file is empty, and the log starts with the next line appended.
-	return {end: hasBegun ? walk.end : {...end, bytes: 0, hash: logStart.hash}, marks};
+	return {
+		end: hasBegun ? walk.end : {...end, bytes: 0, hash: logStart.hash},
+		marks,
+		contacts: [...contacts.values()],
+	};
 }

@@ -17,7 +17,7 @@ import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {Failover} from './failover.ts';
 import {FreshStart} from './fresh-start.ts';
 import {defaultClientLimits} from './limits.ts';
-import {LogReads, readMatching} from './log-reads.ts';
+import {LogReads, type ReadPart, readMatching} from './log-reads.ts';
 import {Outbox} from './outbox.ts';
 import {OwnMessages} from './own-messages.ts';
 import {Profiles} from './profiles.ts';
@@ -77,7 +77,7 @@ export class Client {
 		this.#ticker = new Ticker(environment.clock, () => this.#tick());
 		this.#reads = new LogReads(options, environment.clock);
 		this.store = new ClientStore(
-			request => this.#unlessClosed(() => this.#reads.read(request)),
+			(...request) => this.#unlessClosed(() => this.#reads.read(...request)),
 			environment.clock,
 			options.outbox && {remove: key => this.outbox?.remove(key)},
 			limits,
@@ -213,8 +213,8 @@ export class Client {
 	async readMatching(
 		request: ReadRequest,
 		passes?: (message: ChatMessage) => boolean,
+		read = this.store.read,
 	): Promise<readonly ChatMessage[]> {
-		const {read} = this.store;
 		const known = this.#knownPosition;
 		if (request.before === undefined || request.before <= known + 1)
 			return readMatching(read, request, passes);
@@ -302,17 +302,25 @@ export class Client {
 		return Math.max(this.store.lastPosition, this.#acknowledgedPosition);
 	}
 
+	/** Reads for a message that is waiting. */
+	readonly #lookUp: ReadPart = request => this.store.read(request, {outlastsOutages: true});
+
 	/** See `SessionClient.readCorrespondents`. It searches the log only if the name may have changed hands. */
 	async #readCorrespondent(session: Session, name: string): Promise<void> {
 		// Ask for the last known message, so that a replica answers only once it has caught up with this client.
 		const known = this.#knownPosition;
 		const range = known > 0 ? {after: known - 1, before: known + 1} : {after: 0};
-		const {onlyOwner, formerOwners = []} = await this.store.read({...range, by: 1, limit: 1, name});
+		const {
+			onlyOwner,
+			formerOwners = [],
+			droppedContacts = [],
+		} = await this.#lookUp({...range, by: 1, limit: 1, name});
 		if (onlyOwner === null) return;
 		const {correspondents} = this.store;
 		const person = this.personOf(session);
 		// The name may change hands before the message is applied, or may have done so beyond this replica's log.
 		if (onlyOwner && person) return correspondents.bind(person, `@${name}`, onlyOwner);
+		correspondents.addContacts(droppedContacts);
 		await this.#readPrivateMessages(session.credentials ?? this);
 		if (person) correspondents.addFormerOwners(person, `@${name}`, formerOwners);
 	}
@@ -327,7 +335,7 @@ export class Client {
 		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;
 		const read =
 			this.#privateReads.get(user) ??
-			this.readMatching(all, () => false).catch((error: unknown) => {
+			this.readMatching(all, () => false, this.#lookUp).catch((error: unknown) => {
 				this.#privateReads.delete(user);
 				throw error;
 			});
@@ -419,7 +427,7 @@ export class Client {
 			for (const each of [this.#presence, this.#readMarks]) each.sendIfDue(connection, this.#ticker.now);
 			this.#subscription?.check(this.store.lastPosition, this.#requestTimeoutMs + backlogMs);
 			this.#freshStart?.check();
-			this.#reads.check(this.#ticker.now, backlogMs);
+			this.#reads.check(this.#ticker.now, this.#failover);
 		}
 
 		this.#checkTimeout();

@@ -131,6 +131,11 @@ export class Failover {
 		return this.#selector.wasReached;
 	}
 
+	/** Whether the connected replica has stopped showing signs of life. */
+	get isSilent(): boolean {
+		return this.#isSilent;
+	}
+
 	/** Whether the replica is healthy, and has answered every probe from before this tick. */
 	get isQuiet(): boolean {
 		return this.#status?.state === 'online' && (this.#probe === null || this.#probedAt === this.#ticker.now);

@@ -16,8 +16,12 @@ import type {ReplicaConnection} from './connection.ts';
  * Reads messages from the log, waiting for a connection if necessary. Resolves with the part of the range
  * that the replica has searched, or with an empty range if nothing is left. Rejects with a ClientError.
  * The caller must know that the range exists: a replica that lacks its end is assumed to be lagging.
+ * A read that `outlastsOutages` waits as a message does, and fails only if working replicas cannot answer it.
  */
-export type ReadPart = (request: ReadRequest) => Promise<MessageRange>;
+export type ReadPart = (
+	request: ReadRequest,
+	options?: {readonly outlastsOutages: boolean},
+) => Promise<MessageRange>;
 
 export const emptyRange = (after: number): MessageRange => ({after, end: after, messages: []});
 
@@ -36,6 +40,9 @@ type PendingRead = {
 	readonly result: PromiseWithResolvers<MessageRange>;
 	/** `behind`: the replica did not have the messages yet, so the next `check` asks again. */
 	state: 'unsent' | 'sent' | 'behind';
+	readonly outlastsOutages: boolean;
+	/** How many attempts no outage explains: the replica has refused the read, or has answered everything but it. */
+	faults: number;
 	/** When the read was last sent, according to `Clock.now`. */
 	sentAt?: number;
 };
@@ -57,6 +64,8 @@ export class LogReads {
 	/** The number of failed attempts of the oldest read. */
 	#attempts = 0;
 	#hasTimedOut = false;
+	/** Whether the connected replica has lacked the messages of the oldest read. */
+	#hasLagged = false;
 	/** When the oldest read times out, on the client's clock; null until the next `check`. */
 	#deadline: number | null = null;
 
@@ -66,7 +75,7 @@ export class LogReads {
 		this.#onFailed = onReadFailed;
 	}
 
-	readonly read: ReadPart = request => {
+	readonly read: ReadPart = (request, {outlastsOutages} = {outlastsOutages: false}) => {
 		const {after, before = Number.POSITIVE_INFINITY} = request;
 		if (before <= after + 1) return Promise.resolve(emptyRange(after));
 		// Replicas close the connection after an invalid request, so validate it as they will receive it.
@@ -74,7 +83,7 @@ export class LogReads {
 		if (!clientDecoders.read(JSON.parse(JSON.stringify(numbered))))
 			return Promise.reject(new ClientError('invalid', `invalid read request: ${JSON.stringify(request)}`));
 		const result = Promise.withResolvers<MessageRange>();
-		this.#waiting.push({request: numbered, result, state: 'unsent'});
+		this.#waiting.push({request: numbered, result, state: 'unsent', outlastsOutages, faults: 0});
 		this.#send();
 		return result.promise;
 	};
@@ -85,25 +94,35 @@ export class LogReads {
 	 */
 	onConnected(connection: ReplicaConnection, isBehind: () => boolean): void {
 		this.#isBehind = isBehind;
-		this.#connection = connection;
+		const [oldest] = this.#waiting;
 		// A replica refuses a read by closing the connection, but an unsent read cannot have been the cause.
-		if (this.#hasTimedOut || this.#waiting[0]?.state === 'sent') this.#attempts++;
+		if (oldest?.state === 'sent' && this.#connection?.wasRefused) oldest.faults++;
+		if (this.#hasTimedOut || oldest?.state === 'sent') this.#attempts++;
+		this.#connection = connection;
 		this.#hasTimedOut = false;
-		if (this.#attempts === maxAttempts) {
-			const error = new ClientError(
-				'unanswered',
-				`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
-			);
-			const oldest = this.#waiting.shift();
-			assert(oldest !== undefined, 'attempts are counted only while a read waits');
-			oldest.result.reject(error);
-			this.#attempts = 0;
-			this.#onFailed?.(error);
-		}
-
+		this.#hasLagged = false;
+		if (this.#attempts === maxAttempts) this.#giveUpOldest();
 		for (const read of this.#waiting) read.state = 'unsent';
 		this.#deadline = null;
 		this.#send();
+	}
+
+	/** Fails the oldest read. One that outlasts this outage goes to the end instead, so that the others can still fail. */
+	#giveUpOldest(): void {
+		const oldest = this.#waiting.shift();
+		assert(oldest !== undefined, 'attempts are counted only while a read waits');
+		this.#attempts = 0;
+		if (oldest.outlastsOutages && oldest.faults < maxAttempts) {
+			this.#waiting.push(oldest);
+			return;
+		}
+
+		const error = new ClientError(
+			'unanswered',
+			`cannot read the chat log: no answer in ${maxAttempts} attempts; check the replicas, then try again`,
+		);
+		oldest.result.reject(error);
+		this.#onFailed?.(error);
 	}
 
 	/** Sends the unsent reads for which the connection has room. */
@@ -129,19 +148,22 @@ export class LogReads {
 
 		this.#connection?.pageSize.onPage(part.messages, this.#clock.now() - read.sentAt);
 		this.#waiting.splice(index, 1);
-		if (index === 0) [this.#attempts, this.#deadline] = [0, null];
+		if (index === 0) [this.#attempts, this.#deadline, this.#hasLagged] = [0, null, false];
 		read.result.resolve(part);
 		this.#send();
 	}
 
 	/**
 	 * Enforces the read timeout, and retries a request for messages that the replica did not have yet. Call it
-	 * periodically while connected, with the client's clock and `Failover.backlogMs`.
+	 * periodically while connected, with the client's clock and its `Failover`.
 	 */
-	check(now: number, backlogMs: number): void {
-		if (this.#waiting.length === 0 || this.#connection === null) return;
+	check(now: number, {backlogMs, isSilent}: {readonly backlogMs: number; readonly isSilent: boolean}): void {
+		const [oldest] = this.#waiting;
+		if (!oldest || this.#connection === null) return;
+		this.#hasLagged ||= oldest.state === 'behind';
 		this.#deadline ??= now + this.#timeoutMs;
 		if (now >= this.#deadline + backlogMs) {
+			if (!isSilent && !this.#hasLagged) oldest.faults++;
 			this.#hasTimedOut = true;
 			this.#connection.fail('did not answer a read request');
 			return;

@@ -1,7 +1,7 @@
+import {choosesNewOwner} from '../state/contacts.ts';
 import {namesOf, namesSeveral} from '../state/group-names.ts';
 import type {Destination} from '../state/types.ts';
 import type {ClientStore} from './client-store.ts';
-import {choosesNewOwner} from './correspondents.ts';
 import {includesName} from './names.ts';
 import type {MessageOperation, SessionOperation} from './session-operations.ts';
 

@@ -63,7 +63,7 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 	readonly limits: Pick<EndpointLimits, 'pageBytes' | 'searchedBytes'>;
 	/** Returns the id of the person who owns a nick. */
 	readonly ownerOf: (nick: string) => string | undefined;
-	readonly ownersOf: (nick: string) => Pick<MessageRange, 'onlyOwner' | 'formerOwners'>;
+	readonly ownersOf: (nick: string, isAsking: (person: string) => boolean) => Partial<MessageRange>;
 };
 
 /**
@@ -103,7 +103,8 @@ export class LogReader {
 				: this.#inTurn(connection, () => this.#readSlot(connection, slot, limit)));
 			// A read takes several turns, during which a person may lose access or leave a gateway.
 			const messages = range.messages.filter(message => connection.mayRead(message));
-			const owners = name !== undefined && this.#options.ownersOf(name);
+			const owners =
+				name !== undefined && this.#options.ownersOf(name, person => connection.isAmong([person]));
 			this.#options.gate.answer(connection, id, {...range, messages, ...owners});
 		} catch (error) {
 			connection.refuse('this replica cannot read its chat log: try another');

@@ -54,9 +54,15 @@ export function resolveNameKey({key, nick}: Name, members: Members): string {
 }
 
 /** Returns what a read tells about the people for whom a nick has stood. */
-export function ownersOf(nick: string, members: Members): Pick<MessageRange, 'onlyOwner' | 'formerOwners'> {
+export function ownersOf(
+	nick: string,
+	members: Members,
+	isAsking: (person: string) => boolean,
+): Pick<MessageRange, 'onlyOwner' | 'formerOwners' | 'droppedContacts'> {
 	const onlyOwner = onlyOwnerOf(nick, members);
-	return onlyOwner === undefined ? {formerOwners: members.formerOwnersOf(nick)} : {onlyOwner};
+	if (onlyOwner !== undefined) return {onlyOwner};
+	const droppedContacts = members.droppedContactsOf(nick).filter(([user]) => isAsking(user));
+	return {formerOwners: members.formerOwnersOf(nick), ...(droppedContacts.length > 0 && {droppedContacts})};
 }
 
 /** See `MessageRange.onlyOwner`. */

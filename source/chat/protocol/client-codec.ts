@@ -165,8 +165,12 @@ function decodeReadAnswer(value: unknown): {readonly id: number; readonly page: 
 	const answer = bySchema.read(value);
 	const page = decodeMessagePage(answer);
 	if (!answer || !page) return undefined;
-	const {id, formerOwners, onlyOwner, slot} = answer;
-	const owners = {...(onlyOwner !== undefined && {onlyOwner}), ...(formerOwners && {formerOwners})};
+	const {id, droppedContacts, formerOwners, onlyOwner, slot} = answer;
+	const owners = {
+		...(onlyOwner !== undefined && {onlyOwner}),
+		...(formerOwners && {formerOwners}),
+		...(droppedContacts && {droppedContacts}),
+	};
 	return {id, page: {...page, ...(slot && {slot}), ...owners}};
 }
 

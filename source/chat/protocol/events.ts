@@ -1,6 +1,7 @@
 import type {InferOutput} from 'valibot';
 import type {Slot} from '../../consensus/index.ts';
 import type {PeerHello, peersPath} from '../../replication/index.ts';
+import type {Contact} from '../state/contacts.ts';
 import {latestLogVersion} from '../state/log-version.ts';
 import type {ChatMessage, RequestResult} from '../state/types.ts';
 import type {ChangeEvent} from './changes.ts';
@@ -92,6 +93,8 @@ export type MessageRange = {
 	readonly onlyOwner?: string | null;
 	/** The revoked people who have owned the request's `name`, as far as the replica knows any. */
 	readonly formerOwners?: readonly string[];
+	/** What dropped messages have shown the connection's people about that `name`, if it may have changed hands. */
+	readonly droppedContacts?: readonly Contact[];
 };
 /** A summary of a slot and its surroundings in the log. */
 export type SlotReport = NonNullable<FromServer['read']['slot']>;

@@ -1,4 +1,5 @@
 import {type Asker, authorize, maxDevices} from './authorize.ts';
+import type {Contact} from './contacts.ts';
 import {DeviceTable, type DeviceTableState, type LinkedDevice, noDevices} from './device-table.ts';
 import {
 	InvitationTable,
@@ -200,6 +201,11 @@ export class Members {
 	/** See `NameTable.formerOwnersOf`. */
 	formerOwnersOf(nick: string): readonly string[] {
 		return this.#names.formerOwnersOf(nick);
+	}
+
+	/** See `NameTable.droppedContactsOf`. */
+	droppedContactsOf(nick: string): readonly Contact[] {
+		return this.#names.droppedContactsOf(nick);
 	}
 
 	/**

@@ -1,3 +1,4 @@
+import type {Contact} from './contacts.ts';
 import {toRoomName} from './rooms.ts';
 
 /**
@@ -39,6 +40,8 @@ export type NameTableState = {
 	 * them. They never affect how a slot is applied either.
 	 */
 	readonly formerOwners?: ReadonlyArray<readonly [spelling: string, person: string]>;
+	/** The contacts in the messages that a restore has dropped, if any. They never affect how a slot is applied either. */
+	readonly droppedContacts?: readonly Contact[];
 };
 
 /** The part of the replicated state that records who owns each name. See "Nicks" in docs/chat-protocol.md. */
@@ -51,8 +54,10 @@ export class NameTable {
 	readonly #bySpelling = new Map<string, readonly Name[]>();
 	#givenUp: Set<string> | undefined;
 	readonly #formerOwners: Array<readonly [spelling: string, person: string]>;
+	readonly #droppedContacts: readonly Contact[];
 
-	constructor({owned, retired, givenUp, formerOwners = []}: NameTableState) {
+	constructor({owned, retired, givenUp, formerOwners = [], droppedContacts = []}: NameTableState) {
+		this.#droppedContacts = droppedContacts;
 		this.#formerOwners = [...formerOwners];
 		this.#givenUp = givenUp && new Set(givenUp);
 		this.#owned = new Map(owned);
@@ -64,7 +69,14 @@ export class NameTable {
 	state(): NameTableState {
 		const givenUp = this.#givenUp && {givenUp: [...this.#givenUp]};
 		const formerOwners = this.#formerOwners.length > 0 && {formerOwners: [...this.#formerOwners]};
-		return {owned: [...this.#owned], retired: [...this.#retired.values()], ...givenUp, ...formerOwners};
+		const dropped = this.#droppedContacts.length > 0 && {droppedContacts: this.#droppedContacts};
+		return {
+			owned: [...this.#owned],
+			retired: [...this.#retired.values()],
+			...givenUp,
+			...formerOwners,
+			...dropped,
+		};
 	}
 
 	ownerOf(key: string): string | undefined {
@@ -99,6 +111,14 @@ export class NameTable {
 	formerOwnersOf(nick: string): readonly string[] {
 		const wanted = toRoomName(nick);
 		return this.#formerOwners.flatMap(([spelling, person]) => (spelling === wanted ? person : []));
+	}
+
+	/** Returns everybody's dropped contacts with a nick, with the other nicks of its owner, and with its former owners. */
+	droppedContactsOf(nick: string): readonly Contact[] {
+		const owned = this.spelledLike(nick).flatMap(({key}) => this.namesOf(this.ownerOf(key) ?? ''));
+		const names = new Set([toRoomName(nick), ...owned.map(spellingOf)]);
+		const people = new Set(this.formerOwnersOf(nick));
+		return this.#droppedContacts.filter(([, name, person]) => names.has(name) || people.has(person));
 	}
 
 	/** Records that a person has appeared under `name`, which may be only a look-alike of one that they own. */

@@ -142,6 +142,7 @@ const stateSchema = v.object({
 			retired: v.array(name),
 			givenUp: v.exactOptional(v.array(text)),
 			formerOwners: v.exactOptional(v.array(v.tuple([text, text]))),
+			droppedContacts: v.exactOptional(v.array(v.tuple([text, text, text, v.number()]))),
 		}),
 		invitations: v.array(invitationSchema),
 	}),

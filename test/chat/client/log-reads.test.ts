@@ -1,5 +1,12 @@
+import {setImmediate} from 'node:timers/promises';
 import {describe, expect, jest, test} from '@jest/globals';
-import {findFirst, type ReadPart, readAll, readMatching} from '../../../source/chat/client/log-reads.ts';
+import {
+	findFirst,
+	LogReads,
+	type ReadPart,
+	readAll,
+	readMatching,
+} from '../../../source/chat/client/log-reads.ts';
 import {messagesFrom} from './fixtures.ts';
 
 /** Fails instead of letting a search run forever. */
@@ -28,6 +35,35 @@ test('a period holds even if the replica ignores it', async () => {
 	const read: ReadPart = async ({after}) => ({after, end: 4, messages: messages.slice(after)});
 	const found = await readMatching(read, {after: 0, by: 1, limit: 9, since: 20, until: 30});
 	expect(found).toMatchObject([{position: 1}, {position: 4}]);
+});
+
+describe('a read that outlasts outages', () => {
+	/** Sends the read on ten connections, each of which ends as `end` makes it. Returns its outcome so far. */
+	async function outcomeAfter(end: (connection: {wasRefused: boolean}, reads: LogReads) => void) {
+		const reads = new LogReads({}, {now: () => 0});
+		const result = reads.read({after: 0, by: 1, limit: 1, name: 'bob'}, {outlastsOutages: true});
+		const outcome = Promise.race([result.catch(({code}) => code), setImmediate('waiting')]);
+		for (let count = 0; count < 10; count++) {
+			const connection = {wasRefused: false, pageSize: {}, emit: () => true, fail: () => {}};
+			reads.onConnected(connection, () => false);
+			end(connection, reads);
+		}
+
+		return outcome;
+	}
+
+	const timeOut = (isSilent: boolean) => (_: unknown, reads: LogReads) => {
+		for (const now of [0, 1e9]) reads.check(now, {backlogMs: 0, isSilent});
+	};
+
+	test.each([
+		['lost', 'waiting', () => {}],
+		['silent', 'waiting', timeOut(true)],
+		['closed by a refusal', 'unanswered', connection => Object.assign(connection, {wasRefused: true})],
+		['responsive, but do not answer it', 'unanswered', timeOut(false)],
+	])('after connections that are %s is %s', async (_, outcome, end) => {
+		expect(await outcomeAfter(end)).toBe(outcome);
+	});
 });
 
 describe('reading from a replica that lies', () => {

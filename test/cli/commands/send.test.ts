@@ -155,3 +155,33 @@ test('paxos-chat send says how much was stored if it cannot finish', async () =>
 	expect(code).toBe(143);
 	expect(stderr).toMatch(/^paxos-chat: stored [1-4] of 11 parts, and perhaps the next: interrupted$/m);
 });
+
+test('paxos-chat send guards a reissued name after its conversation was dropped, but only for those in it', async () => {
+	const directory = await TestDirectory.create(0);
+	const run = async (...args: readonly string[]) =>
+		expect(await directory.run(args)).toMatchObject({code: 0});
+	async function start() {
+		const cluster = directory.start(['cluster']);
+		await cluster.waitForLog(/leads from slot/);
+		return cluster;
+	}
+
+	let cluster = await start();
+	await run('send', '--nick', 'ann', 'main', 'hi');
+	await run('send', '--nick', 'carl', '@ann', 'hello');
+	await run('revoke', 'carl');
+	const {stdout: invitation} = await directory.run(['invite', 'carl', '--force']);
+	const options = {cwd: directory.path, environment: {XDG_DATA_HOME: join(directory.path, 'share')}};
+	expect(await runCommand(['join'], {...options, input: invitation})).toMatchObject({code: 0});
+	for (let round = 0; round < 2; round++) {
+		await run('send', '--nick', 'ann', 'main', 'last');
+		await cluster.stop('SIGTERM');
+		await run('restore', 'data', '--replace', '--last', '1');
+		cluster = await start();
+		expect(await directory.run(['send', '--nick', 'ann', '@carl'], 'secret')).toEqual(
+			failure(1, /no longer belongs/),
+		);
+	}
+
+	await run('send', '--nick', 'dan', '@carl', 'welcome');
+});

@@ -43,7 +43,10 @@ test('a message that a busy replica still holds is not reported as failed when a
 	expect(await result).toMatchObject({status: 'unknown', denial: 'nameUnknown'});
 });
 
-test('a private message outlasts connections on which its recipient could not be looked up', async () => {
+test.each([
+	['connections break', 0],
+	['only a lagging replica answers', 30_000],
+])('a private message outlasts a lookup of its recipient while %s', async (_, waitMs) => {
 	const lagging = 2;
 	const simulation = new PeopleSimulation(1, 3, {open: false}, new Random(1)).start();
 	const {community, links} = simulation;
@@ -71,7 +74,7 @@ test('a private message outlasts connections on which its recipient could not be
 	await reconnect();
 	const result = terminal.say(seat, {kind: 'private', to: [{nick: 'bob'}]}, 'psst');
 	community.start(result);
-	for (let count = 0; count < 5; count++) await reconnect();
+	for (let count = 0; count < 5; count++) await (waitMs > 0 ? simulation.advance(waitMs) : reconnect());
 	heal(simulation, simulation.ids);
 	await simulation.perform(result);
 	expect(await result).toMatchObject({status: 'ok', position: 2});
