@@ -49,7 +49,7 @@ async function startChat() {
 	const {client, say} = restart();
 	for (const room of ['@ann', '@cat']) expect(await say(room)).toMatchObject({status: 'ok'});
 	client.close();
-	return {passOn, restart, simulation};
+	return {host, passOn, restart, simulation};
 }
 
 describe('the first message of a client to a name', () => {
@@ -62,6 +62,22 @@ describe('the first message of a client to a name', () => {
 		expect(seen.searches).toBe(0);
 		expect(await say('@Ann')).toMatchObject(declined);
 		expect(seen.searches).toBeGreaterThan(0);
+	});
+
+	test.each([
+		['@ann', {status: 'ok'}],
+		['@cat', declined],
+	])('outlasts any number of lost connections, if it is for %s', async (room, result) => {
+		const {host, passOn, restart, simulation} = await startChat();
+		await passOn('cat');
+		const {say} = restart();
+		let reads = 0;
+		host.onSent = event => {
+			if (event === 'read' && ++reads % 8 !== 0)
+				simulation.eventQueue.schedule(0, () => host.breakConnections());
+		};
+		expect(await say(room)).toMatchObject(result);
+		expect(reads).toBeGreaterThan(7);
 	});
 
 	test('is declined if the user has written to its former owner under another nick', async () => {

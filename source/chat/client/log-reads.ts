@@ -96,7 +96,7 @@ export class LogReads {
 		this.#isBehind = isBehind;
 		const [oldest] = this.#waiting;
 		// A replica refuses a read by closing the connection, but an unsent read cannot have been the cause.
-		if (oldest?.state === 'sent' && this.#connection?.wasRefused) oldest.faults++;
+		if (oldest?.state === 'sent' && this.#connection?.hasReplicaFailed) oldest.faults++;
 		if (this.#hasTimedOut || oldest?.state === 'sent') this.#attempts++;
 		this.#connection = connection;
 		this.#hasTimedOut = false;

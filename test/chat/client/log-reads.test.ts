@@ -39,12 +39,12 @@ test('a period holds even if the replica ignores it', async () => {
 
 describe('a read that outlasts outages', () => {
 	/** Sends the read on ten connections, each of which ends as `end` makes it. Returns its outcome so far. */
-	async function outcomeAfter(end: (connection: {wasRefused: boolean}, reads: LogReads) => void) {
+	async function outcomeAfter(end: (connection: {hasReplicaFailed: boolean}, reads: LogReads) => void) {
 		const reads = new LogReads({}, {now: () => 0});
 		const result = reads.read({after: 0, by: 1, limit: 1, name: 'bob'}, {outlastsOutages: true});
 		const outcome = Promise.race([result.catch(({code}) => code), setImmediate('waiting')]);
 		for (let count = 0; count < 10; count++) {
-			const connection = {wasRefused: false, pageSize: {}, emit: () => true, fail: () => {}};
+			const connection = {hasReplicaFailed: false, pageSize: {}, emit: () => true, fail: () => {}};
 			reads.onConnected(connection, () => false);
 			end(connection, reads);
 		}
@@ -59,7 +59,7 @@ describe('a read that outlasts outages', () => {
 	test.each([
 		['lost', 'waiting', () => {}],
 		['silent', 'waiting', timeOut(true)],
-		['closed by a refusal', 'unanswered', connection => Object.assign(connection, {wasRefused: true})],
+		['closed by a refusal', 'unanswered', connection => Object.assign(connection, {hasReplicaFailed: true})],
 		['responsive, but do not answer it', 'unanswered', timeOut(false)],
 	])('after connections that are %s is %s', async (_, outcome, end) => {
 		expect(await outcomeAfter(end)).toBe(outcome);

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {onlyOwnerOf} from '../../../source/chat/endpoint/nicks.ts';
+import {onlyOwnerOf, ownersOf} from '../../../source/chat/endpoint/nicks.ts';
 import {Members} from '../../../source/chat/state/members.ts';
 import {NameTable} from '../../../source/chat/state/name-table.ts';
 import {personOf} from '../../support/person-of.ts';
@@ -51,4 +51,18 @@ describe('any name may have changed hands', () => {
 		names.release('bob');
 		expect(new NameTable(names.state()).mayHaveChangedHands(name)).toBe(true);
 	});
+});
+
+test('ownersOf reveals dropped contacts only to their users', () => {
+	const chat = new ManualChat();
+	chat.open('bob', 'bob');
+	chat.replace('bob', 'newcomer');
+	const state = chat.members.state();
+	const droppedContacts = [
+		['ann', 'bob', personOf('bob'), -1],
+		['ann', 'cat', personOf('cat'), -2],
+		['cat', 'bob', personOf('bob'), -3],
+	] as const;
+	const members = new Members({...state, names: {...state.names, droppedContacts}});
+	expect(ownersOf('Bob', members, user => user === 'ann').droppedContacts).toEqual([droppedContacts[0]]);
 });
