@@ -20,6 +20,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
 		'chat/client',
 		'chat/cluster.ts',
 		'chat/directory/certificate.ts',
+		'chat/directory/second-people.ts',
 		'chat/protocol',
 		'chat/state',
 		'chat/text',

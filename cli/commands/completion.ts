@@ -1,6 +1,6 @@
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
 import {readConfig} from '../../source/chat/config.ts';
-import {chatNamed, joinedChats} from '../../source/common/config-path.ts';
+import {chatNamed, chooseConfig, joinedChats} from '../../source/common/config-path.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {argumentsOf, type Command, describeFlag, flagsOf} from '../arguments/command.ts';
@@ -120,7 +120,7 @@ function valuesOf(flag: (typeof flagTable)[FlagName], given: GivenFlags): Candid
  */
 function replicaIds(given: GivenFlags): Candidates {
 	const config = given.has('chat') ? chatNamed(given.get('chat')!).config : given.get('config');
-	const replicas = attempt(() => readConfig(config).replicas) ?? [];
+	const replicas = attempt(() => readConfig(config ?? chooseConfig().config).replicas) ?? [];
 	return replicas.map(({id, host, port}) => [String(id), `${host}:${port}`]);
 }
 

@@ -15,7 +15,7 @@ import {loadContext} from '../cluster/context.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from './helpers/table.ts';
-import {explainJoining} from './invite.ts';
+import {explainJoining, secondPeopleAdvice} from './invite.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */
 export function link(_: readonly string[], flags: Flags): Promise<number> {
@@ -62,6 +62,7 @@ export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<
 		const hasRemovedItself = failure?.code === 'denied' && device.id === profile.device;
 		if (failure && !hasRemovedItself) throw new UserError(failure.reason);
 		printLine(`${describeDevice(device)} is no longer a device of ${profile.nick}`);
+		log(secondPeopleAdvice);
 	});
 }
 

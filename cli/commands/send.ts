@@ -27,7 +27,7 @@ export async function send([name = '', ...words]: readonly string[], flags: Flag
 	try {
 		// A comma after the blank, as in `@ann ,bob`, leaves a name empty too.
 		const room = parseConversation(name.startsWith('@') && /^,\S*$/.test(words[0] ?? '') ? `${name},` : name);
-		const context = await loadContext(flags);
+		const context = await loadContext(flags, {isUnattended: true});
 		parts = partsOf(await readText(words), room, flags);
 		const post: Parameters<typeof withClient<void>>[2] = async (client, withTimeout) => {
 			await withTimeout(client.untilProfile(), 'no replica answered');

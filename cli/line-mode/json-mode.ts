@@ -4,7 +4,6 @@ import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readFiltered} from '../../source/chat/client/filtered-reads.ts';
 import type {Presence, ReadRequest} from '../../source/chat/protocol/events.ts';
 import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
-import {namesSeveral} from '../../source/chat/state/group-names.ts';
 import {mainRoom} from '../../source/chat/state/rooms.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
@@ -27,7 +26,6 @@ const maxJsonBytes = 6 * maxTextBytes + 100;
 export class JsonMode {
 	readonly #script: ScriptClient;
 	readonly #isReadOnly: boolean;
-	readonly #withGroups: boolean;
 	#away: string | null = null;
 	#printedPeople: readonly Presence[] | null = null;
 	#connectionDescription = '';
@@ -35,10 +33,9 @@ export class JsonMode {
 
 	constructor(context: Context, credentials: Credentials) {
 		this.#isReadOnly = context.flags.readOnly;
-		this.#withGroups = context.flags.groups;
 		this.#script = new ScriptClient(context, {
 			credentials,
-			withGroups: this.#withGroups,
+			withGroups: context.flags.groups,
 			print: messages => {
 				for (const message of messages) printJson(toJsonEvent(message));
 			},
@@ -72,8 +69,6 @@ export class JsonMode {
 	async #perform(lineNumber: number, text: string): Promise<void> {
 		const {message, problem, state, wanted} = parseJsonInput(text);
 		if (problem) return this.#fail(lineNumber, problem);
-		if (!this.#withGroups && namesSeveral((message ?? wanted)?.room))
-			return this.#fail(lineNumber, 'a conversation with several people requires --groups');
 		if (message) return this.#send(lineNumber, message);
 		if (wanted)
 			return this.#read(lineNumber, wanted).catch(error => this.#fail(lineNumber, messageOf(error)));

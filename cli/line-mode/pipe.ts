@@ -6,7 +6,7 @@ import type {Context} from '../cluster/context.ts';
 import {log} from '../output.ts';
 import {ConnectionLog} from './connection-log.ts';
 import {readLines} from './input-lines.ts';
-import {printMessages} from './plain-lines.ts';
+import {printMessages, withoutGroups} from './plain-lines.ts';
 import {ScriptClient} from './script-client.ts';
 
 /** Sends each line of standard input to #main, and prints the chat. Resolves like `ScriptClient.run`. */
@@ -15,7 +15,7 @@ export function runPipe(context: Context, credentials: Credentials): Promise<num
 	const script: ScriptClient = new ScriptClient(context, {
 		credentials,
 		onConnectionStatus: status => connectionLog.onStatus(status),
-		print: messages => printMessages(messages, script.connection.client.store),
+		print: messages => printMessages(withoutGroups(messages), script.connection.client.store),
 	});
 	return script.run(() => sendLines(script)).finally(() => connectionLog.close());
 }

@@ -1,5 +1,6 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
+import {isGroup} from '../../source/chat/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../source/chat/state/rooms.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
@@ -21,3 +22,7 @@ export function printMessages(messages: readonly ShownMessage[], store: ClientSt
 		}),
 	);
 }
+
+/** Leaves out the messages of groups, which a program that parses these lines could take for those of one person. */
+export const withoutGroups = (messages: readonly ShownMessage[]): readonly ShownMessage[] =>
+	messages.filter(message => !isGroup(message));

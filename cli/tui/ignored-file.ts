@@ -22,8 +22,8 @@ export class IgnoredFile {
 	#own: IgnoredPeople = new Map();
 	#load = (): void => {};
 
-	constructor(keyDirectory: string) {
-		this.#path = join(keyDirectory, 'ignored.json');
+	constructor(directory: string) {
+		this.#path = join(directory, 'ignored.json');
 		this.#file = new StateFile<Content>(this.#path, schemas);
 		this.problem = this.#file.problem;
 	}

@@ -19,7 +19,7 @@ export {
 } from './client/public-targets.ts';
 export type {OpenFailure, SubmitResult} from './client/session-results.ts';
 export type {ClusterConfig} from './cluster.ts';
-export {readConfig} from './config.ts';
+export {readChosenConfig as readConfig} from './directory/chosen-config.ts';
 export type {Presence, Profile} from './protocol/events.ts';
 export type {Identity} from './protocol/identity.ts';
 export {amend, isAmendment} from './state/amendments.ts';

@@ -222,20 +222,24 @@ describe('a member of a chat', () => {
 		expect(globSync('**/{identity,unmounted}', {cwd})).toEqual([path]);
 	});
 
-	test("does not write with the account's key while their folder is closed to them", async () => {
+	test("does not write with the account's key while a folder is closed to them, unless they have the secret", async () => {
 		const config = ['--config', join(chat.path, 'cluster.json'), '--data', join(chat.path, 'data')];
 		const closed = (name: string) => ({...unreadable(`${chats}/${name}/*`), errno: 'EACCES'}) as const;
 		expect(await runIn(cwd, ['invite', `friend${people}`, ...config], closed('local'))).toMatchObject({
 			code: 0,
 		});
-		expect(await runIn(cwd, config, closed('local'), 'hi\n')).toEqual(
-			failure(1, /which key is yours: EACCES.* rename \S+local,/),
-		);
-		// This is the name of a chat on another host.
-		renameSync(join(cwd, chats, 'local'), join(cwd, chats, 'ant'));
-		expect(await runIn(cwd, [...config, '--nick', `own${people}`], closed('ant'), 'hi\n')).toMatchObject({
+		expect(await runIn(cwd, [...config, '--nick', `own${people}`], closed('local'), 'hi\n')).toMatchObject({
 			code: 0,
 		});
+		rmSync(globSync(`${chats}/${'?'.repeat(16)}`, {cwd}).map(path => join(cwd, path))[0]!, {recursive: true});
+
+		renameSync(join(cwd, chats, 'local'), join(cwd, chats, 'ant'));
+		const withoutSecret = config.slice(0, 2);
+		expect(await runIn(cwd, withoutSecret, closed('ant'), 'hi\n')).toEqual(
+			failure(1, /which key is yours: EACCES.* rename \S+ant to \.ant,/),
+		);
+		renameSync(join(cwd, chats, 'ant'), join(cwd, chats, '.ant'));
+		expect((await runIn(cwd, withoutSecret, closed('.ant'), 'hi\n')).stderr).not.toContain('which key');
 	});
 
 	test('does not turn into their bot, and is not stopped by its folder', async () => {
@@ -250,7 +254,7 @@ describe('a member of a chat', () => {
 		const defaultPath = join(cwd, 'share/paxos-chat/default-chat');
 		rmSync(defaultPath);
 		expect(await runIn(cwd, ['join'], unreadable(`${chats}/bot/separate`), line)).toEqual(
-			failure(1, /EIO.*separate/),
+			failure(1, /was not used/),
 		);
 		expect(existsSync(defaultPath)).toBe(false);
 	});
@@ -273,7 +277,9 @@ test("a failing home folder stops a person, but neither replicas nor operators' 
 	for (const path of ['share/**', 'share/paxos-chat/identity']) {
 		const environment = environmentOf(chat.path, unreadable(path));
 		const run = (command: string) => runCommand(command.split(' '), {cwd: chat.path, environment});
-		expect(await run('--plain')).toEqual(failure(1, /cannot tell which key is yours: EIO/));
+		expect(await run('--plain')).toEqual(
+			failure(1, /cannot tell which (?:key is yours|chat is your default): EIO/),
+		);
 		for (const command of ['restart 0', `backup ${temporaryDirectory()}`, 'verify', 'invite bob'])
 			expect([command, await run(command)]).toMatchObject([command, {code: 0}]);
 	}

@@ -19,13 +19,13 @@ import type {ReplicaAddress} from '../../source/chat/cluster.ts';
 import {isHost, readConfig} from '../../source/chat/config.ts';
 import {ensureCertificate, findServerKey} from '../../source/chat/directory/certificate.ts';
 import {
-	keyDirectory,
 	rememberReplicas,
 	resolveChat,
 	shortHash,
 	stagingFolder,
 } from '../../source/chat/directory/chat-folder.ts';
 import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
+import {personDirectory} from '../../source/chat/directory/typed-texts.ts';
 import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
 import {
 	createIdentity,
@@ -155,7 +155,7 @@ async function observe(selection: Selection): Promise<Observation> {
 	const credentials = await credentialsOf(context);
 	const {replicas} = context.cluster;
 	const chat = chats.findIndex(({cluster}) => cluster.replicas[0]!.certificate === replicas[0]!.certificate);
-	const draft = join(keyDirectory(context, credentials.identity), 'state.json');
+	const draft = join(personDirectory(context, credentials.identity), 'state.json');
 	if (!existsSync(draft)) writeUserFile(draft, newWord(), {flush: false});
 	const profile = await chats[chat]!.as(credentials, client => client.untilProfile()).catch(() => undefined);
 	const person = {key: credentials.identity.word, draft: readFileSync(draft, 'utf8')};

@@ -102,3 +102,19 @@ testWithTools(['socat'], needsRoot ?? (canHideTable() ? undefined : 'it needs mo
 		expect(await visit(owner, target, `PASS ${password}\r\n${login}`)).toContain(welcome);
 	},
 );
+
+testWithTools(['unshare'], needsRoot)(
+	'a gateway asks for a password if its user id is the one under which all unmapped accounts are listed',
+	async () => {
+		const directory = await TestDirectory.create(0);
+		const [port] = await freePorts(1);
+		const gateway = new TestProcess(['irc', '--listen', `127.0.0.1:${port}`], {
+			cwd: directory.path,
+			prefix: ['unshare', '--user', '--map-user=65534', '--map-group=65534'],
+		});
+		onCleanup(() => gateway.stop('SIGKILL'));
+		await gateway.waitForLog(/IRC clients connect/);
+		expect(gateway.stderr).toContain('as the password');
+		expect(await visit({uid: 1234, gid: 1234}, `tcp4:127.0.0.1:${port}`)).toMatch(refusal);
+	},
+);

@@ -282,7 +282,7 @@ testWithClients(
 		};
 
 		// Without a password, a new nick would be another person.
-		const invited = await directory.run(['invite', 'ann']);
+		const invited = await directory.run(['invite', 'ann', '--irc']);
 		const password = /invitation-\w+/.exec(invited.stdout + invited.stderr)![0];
 		const logIn = (nick: string) => {
 			const client = new TestIrcClient(port!);
@@ -331,7 +331,7 @@ testWithClients('catgirl', 'tmux')(
 		const gateway = directory.start(['irc', '--listen', '0.0.0.0:0']);
 		await gateway.waitForLog(/fingerprint/);
 		const server = `-h 127.0.0.1 -p ${/port (\d+)/.exec(gateway.stderr)![1]!}`;
-		const invited = await directory.run(['invite', 'cat']);
+		const invited = await directory.run(['invite', 'cat', '--irc']);
 		const password = /invitation-\w+/.exec(invited.stdout + invited.stderr)![0];
 		const login = `catgirl -t ./cert.pem ${server} -w ${password} -n cat -u cat@desk -j '#main'`;
 		const screen = new Tmux(directory.path, `catgirl -o ${server} > cert.pem; ${login}; echo ended; exec sh`);

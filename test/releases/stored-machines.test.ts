@@ -1,16 +1,17 @@
 /** Opens the tickets and marks with which each release's operator sets up and recovers machines. */
 import {cpSync, readFileSync, writeFileSync} from 'node:fs';
-import {basename, dirname, join} from 'node:path';
+import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {restoreBackup} from '../../source/chat/backup/restore.ts';
 import {readSecretFile} from '../../source/chat/directory/cluster-secret.ts';
 import {decodeOrigin} from '../../source/chat/directory/origin.ts';
 import {decodeTicket, encodeTicket} from '../../source/chat/directory/ticket.ts';
-import {inheritTexts} from '../../source/chat/directory/typed-texts.ts';
+import {personDirectory, recordPerson} from '../../source/chat/directory/typed-texts.ts';
+import {createIdentity} from '../../source/chat/protocol/identity.ts';
 import {groupsLogVersion} from '../../source/chat/state/log-version.ts';
 import {runCommand} from '../cli/test-process.ts';
 import {StoredChat} from './stored-chat.ts';
-import {copySet, filesBelow, findFile, setsFrom} from './stored-files.ts';
+import {copySet, findFile, setsFrom} from './stored-files.ts';
 
 const textOf = (...path: string[]) => readFileSync(join(...path), 'utf8');
 
@@ -73,19 +74,20 @@ describe.each(setsFrom(groupsLogVersion))('the closed chat of %s', set => {
 		await expect(chat.start({ids: [2]})).rejects.toThrow('is an older copy: replica 0 has seen replica 2');
 	});
 
-	test("hands a linked device's folder to the next key of the same person only", async () => {
+	test("finds a linked device's texts for the next key of the same person only", async () => {
 		const chat = await StoredChat.copy(set);
 		await chat.start();
-		const folder = dirname(findFile(chat.path('devices/phone'), /person$/));
-		const next = join(dirname(folder), '0123456789abcdef');
-		for (const [device, nick, owner] of [
-			['alice', 'alice', folder],
-			['bob', 'robert', next],
+		const linked = dirname(findFile(chat.path('devices/phone'), /person$/));
+		writeFileSync(join(linked, 'ignored.json'), '{"people":[]}');
+		const context = {folder: {path: dirname(linked)}};
+		for (const [device, nick] of [
+			['alice', 'alice'],
+			['bob', 'robert'],
 		] as const) {
 			const {client} = await chat.connect(device, nick);
-			await client.untilProfile();
-			inheritTexts(next, client.store.profile!.person);
-			expect(filesBelow(dirname(folder))).toContain(join(basename(owner), 'person'));
+			const next = createIdentity();
+			recordPerson(context, next, (await client.untilProfile()).person);
+			expect(personDirectory(context, next) === linked).toBe(device === 'bob');
 		}
 	});
 });

@@ -13,6 +13,11 @@ const sent = (script: string) =>
 	typed(script).effects.flatMap(each => (each.type === 'say' ? each.text : []));
 
 describe('Tab', () => {
+	test('keeps the complete nick of somebody who is neither present nor a member', () => {
+		const known = screenInputOf({client: {members: ['samantha'], guests: ['sam']}});
+		expect(current(press(uiStateOf(), "'/msg sam' tab", known).state).line.text.trim()).toBe('/msg sam');
+	});
+
 	test.each([
 		["'ca' tab", '@Carol '],
 		["'hi CA' tab", 'hi @Carol '],

@@ -156,6 +156,7 @@ export function screenInputOf(
 			hasFaultInjection: true,
 			people: null,
 			hasAllPeople: true,
+			guests: [],
 			members: [],
 			rooms: [],
 			redacted: new Map(),

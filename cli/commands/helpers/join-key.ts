@@ -1,13 +1,13 @@
 import {renameSync, rmSync} from 'node:fs';
 import {identityOfInvitation} from '../../../source/chat/client/invitation.ts';
-import {hasLostKey, keyDirectory, separateMarkerPath} from '../../../source/chat/directory/chat-folder.ts';
+import {hasLostKey, separateMarkerPath} from '../../../source/chat/directory/chat-folder.ts';
 import {
 	hasIdentity,
 	identityPath,
 	readStoredIdentity,
 	replaceIdentity,
 } from '../../../source/chat/directory/identity-file.ts';
-import {inheritTexts, recordPerson} from '../../../source/chat/directory/typed-texts.ts';
+import {recordPerson} from '../../../source/chat/directory/typed-texts.ts';
 import type {Identity} from '../../../source/chat/protocol/identity.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {flushParent, writeUserFile} from '../../../source/common/user-file.ts';
@@ -15,7 +15,7 @@ import {secretOf} from '../../cluster/context.ts';
 import {type JoinPlan, separateAdvice} from './join-plan.ts';
 import {type CheckedKey, checkKey, DeniedError} from './join-requests.ts';
 
-/** Puts the staged key into the folder, with the texts that its person has typed there under an earlier key. */
+/** Puts the staged key into the folder. */
 export function installKey(
 	{context, invited, isNew, staging}: JoinPlan,
 	identity: Identity,
@@ -23,12 +23,7 @@ export function installKey(
 ): void {
 	const {folder, flags} = context;
 	// Only a link gives a new key to an existing person.
-	if (invited.invitation.isLink) {
-		const directory = keyDirectory(isNew ? {...context, folder: staging} : context, identity);
-		inheritTexts(directory, person);
-		recordPerson(directory, person);
-	}
-
+	if (invited.invitation.isLink) recordPerson({folder: isNew ? staging : folder}, identity, person);
 	if (isNew) {
 		if (flags.chat !== undefined) writeUserFile(separateMarkerPath(staging), '');
 		renameSync(staging.path, folder.path);

@@ -49,7 +49,7 @@ export type ClientOptions = LogReadsOptions & {
 	 */
 	readonly withAmendments?: boolean;
 	/**
-	 * Also receive and send the messages of groups: private conversations of more than two people. Default: false,
+	 * Permits writing in groups, whose messages arrive in any case: private conversations of more than two people. Default: false,
 	 * because a program may assume that only the author reads its answer to a private message.
 	 */
 	readonly withGroups?: boolean;

@@ -1,39 +1,52 @@
-/** Keeps a person's drafts and unsent messages when their device gets a new key; see `keyDirectory`. */
+/** Where a device keeps a person's drafts and unsent messages, whichever key it has. */
 
-import {readdirSync, readFileSync, renameSync, statSync} from 'node:fs';
-import {basename, dirname, join} from 'node:path';
+import {readdirSync, readFileSync, statSync} from 'node:fs';
+import {basename, join} from 'node:path';
 import {decodeText} from '../../common/decode-text.ts';
-import {isPresent} from '../../common/regular-file.ts';
+import {pathExists} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
-import {flushParent, writeUserFile} from '../../common/user-file.ts';
-import {isDerivedName} from './chat-folder.ts';
+import {writeUserFile} from '../../common/user-file.ts';
+import type {Identity} from '../protocol/identity.ts';
+import {type ChatContext, isDerivedName, shortHash} from './chat-folder.ts';
 
-const personPath = (directory: string): string => join(directory, 'person');
+type Folder = Pick<ChatContext, 'folder'>;
 
-/** Records whose device a linked key is, since the chat no longer tells once the key is removed. */
-export const recordPerson = (directory: string, person: string): void =>
-	writeUserFile(personPath(directory), `${person}\n`);
+/** A person has the id of their first device, which begins with the name of that key's directory. */
+const keyDirectory = ({folder}: Folder, {publicKey}: Identity): string =>
+	join(folder.path, shortHash(publicKey));
 
-/** Whether the texts in a key's directory were typed by the person with this id. */
-function belongsTo(directory: string, person: string): boolean {
-	const read = (path: string) => decodeText(readFileSync(path));
-	const recorded: unknown =
-		attempt(() => JSON.parse(read(join(directory, 'state.json'))).correspondents.user) ??
-		attempt(() => read(personPath(directory)).trim());
-	// A person has the id of their first device, which begins with the name of that key's directory.
-	return recorded === undefined ? person.startsWith(basename(directory)) : recorded === person;
+/** Records whose device a linked key is, since the chat cannot always be asked. */
+export const recordPerson = (context: Folder, identity: Identity, person: string): void =>
+	writeUserFile(join(keyDirectory(context, identity), 'person'), `${person}\n`);
+
+/** Returns the name of the directory of the person who has, or had, the key of a directory. */
+function ownerOf(directory: string): string {
+	const read = (name: string) => decodeText(readFileSync(join(directory, name)));
+	const recorded = [
+		attempt(() => read('person').trim()),
+		attempt(() => String(JSON.parse(read('state.json')).correspondents.user)),
+	];
+	return recorded.map(id => id?.slice(0, 16) ?? '').find(isDerivedName) ?? basename(directory);
 }
 
-/** Makes the latest directory of `person` in a chat's folder that of their new key, unless it has one already. */
-export function inheritTexts(directory: string, person: string): void {
-	const folder = dirname(directory);
-	if (!isPresent(folder) || isPresent(directory)) return;
-	const [latest] = readdirSync(folder)
+const hasTexts = (directory: string): boolean =>
+	['state.json', 'outbox', 'held-lines', 'ignored.json'].some(name =>
+		attempt(() => pathExists(join(directory, name))),
+	);
+
+/**
+ * Returns the directory for everything that the person with this key has typed in a chat. It may not exist yet. It is
+ * named after the person, unless a release up to 9368517e has begun it under one of their linked keys.
+ */
+export function personDirectory(context: Folder, identity: Identity): string {
+	const {path} = context.folder;
+	const own = keyDirectory(context, identity);
+	if (hasTexts(own)) return own;
+	const person = ownerOf(own);
+	const [latest] = (attempt(() => readdirSync(path)) ?? [])
 		.filter(isDerivedName)
-		.map(name => join(folder, name))
-		.filter(each => belongsTo(each, person))
+		.map(name => join(path, name))
+		.filter(each => hasTexts(each) && ownerOf(each) === person)
 		.sort((one, other) => statSync(other).mtimeMs - statSync(one).mtimeMs);
-	if (latest === undefined) return;
-	renameSync(latest, directory);
-	flushParent(directory);
+	return latest ?? join(path, person);
 }

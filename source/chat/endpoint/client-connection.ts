@@ -3,6 +3,7 @@ import type {ResultRow} from '../protocol/events.ts';
 import {Receipts} from '../protocol/slow-links.ts';
 import {chooseVersion} from '../protocol/versions.ts';
 import {areGroup} from '../state/group-names.ts';
+import {groupsLogVersion} from '../state/log-version.ts';
 import type {Members} from '../state/members.ts';
 import type {ChatMessage} from '../state/types.ts';
 import type {Admission, Visitor} from './admission.ts';
@@ -128,12 +129,10 @@ export class ClientConnection implements ConnectionUsage {
 
 	/** Whether a private message with these readers is for one of this connection's people, in a form that it accepts. */
 	isAmong(readers: readonly string[]): boolean {
-		return (this.withGroups || !areGroup(readers)) && readers.some(person => this.findPerson(person));
-	}
-
-	/** Whether the hello has opted in to groups, for all people on this connection. */
-	get withGroups(): boolean {
-		return this.visitor?.withGroups === true;
+		return (
+			(this.version >= groupsLogVersion || !areGroup(readers)) &&
+			readers.some(person => this.findPerson(person))
+		);
 	}
 
 	/** Whether the send queue exceeds a soft limit. */

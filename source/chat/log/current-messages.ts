@@ -16,7 +16,7 @@ const maxEditReads = 2;
  * Like `ChatLog.read`, but returns each message as it is now: with its latest text and its reactions, or
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
  * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
- * for the messages that satisfy `isWanted`.
+ * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell their lengths.
  */
 export async function readCurrentMessages(
 	log: Log,
@@ -26,7 +26,7 @@ export async function readCurrentMessages(
 	pageBytes: number,
 	isWanted: (message: ChatMessage) => boolean,
 ): Promise<MessageRange> {
-	const range = await log.read(after, limit, pageBytes);
+	const range = await log.read(after, limit, pageBytes, isWanted);
 	const editLists = range.messages.map(message =>
 		isWanted(message) ? chat.references.editsOf(message.position) : undefined,
 	);
@@ -53,7 +53,7 @@ export async function readCurrentMessages(
 			? {...reacted, text: texts.get(lastEdit)!, lastEdit, editCount: edits.length}
 			: reacted;
 		messages.push(message);
-		bytes += 2 * message.text.length + 100 * (1 + (reactions?.length ?? 0));
+		bytes += (isWanted(stored) ? 2 * message.text.length : 0) + 100 * (1 + (reactions?.length ?? 0));
 	}
 
 	const end = messages.length < range.messages.length ? messages.at(-1)!.position : range.end;

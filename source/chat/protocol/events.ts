@@ -168,7 +168,7 @@ export interface Profile extends Named<FromServer['profile']> {}
 /** The people whom clients know of even while they are offline. `members` holds the members' current nicks. */
 export type Roster = FromServer['roster'];
 /** The people who have changed their nick, after `slot`. */
-export type RenamedPeople = Omit<Roster, 'members'>;
+export type RenamedPeople = Pick<Roster, 'people' | 'slot'>;
 
 /** A user who is currently online. Presence is soft state, and is not stored in the log. */
 export interface Presence extends Named<PeopleList['people'][number]> {}

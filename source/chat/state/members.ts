@@ -115,7 +115,7 @@ export class Members {
 	readonly #devices: DeviceTable;
 	/** Incremented whenever a person's names, devices or membership change. Not replicated. */
 	version = 0;
-	/** Incremented whenever `renamedPeople` or `memberNicks` may have changed. Not replicated. */
+	/** Incremented whenever `renamedPeople`, `memberNicks` or `guestNicks` may have changed. Not replicated. */
 	rosterVersion = 0;
 	/** Incremented whenever a member is revoked or a device is removed. Not replicated. */
 	removalCount = 0;
@@ -186,6 +186,11 @@ export class Members {
 	memberNicks(): readonly string[] {
 		const people = [...this.#members.keys()].filter(person => !this.isGateway(person));
 		return people.slice(0, maxListedMembers).flatMap(person => this.namesOf(person).nick ?? []);
+	}
+
+	/** Returns the nicks of the people who are no members, such as operators. */
+	guestNicks(): readonly string[] {
+		return [...this.#strangers.keys()].flatMap(person => this.namesOf(person).nick ?? []);
 	}
 
 	/** Returns the id of the person who owns a name. */
@@ -548,7 +553,7 @@ export class Members {
 
 		this.#names.setNick(person, name);
 		this.version++;
-		if (this.#isInRoster(person)) this.rosterVersion++;
+		this.rosterVersion++;
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
@@ -569,12 +574,8 @@ export class Members {
 		return quietest;
 	}
 
-	#isInRoster(person: string): boolean {
-		return this.#members.has(person) || this.#renamed.has(person);
-	}
-
 	#forget(person: string): void {
-		if (this.#isInRoster(person)) this.rosterVersion++;
+		this.rosterVersion++;
 		this.#names.release(person);
 		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#members.delete(person);

@@ -2,7 +2,7 @@
 
 import {type AddressInfo, type Socket, SocketAddress} from 'node:net';
 import {endianness} from 'node:os';
-import {tcpTable} from '../platform.ts';
+import {overflowUserId, tcpTable} from '../platform.ts';
 
 type TcpRow = {
 	/** Addresses are in the kernel's notation; see `decodeAddress`. */
@@ -17,11 +17,12 @@ type TcpRow = {
 const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
 
 /**
- * Returns the TCP sockets of this network namespace, or none if the system does not list them. Each family takes
+ * Returns the TCP sockets of this network namespace, or none if the system does not tell this account's from others'. Each family takes
  * milliseconds, however few sockets it has.
  */
 function readTcpTable(): readonly TcpRow[] {
 	const ownId = String(process.geteuid?.());
+	if (ownId === overflowUserId()) return [];
 	return Array.from(
 		['IPv4', 'IPv6'].map(tcpTable).join('').matchAll(rowPattern),
 		([, localAddress, localPort, remoteAddress, remotePort, uid, inode]) => ({

@@ -40,9 +40,12 @@ export function nickChoices(
 		each.client === info.client ? [] : renames.authorOf(each),
 	);
 	const partners = conversations.flatMap(({label}) => (label.startsWith('@') ? namesOf(label) : []));
-	const others = [...(client.people ?? []).map(({nick}) => nick), ...client.members, ...partners].filter(
-		nick => !ownNicks.includes(nick),
-	);
+	const others = [
+		...(client.people ?? []).map(({nick}) => nick),
+		...client.members,
+		...partners,
+		...client.guests,
+	].filter(nick => !ownNicks.includes(nick));
 	const unlisted = renames.isKnown(typed) || includesName(ownNicks, typed) ? [typed] : [];
 	return [...new Set([...authors.reverse(), ...others, ...unlisted])].map(nick => choice(nick));
 }

@@ -28,6 +28,16 @@ test('a page ends early if edits have made its messages longer', async () => {
 	expect(page).toMatchObject({end: 1, messages: [{text}]});
 });
 
+test('a page ends at the same position, however long its hidden messages are', async () => {
+	const ends = [1, 4000].map(async bytes => {
+		const messages = Array.from({length: 50}, (_, index) => messageAt(index + 1, {text: textOfBytes(bytes)}));
+		const read = async (after: number, limit: number) => rangeOf(messages.slice(after, after + limit), after);
+		const chat = {redacted: new Map(), references: new References()};
+		return (await readCurrentMessages({read, written: async () => {}}, chat, 0, 50, 2000, () => false)).end;
+	});
+	expect(await Promise.all(ends)).toEqual([20, 20]);
+});
+
 describe('reading messages whose edits are far apart', () => {
 	test('a page ends after a few reads of the log', async () => {
 		const {read, readMessages} = createScatteredEdits();

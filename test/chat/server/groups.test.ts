@@ -60,7 +60,7 @@ describe('a group', () => {
 		}
 	});
 
-	test('does not exist for a connection that has not opted in, even if its person is a reader', async () => {
+	test('can be read, but not written to, by a connection that has not opted in', async () => {
 		const cluster = await startCluster(0, {open: true});
 		const [ann, bob] = await joinAll(cluster, 'ann', 'bob', 'cyd');
 		const bot = await join(cluster, 'bob', false, bob!.credentials);
@@ -70,24 +70,24 @@ describe('a group', () => {
 		await ann!.session.submit('secret of two', {room: '@bob'});
 		expect(await bot.session.submit('no', {room: '@ann,cyd'})).toMatchObject({code: 'invalid'});
 		for (const result of [await bot.session.reply(1, 'no'), await bot.session.react(1, '+1')])
-			expect(result).toMatchObject({denial: 'messageUnknown'});
+			expect(result).toMatchObject({denial: 'messageUnknown', reason: expect.stringContaining('withGroups')});
 		await ann!.session.submit('end');
 		const late = await join(cluster, 'bob', false, bob!.credentials);
 		for (const {received, untilEnd} of [bot, late]) {
 			await untilEnd();
-			expect(textsOf(received)).toEqual(['secret of two', 'end']);
+			expect(received.map(({position}) => position)).toEqual([1, 2, 3, 4, 5]);
 		}
 
 		const search = async (client: Client, filter: object) =>
 			textsOf(await client.read({...filter, before: 5, limit: 10}));
 		for (const filter of [{}, {room: privately}, {text: 'secret'}, {from: 'ann'}]) {
-			expect(await search(bot.client, filter)).toEqual(['secret of two']);
+			expect(await search(bot.client, filter)).toEqual(['secret, edited', 'secret of two']);
 			expect(await search(bob!.client, filter)).toEqual(['secret, edited', 'secret of two']);
 		}
 	});
 
 	test.each([true, false])(
-		'is open to the readers behind a gateway only if that has opted in (%s)',
+		'lets the readers behind a gateway write only if that has opted in (%s)',
 		async withGroups => {
 			const cluster = await startCluster(0, {open: true});
 			const [ann] = await joinAll(cluster, 'ann', 'cyd', 'dee');
@@ -100,7 +100,9 @@ describe('a group', () => {
 			await bob.reply(1, 'answer');
 			await ann!.session.submit('end');
 			await gateway.untilEnd();
-			expect(textsOf(gateway.received)).toEqual(withGroups ? ['with bob', 'answer', 'end'] : ['end']);
+			expect(textsOf(gateway.received)).toEqual(
+				withGroups ? ['with bob', 'answer', 'end'] : ['with bob', 'end'],
+			);
 		},
 	);
 
@@ -115,8 +117,11 @@ describe('a group', () => {
 		const bot = closeAfterTest(await connect({...options, withGroups: true}));
 		await bot.session('bob').submit('answer', target);
 		expect(textsOf(await bot.read({...target}))).toEqual(['@bob,cyd', 'answer']);
-		await expect(closeAfterTest(await connect(options)).read({...target})).rejects.toMatchObject({
-			code: 'invalid',
+		const other = closeAfterTest(await connect(options));
+		expect(textsOf(await other.read({...target}))).toEqual(['@bob,cyd', 'answer']);
+		expect(await other.session('bob').submit('no', target)).toMatchObject({
+			status: 'failed',
+			reason: expect.stringContaining('withGroups'),
 		});
 		expect(await bot.session('bob').submit('secret', targetOf('@ann,zed'))).toMatchObject({
 			denial: 'nameUnknown',

@@ -5,7 +5,7 @@ import {commands} from '../../../cli/arguments/command-table.ts';
 import {flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
 import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
 import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
-import {readConfig} from '../../../source/chat/config.ts';
+import {readConfig} from '../../../source/chat/index.ts';
 import {nickRule} from '../../../source/chat/protocol/limits.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {shellQuote} from '../../../source/common/platform.ts';

@@ -317,7 +317,7 @@ describe('TUI on a running cluster', () => {
 		// The terminal buffers input until the program reads it.
 		screen.write('hello from a screen reader\r');
 		await screen.waitUntil(
-			/you are alice, in #main; \/help lists the commands[\s\S]*#\d+ alice: hello from a screen reader/,
+			/you are alice, in #main of the chat \S+; \/help lists the commands[\s\S]*#\d+ alice: hello from a screen reader/,
 		);
 		screen.write('/status\r');
 		await screen.waitUntil(/chat local:\d+: online via r\d/);

@@ -40,7 +40,7 @@ describe.each([
 		expect(counts).toEqual([9, 9, 9, 9, 9, 9, 9, 9, 0]);
 	});
 
-	test('is closed to a member whose connection has not opted in', async () => {
+	test('can be read, but not written to, by a member whose connection has not opted in', async () => {
 		const {simulation, seats, entries, perform} = await startWith(['ann', 'bob', 'bot'], open);
 		const [ann, , bot] = seats as [Seat, Seat, Seat];
 		expect(await perform(say(ann, to('bob', 'bot')))).toMatchObject({status: 'ok'});
@@ -54,7 +54,7 @@ describe.each([
 		expect(await perform(say(ann, to('bot')))).toMatchObject({status: 'ok', position: 2});
 		await simulation.advance(1000);
 		expect(await perform(bot.terminal.read({after: 0, by: 1, limit: 10, text: 'psst'}))).toBe(true);
-		expect(bot.terminal.client.store.getSnapshot().messages).toMatchObject([{position: 2}]);
+		expect(bot.terminal.client.store.getSnapshot().messages).toMatchObject([{position: 1}, {position: 2}]);
 	});
 
 	test('lets a reply, but no new message, reach the new owner of a known name', async () => {
@@ -116,7 +116,7 @@ test('random runs often reach the main situations of a group', async () => {
 		['a group was addressed by a former nick', 6],
 		['a group with a retired or reissued name was declined', 5],
 		['a group message was withheld from somebody else', 80],
-		['a group message was withheld from a connection that had not opted in', 25],
+		['a group message reached a connection that had not opted in', 25],
 		['a search found a group message', 4],
 	];
 	const reports: RunReport[] = [];

@@ -10,7 +10,6 @@ import {
 	finalReactions,
 	hasTrueReaders,
 	isFor,
-	isInGroup,
 	isShown,
 	type Transcript,
 	textsSince,
@@ -26,7 +25,6 @@ export class ReaderChecker {
 	readonly #transcript: Transcript;
 	readonly #isOpen: boolean;
 	readonly #withAmendments: boolean;
-	readonly #withGroups: boolean;
 	readonly #maxEntries: number;
 	/** The position that the subscription has reached; undefined until it has started. */
 	#position: number | undefined;
@@ -34,13 +32,12 @@ export class ReaderChecker {
 	constructor(
 		name: string,
 		transcript: Transcript,
-		options: {isOpen: boolean; withAmendments: boolean; withGroups: boolean; maxEntries: number},
+		options: {isOpen: boolean; withAmendments: boolean; maxEntries: number},
 	) {
 		this.#name = name;
 		this.#transcript = transcript;
 		this.#isOpen = options.isOpen;
 		this.#withAmendments = options.withAmendments;
-		this.#withGroups = options.withGroups;
 		this.#maxEntries = options.maxEntries;
 	}
 
@@ -175,7 +172,6 @@ export class ReaderChecker {
 
 	#mayRead(entry: Entry, slot: Slot): boolean {
 		if (this.#isOpen && typeof entry.audience === 'string') return true;
-		if (isInGroup(entry) && !this.#withGroups) return false;
 		return [...this.devices].some(
 			device => isFor(entry, device.person) && isAttachedAt(device, Math.max(slot, entry.slot)),
 		);
@@ -184,7 +180,6 @@ export class ReaderChecker {
 	#isOwed(entry: Entry): boolean {
 		// Subscriptions and searches leave out load tests unless they ask for them.
 		if (typeof entry.audience === 'string') return entry.audience !== loadRoom;
-		if (isInGroup(entry) && !this.#withGroups) return false;
 		return [...this.owedAfter].some(
 			([device, after]) =>
 				isAttachedAt(device, Number.POSITIVE_INFINITY) &&

@@ -20,7 +20,7 @@ const groupSituations = [
 	'a connection that had not opted in could not refer to a group',
 	'a group message reached a person behind a gateway',
 	'a group message was withheld from somebody else',
-	'a group message was withheld from a connection that had not opted in',
+	'a group message reached a connection that had not opted in',
 	'a search found a group message',
 ] as const;
 

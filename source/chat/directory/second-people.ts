@@ -1,0 +1,62 @@
+import {join} from 'node:path';
+import {attempt} from '../../common/system-errors.ts';
+import {writeUserFile} from '../../common/user-file.ts';
+import {identityOfNick} from '../client/invitation.ts';
+import type {Renames} from '../client/names.ts';
+import {deviceIdOf, type Identity} from '../protocol/identity.ts';
+import {toRoomName} from '../state/rooms.ts';
+import {shortHash} from './chat-folder.ts';
+import {hasIdentity, identityPath, readIdentityIn} from './identity-file.ts';
+
+/**
+ * The keys of the further people that an account has made in one chat, by --nick or through its own IRC gateway. A
+ * person's key is derived from the account's at their first use, so that a copy of `identity` alone still finds it. It is
+ * stored then, because their nick and the account's key can both change.
+ */
+export class SecondPeople {
+	readonly #owner: Identity;
+	readonly #folder: string | undefined;
+
+	/** `folder` is the chat's. Without one, nothing is stored. */
+	constructor(owner: Identity, folder?: string) {
+		this.#owner = owner;
+		this.#folder = folder;
+	}
+
+	/** Resolves with the key that owns `nick` since a rename, or else with the one that was first used under it. */
+	async find(nick: string, renames: Renames | undefined): Promise<Identity> {
+		const person = renames?.ownerOf(nick);
+		for (const name of person === undefined ? [] : renames!.nicksOf(nick)) {
+			const identity = await this.#keyOf(name);
+			if (deviceIdOf(identity.publicKey) === person) return identity;
+		}
+
+		return this.#keyOf(nick);
+	}
+
+	/** Returns the key for a nick that has not been used here. */
+	derive(nick: string): Identity {
+		return identityOfNick(this.#owner.word, nick);
+	}
+
+	/** Stores the key of a nick, if the folder can be written to. */
+	async keep(nick: string, {word}: Identity): Promise<void> {
+		const directory = this.#directoryOf(nick);
+		if (directory !== undefined && (await this.#stored(nick))?.word !== word)
+			attempt(() => writeUserFile(identityPath(directory), `${word}\n`));
+	}
+
+	async #keyOf(nick: string): Promise<Identity> {
+		return (await this.#stored(nick)) ?? this.derive(nick);
+	}
+
+	async #stored(nick: string): Promise<Identity | undefined> {
+		const directory = this.#directoryOf(nick);
+		return directory !== undefined && hasIdentity(directory) ? readIdentityIn(directory) : undefined;
+	}
+
+	/** A nick can be a name that a file system reserves, or folds in its own way. */
+	#directoryOf(nick: string): string | undefined {
+		return this.#folder && join(this.#folder, 'people', shortHash(toRoomName(nick)));
+	}
+}
