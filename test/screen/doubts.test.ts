@@ -133,7 +133,13 @@ describe('Esc that the terminal has joined to a letter', () => {
 		expect(sent(typed("'a c' alt+b 'b ' enter"))).toEqual(['#main a b c']);
 	});
 
+	test('types no letter in an ordinary draft, but asks if typing follows', () => {
+		expect(sent(typed("'hello' alt+f enter"))).toEqual(['#main hello']);
+		expectQuestion("'it is ' alt+f 'ine' enter", 'Alt and a letter', '#main it is ine');
+	});
+
 	test('lets a run of moves overshoot the end', () => {
+		expect(sent(typed("'b c' alt+b alt+b alt+b 'a ' enter"))).toEqual(['#main a b c']);
 		expect(sent(afterEdit('alt+b alt+f alt+f enter'))).toEqual(['#main two people are comming']);
 	});
 });

@@ -36,7 +36,9 @@ function joinWords(words: readonly string[]): string {
 			'TEXT is not UTF-8, or has the character U+FFFD: convert it, as with iconv, or pipe it in',
 		);
 	if (!fstatSync(0).isCharacterDevice())
-		log('standard input is not read beside TEXT; to post it, write - as the only word');
+		log(
+			'standard input is not read beside TEXT: write - as the only word to post it, or else add < /dev/null',
+		);
 	return text;
 }
 

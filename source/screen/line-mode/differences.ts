@@ -130,7 +130,7 @@ export function onLine(
 	input: LineInput,
 ): LineResult {
 	if (parsed.type === 'misused') return answer(state, parsed.reason);
-	if (state.unsure !== null && needsPlace(line, parsed, input)) {
+	if (state.unsure !== null && needsPlace(state, line, parsed, input)) {
 		const held = {
 			line: {...line, hasStrayKey: false},
 			conversation: placeOf(state),
@@ -160,11 +160,18 @@ const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
 
 /** Whether a line has a text, and names no place for it but perhaps a public message, whose number may be mistyped. */
-function needsPlace(line: TypedLine, parsed: ParsedInput | {type: 'garbled'}, input: ScreenInput): boolean {
+function needsPlace(
+	state: UiState,
+	line: TypedLine,
+	parsed: ParsedInput | {type: 'garbled'},
+	input: ScreenInput,
+): boolean {
 	if (parsed.type !== 'command') return parsed.type !== 'wrong' && line.text.trim() !== '';
 	if (parsed.name === 'msg' || parsed.values.texts.text === undefined) return false;
 	const original = originalOf(parsed, input);
-	return original ? !isPrivate(original) : parsed.values.numbers.number === undefined;
+	return original
+		? !isPrivate(original) && mayMeanPrivate(state)
+		: parsed.values.numbers.number === undefined;
 }
 
 const answer = (state: UiState, ...output: readonly string[]): LineResult => ({state, effects: [], output});
@@ -183,15 +190,24 @@ function refuse(
 	reason: string,
 	input: ScreenInput,
 ): LineResult {
-	const next = withRefusedLine(state, line.text, parsed);
+	const original = parsed.type === 'command' ? originalOf(parsed, input) : undefined;
+	const writesText = parsed.type === 'command' && (parsed.name === 'reply' || parsed.name === 'edit');
+	const next: UiState =
+		original && !isPrivate(original) && writesText
+			? {...state, unsure: state.unsure ?? {type: 'refusedRoom'}}
+			: withRefusedLine(state, line.text, parsed);
+	// A single word behind a mistyped command is a name.
+	const words = /^\/(?:msg|query|dm)[^\s]/i.test(line.text) ? 2 : 3;
 	const hasText =
-		parsed.type === 'command' ? parsed.values.texts.text !== undefined : /\S\s+\S/.test(line.text);
+		parsed.type === 'command'
+			? parsed.values.texts.text !== undefined
+			: line.text.trim().split(/\s+/).length >= words;
 	const conversation = placeOf(next);
-	if (!hasText || conversation?.startsWith('#')) return answer(next, reason);
+	if (!hasText || (conversation?.startsWith('#') && !original)) return answer(next, reason);
 	// A command that names no existing place would only be refused again, so it can be sent only as a text.
-	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || originalOf(parsed, input));
+	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || original);
 	const held = canRun
-		? {line, conversation, action: 'tries it again'}
+		? {line, conversation, action: 'tries it again, once that is resolved'}
 		: {line: {text: `/${line.text}`, isConfirmed: true}, conversation};
 	return {...answer(next, reason), held};
 }

@@ -293,7 +293,9 @@ export class LineScreen {
 		else if (name === 'send') this.#send(number, isForced);
 		else {
 			const wasUnsure = this.#state.unsure !== null;
-			const dropped = `dropped ${countOf(this.#release(number).length, 'line')}`;
+			// The lines that have followed a dropped one still wait for their place.
+			const waits = this.#followers !== number && this.#held.groups.has(this.#followers ?? 0);
+			const dropped = `dropped ${countOf((waits ? this.#held.take(number) : this.#release(number)).length, 'line')}`;
 			print(wasUnsure ? `${dropped}; ${describeNextLine(this.#state, this.#input)}` : dropped);
 		}
 	}
@@ -319,6 +321,11 @@ export class LineScreen {
 		if (this.#held.isOutdated(number, this.#options.cluster()))
 			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
 		const {conversation} = this.#state;
+		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.#input);
+		const editsLast =
+			first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
+		if (editsLast && typedIn !== conversation)
+			return `its /edit could change another message than you meant; type it again, and /drop ${number}`;
 		if (isForced || typedIn === conversation || typedIn?.startsWith('#')) return null;
 		if (typedIn !== null)
 			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.#input), this.#here);
@@ -354,7 +361,7 @@ export class LineScreen {
 			if (!origin) continue;
 			const place = conversation && `while you wrote to ${describeDestination(conversation, this.#input)}`;
 			print(`not sent before the window closed, ${place ?? 'and possibly private'}:`);
-			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text)}`);
+			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
 			print(
 				conversation === null ? adviceOnHeld(number, null, this.#here) : adviceOnKept(number, conversation),
 			);

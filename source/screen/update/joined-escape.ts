@@ -13,12 +13,10 @@ function hasNoEffect(before: UiState, {state, effects}: UpdateResult): boolean {
 	return isSameLine && isSameView && effects.length === 0;
 }
 
-/** Whether Esc would have been a natural key before a sentence: in an empty line, an untouched edit, or older messages. */
+/** Whether Esc is a natural key here. In the middle of an ordinary draft, it does nothing. */
 function invitesEscape(state: UiState): boolean {
 	const {line, anchor} = current(state);
-	return (
-		line.text === '' || anchor !== null || (line.reference?.kind === 'edit' && line.undoStack.length <= 1)
-	);
+	return line.text === '' || line.reference !== null || anchor !== null;
 }
 
 /**
@@ -32,8 +30,10 @@ export function withAltLetter(
 ): UpdateResult | null {
 	const isFirst = before.altLetter === null;
 	const isIdle = hasNoEffect(before, result);
-	if (isFirst && isIdle) return null;
-	const isSuspect = isIdle || (isFirst && invitesEscape(before));
+	if (isFirst && isIdle && invitesEscape(before)) return null;
+	const {text, undoStack} = current(before).line;
+	const isUntouched = text === '' || current(before).anchor !== null || undoStack.length <= 1;
+	const isSuspect = isFirst && (isIdle || (isUntouched && invitesEscape(before)));
 	return {...result, state: {...result.state, altLetter: {at: now, isSuspect}}};
 }
 

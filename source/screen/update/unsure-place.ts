@@ -26,8 +26,10 @@ function placeLeftOpen(text: string, parsed: ParsedInput): UnsurePlace | null {
 		case 'part':
 			return {type: rest.startsWith('@') ? 'refused' : 'refusedRoom'};
 		case undefined: {
-			const namesNobody = /^(?:#\D\S*)?$/.test(rest) && !/^\/(?:msg|query|dm)/i.test(word);
-			return {type: namesNobody ? 'refusedRoom' : 'refused'};
+			if (/^\/(?:msg|query|dm)/i.test(word)) return {type: 'refused'};
+			// A path, as in `/usr/bin is full`, is no mistyped command.
+			if (word.includes('/', 1)) return null;
+			return {type: /^(?:#\D\S*)?$/.test(rest) ? 'refusedRoom' : 'refused'};
 		}
 		default:
 			return null;

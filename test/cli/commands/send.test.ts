@@ -5,7 +5,7 @@ import {readConfig} from '../../../source/chat/config.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
 
-const unreadInput = expect.stringMatching(/^standard input is not read .* write - as the only word\n$/);
+const unreadInput = expect.stringMatching(/^standard input is not read .* write - as the only word .*\n$/);
 const trace = Array.from({length: 400}, (_, index) => `\tat frame${index} (Main.java:12)`).join('\n');
 const failure = (code: number, reason: RegExp) => ({
 	code,

@@ -68,17 +68,35 @@ describe('the lines after a refused one', () => {
 		const bob = await openAndWrite();
 		await cluster.stop(0);
 		bob.enter('waits', '/mgs ann', 'secret');
-		await bob.waitUntil(/^held back as 2: secret$/m);
+		await bob.waitUntil(/^held back as 1: secret$/m);
 		await cluster.start(0);
-		await bob.ask('/drop 2', /^dropped 1 line; the next line goes to #main$/m);
+		await bob.ask('/drop 1', /^dropped 1 line; the next line goes to #main$/m);
 		bob.enter('last');
 		expect(await logThrough('last')).toEqual(['#main hello', '#main waits', '#main last']);
+	});
+
+	test('stay held after the refused one is dropped, and edit no other message', async () => {
+		const {openAndWrite, logThrough} = await startChat();
+		const bob = await openAndWrite();
+		bob.enter('/msg ann kept', '/join #main', '/edti a b', '/edit fixed');
+		await bob.ask('/drop 1', /^dropped 1 line; text is held back/m);
+		bob.enter('/msg ann');
+		await bob.ask('/send 2', /^not sent: its \/edit could change another message/m);
+		bob.enter('last');
+		expect(await logThrough('last')).toEqual(['#main hello', '@ann kept', '@ann last']);
+	});
+
+	test('are not held after a path, nor if they repeat a public reply', async () => {
+		const {openAndWrite, logThrough} = await startChat();
+		const bob = await openAndWrite();
+		bob.enter('/usr/bin is full', '//usr/bin is full', '/reply 1', '/reply 1 yes');
+		expect(await logThrough('yes')).toEqual(['#main hello', '#main /usr/bin is full', '#main yes']);
 	});
 
 	test('stay private in the next window', async () => {
 		const {open, logThrough} = await startChat();
 		const first = await open();
-		first.enter('/mgs ann', 'secret', '/quit');
+		first.enter('/mgs ann head', 'secret', '/quit');
 		await first.untilEnd();
 		const bob = await open();
 		await bob.ask('/send 2', /^not sent: it may be private/m);
