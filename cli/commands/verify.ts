@@ -1,3 +1,4 @@
+import {makePrivate} from '../../source/chat/backup/private-source.ts';
 import {
 	type ReplicaVerification,
 	type Verification,
@@ -7,13 +8,14 @@ import {countOf} from '../../source/common/count-of.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
-import {printJson, printLines} from '../output.ts';
+import {log, printJson, printLines} from '../output.ts';
 import {formatTable} from './helpers/table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {
 	const {cluster} = await loadContext(flags, {acceptsAnyKey: true});
 	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
+	await makePrivate(flags.data, log);
 	if (flags.json) printJson(result);
 	else printLines(formatVerification(result));
 	if (result.diverged) return exitCodes.diverged;

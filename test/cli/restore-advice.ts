@@ -11,8 +11,8 @@ export async function followRestore(
 ): Promise<readonly string[]> {
 	const started: string[] = [];
 	let ticket = '';
-	for (const [, host = '', commands = ''] of advice.matchAll(/^on (\S+), [^:]+: (.*)$/gm))
-		for (const line of commands.split(' && ').map(each => each.replace(/^.*?paxos-chat /, ''))) {
+	for (const [, host = '', commands = ''] of advice.matchAll(/^(?:\d+\. )?on (\S+), .*:\n((?: +.*\n)+)/gm))
+		for (const [, line = ''] of commands.matchAll(/paxos-chat (.*?)(?: &&)?$/gm)) {
 			const program = start(host, line);
 			if (line.startsWith('cluster')) {
 				await program.untilListening();

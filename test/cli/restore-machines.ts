@@ -31,9 +31,9 @@ export class Machines {
 	}
 
 	async found(): Promise<this> {
-		for (const host of hosts) mkdirSync(this.#homeOf(host), {recursive: true});
+		for (const host of hosts) mkdirSync(this.homeOf(host), {recursive: true});
 		const replicas = hosts.map((host, id) => ({id, host, port: 7100}));
-		writeFileSync(join(this.#homeOf('ant'), 'cluster.json'), JSON.stringify({f: 1, replicas}));
+		writeFileSync(join(this.homeOf('ant'), 'cluster.json'), JSON.stringify({f: 1, replicas}));
 		await this.succeed('ant', 'secret');
 		const ticket = await this.succeed('ant', 'ticket');
 		for (const id of [1, 2]) await this.succeed(hosts[id]!, `enroll --id ${id}`, ticket);
@@ -41,9 +41,9 @@ export class Machines {
 		await this.succeed('ant', '--plain', 'january\n');
 		await this.succeed('ant', 'backup monday');
 		for (const host of this.#isShared ? [] : hosts.slice(1))
-			cpSync(join(this.#homeOf('ant'), 'monday'), join(this.#homeOf(host), 'monday'), {recursive: true});
+			cpSync(join(this.homeOf('ant'), 'monday'), join(this.homeOf(host), 'monday'), {recursive: true});
 		await this.succeed('ant', '--plain', 'june\n');
-		await this.#untilHealthy();
+		await this.untilHealthy();
 		return this;
 	}
 
@@ -54,7 +54,7 @@ export class Machines {
 			const words = line.replace('paxos-chat ', '');
 			const result = await (words === 'cluster'
 				? this.#startReplica(host, words)
-				: this.#run(host, words, this.#isShared ? '\n' : this.#ticket));
+				: this.run(host, words, this.#isShared ? '\n' : this.#ticket));
 			if (words === 'ticket') this.#ticket = result!.stdout;
 			if (words.startsWith('stop')) await this.#replicas.get(host)?.stop('SIGTERM');
 			if (!result || result.code === 0) continue;
@@ -67,13 +67,13 @@ export class Machines {
 
 	/** Requires that all three replicas vote, and that the chat has exactly these texts. */
 	async expectChat(texts: readonly string[]): Promise<void> {
-		await this.#untilHealthy();
+		await this.untilHealthy();
 		expect((await this.succeed('ant', 'export')).match(/\w+$/gm)).toEqual(texts);
 	}
 
 	/** Whether a machine has set its old chat aside. */
 	isRestoredOn(host: string): boolean {
-		return globSync('data/former-*', {cwd: this.#homeOf(host)}).length > 0;
+		return globSync('data/former-*', {cwd: this.homeOf(host)}).length > 0;
 	}
 
 	/** Whether a chat that was set aside on some machine has this text. */
@@ -86,20 +86,20 @@ export class Machines {
 	/** Stops all replicas, and deletes everything but the backup. */
 	async loseEverything(): Promise<void> {
 		await Promise.all(Array.from(this.#replicas.values(), each => each.stop('SIGTERM')));
-		for (const home of hosts.map(host => this.#homeOf(host)))
+		for (const home of hosts.map(host => this.homeOf(host)))
 			for (const name of readdirSync(home))
 				if (name !== 'monday') rmSync(join(home, name), {recursive: true});
 	}
 
 	async succeed(host: string, line: string, input = ''): Promise<string> {
-		const result = await this.#run(host, line, input);
+		const result = await this.run(host, line, input);
 		if (result.code !== 0) throw new Error(`${host}$ ${line} exited with ${result.code}: ${result.stderr}`);
 		return result.stdout;
 	}
 
 	start(host: string, line: string): TestProcess {
 		const id = hosts.indexOf(host);
-		const HOME = this.#homeOf(host);
+		const HOME = this.homeOf(host);
 		const ownData = this.#isShared &&
 			id > 0 && {PAXOS_CHAT_DATA: `data-${id}`, PAXOS_CHAT_SECRET_FILE: 'data/secret'};
 		const environment = {HOME, USER: host, ...ownData};
@@ -112,7 +112,7 @@ export class Machines {
 		return program;
 	}
 
-	#run(host: string, line: string, input = ''): Promise<ExitResult> {
+	run(host: string, line: string, input = ''): Promise<ExitResult> {
 		const program = this.start(host, line);
 		program.process.stdin!.on('error', () => {}).end(input);
 		return program.exited;
@@ -131,11 +131,11 @@ export class Machines {
 		return undefined;
 	}
 
-	#untilHealthy(): Promise<void> {
-		return waitUntil(async () => (await this.#run('ant', 'monitor --once')).code === 0, 'a healthy cluster');
+	untilHealthy(): Promise<void> {
+		return waitUntil(async () => (await this.run('ant', 'monitor --once')).code === 0, 'a healthy cluster');
 	}
 
-	#homeOf(host: string): string {
+	homeOf(host: string): string {
 		return join(this.#root, this.#isShared ? 'shared' : host);
 	}
 }

@@ -53,7 +53,7 @@ describe('a directory with another chat than the default', () => {
 		'refuses %j, and names both ways',
 		async args => {
 			expect(await run('bob', args, '{"text":"astray"}\n', folder)).toEqual(
-				failure(2, /add --config cluster.json or --chat local/),
+				failure(2, /put --config cluster.json or --chat local before any text/),
 			);
 			expect(logOf(work) + logOf(cafe)).not.toContain('astray');
 		},

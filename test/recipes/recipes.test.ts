@@ -67,6 +67,7 @@ describe.each(['docker', 'kubernetes'] as const)('the recipes of examples/%s', e
 
 			const secret = read(volumes, 'config/secret');
 			await operator.paste(start, 'fails');
+			expect(await operator.run('docker compose exec r0 true || echo stopped')).toContain('stopped');
 			await startAll();
 			const replace = recipe('chat replace');
 			await operator.paste(replace);

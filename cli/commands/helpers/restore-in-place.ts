@@ -1,14 +1,28 @@
+/** Decides whether `restore --replace` may set the chat in DATA aside. */
+
+import {realpath} from 'node:fs/promises';
 import {replaceCluster} from '../../../source/chat/backup/replace-cluster.ts';
-import {type RestoredChat, type RestoreOptions, restoreBackup} from '../../../source/chat/backup/restore.ts';
-import type {ClusterConfig} from '../../../source/chat/cluster.ts';
-import {knownReplicasPath, withKnownReplicas} from '../../../source/chat/directory/known-replicas.ts';
-import {decodeOrigin, encodeOrigin, originPath} from '../../../source/chat/directory/origin.ts';
-import {markerPath, replicaIds} from '../../../source/chat/directory/paths.ts';
-import {UserError} from '../../../source/common/errors.ts';
+import {
+	type FoundChat,
+	optionsOf,
+	type RestoredChat,
+	type RestoreOptions,
+	restoreBackup,
+} from '../../../source/chat/backup/restore.ts';
+import {savedConfigPath} from '../../../source/chat/backup/restore-config.ts';
+import type {ClusterConfig, ReplicaAddress} from '../../../source/chat/cluster.ts';
+import {readConfig} from '../../../source/chat/config.ts';
+import {knownReplicasPath, readKnownReplicas} from '../../../source/chat/directory/known-replicas.ts';
+import {hasRun, hasStorage} from '../../../source/chat/directory/local-storage.ts';
+import {readOrigin} from '../../../source/chat/directory/origin.ts';
+import {replicaIds} from '../../../source/chat/directory/paths.ts';
+import {listFormer} from '../../../source/chat/directory/set-aside.ts';
+import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
+import {UsageError, UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
-import {pathExists} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
-import {readMountedFile, systemDisk, writeAtomically} from '../../../source/replication/index.ts';
+import {attempt} from '../../../source/common/system-errors.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {probe} from '../../cluster/cluster-probe.ts';
 
@@ -16,8 +30,9 @@ import {probe} from '../../cluster/cluster-probe.ts';
 class AlreadyRestored extends UserError {}
 
 /**
- * Does the work of `restore --replace`. Resolves with undefined if the chat in DATA was restored from the same log.
- * Rejects with a UserError if a replica answers or the source is damaged. In these cases, nothing is changed.
+ * Does the work of `restore --replace`. Resolves with undefined if it repeats the restore that has made the chat in DATA.
+ * Rejects with a UserError if a replica answers, if the source is damaged, or if only the options are new. In these
+ * cases, nothing is changed.
  */
 export async function restoreInPlace(
 	options: RestoreOptions & {readonly cluster: ClusterConfig},
@@ -25,42 +40,70 @@ export async function restoreInPlace(
 ): Promise<RestoredChat | undefined> {
 	const {source, cluster} = options;
 	const {data, force} = flags;
-	await refuseLiveChat(withKnownReplicas(cluster, knownReplicasPath(data)));
-	return replaceCluster(flags, dataDirectory =>
-		restoreBackup({
+	const saved = attempt(() => readConfig(savedConfigPath(source)));
+	const knownIn = (directory: string) => readKnownReplicas(knownReplicasPath(directory))?.places ?? [];
+	const refuseLive = liveChatGuard([cluster, saved ?? cluster]);
+	await refuseLive([...cluster.replicas, ...knownIn(data)]);
+	const copyAdvice = `; for a second chat beside that of ${source}, restore into an empty directory instead`;
+	return replaceCluster(flags, async dataDirectory => {
+		await refuseLive([...(saved?.replicas ?? []), ...knownIn(source)], copyAdvice);
+		return restoreBackup({
 			...options,
 			dataDirectory,
 			replaced: {data, mayChangeId: force},
 			async onCopied(found, staging) {
-				if (!force && (await isRestoredFrom(found.hash, data))) throw new AlreadyRestored('');
+				await refuseLive(found.loggedReplicas, copyAdvice);
+				if (!force) await refuseRepeat(found, options, data);
 				if (!force && found.isDamaged)
 					throw new UserError(
 						`${[`${source} is damaged`, ...found.gaps].join('; ')}; nothing was changed: use another copy, or add --force to restore what is left`,
 						exitCodes.storageLost,
 					);
-				// No replica has run in a backup, whose restore is meant to lose the later messages.
-				const ids = await replicaIds(systemDisk, source).catch(() => []);
-				const mayLag = !found.hasMajority && ids.some(id => pathExists(markerPath(source, id)));
-				const origin = encodeOrigin({hash: found.hash, lastPosition: mayLag ? found.messages : undefined});
-				await writeAtomically(originPath(staging), origin, systemDisk);
 				await options.onCopied?.(found, staging);
 			},
-		}),
-	).catch((error: unknown) => {
+		});
+	}).catch((error: unknown) => {
 		if (error instanceof AlreadyRestored) return undefined;
 		throw error;
 	});
 }
 
-const isRestoredFrom = async (hash: string, data: string): Promise<boolean> =>
-	(await replicaIds(systemDisk, data)).length > 0 &&
-	decodeOrigin(await readMountedFile(originPath(data))).hash === hash;
+/** Rejects if the chat in DATA was restored from this log, or is itself the source and has not run since its restore. */
+async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: string): Promise<void> {
+	const {source, id} = options;
+	const origin = await readOrigin(data);
+	if (origin.hash === '' || (await replicaIds(systemDisk, data)).length === 0) return;
+	const isItself = (await realpath(source)) === (await realpath(data));
+	if (isItself ? await hasRun(data) : origin.hash !== found.hash) return;
+	const hasOtherId = id !== undefined && !hasStorage(data, id);
+	if (origin.options === optionsOf(options) && !hasOtherId) throw new AlreadyRestored('');
+	const how = hasOtherId ? 'for another --id' : `with ${origin.options ?? 'no options'}`;
+	const former = isItself ? (await listFormer(data)).at(-1) : undefined;
+	throw new UsageError(
+		isItself
+			? `${data} was just restored ${how}; nothing was changed: add --force to restore it once more${former ? `, or, to start from the chat as it was before, restore ${former} with --force` : ''}`
+			: `${data} was already restored from ${source}, ${how}; nothing was changed: add --force to restore it again, which loses all later messages`,
+	);
+}
 
-/** Rejects with a UserError if a replica answers at one of the addresses, since it may still accept messages. */
-async function refuseLiveChat({replicas}: ClusterConfig): Promise<void> {
-	const live = (await Promise.all(replicas.map(probe))).find(({challenge}) => challenge);
-	if (live)
-		throw new UserError(
-			`r${live.challenge!.id} is still running at ${formatAddress(live.address)}: stop the replicas on every machine, and try again`,
+/**
+ * Returns a function that rejects with a UserError if a replica answers at one of the places, since it may still accept
+ * messages. It asks each address once, with the certificate of each configuration.
+ */
+function liveChatGuard(configurations: readonly ClusterConfig[]) {
+	const asked = new Set<string>();
+	const isNew = (address: ReplicaAddress) => {
+		const key = `${formatAddress(address)} ${address.certificate}`;
+		return !asked.has(key) && asked.add(key);
+	};
+	return async (places: readonly ReplicaPlace[], advice = ''): Promise<void> => {
+		const addresses = configurations.flatMap(({replicas: [first]}) =>
+			places.map(({id, host, port}) => ({...first!, id, host, port})),
 		);
+		const live = (await Promise.all(addresses.filter(isNew).map(probe))).find(({challenge}) => challenge);
+		if (live)
+			throw new UserError(
+				`r${live.challenge!.id} is still running at ${formatAddress(live.address)}: stop the replicas on every machine, and try again${advice}`,
+			);
+	};
 }

@@ -5,7 +5,8 @@ import {decodeText} from '../../../source/common/decode-text.ts';
 import {messageOf, UsageError} from '../../../source/common/errors.ts';
 import {log} from '../../output.ts';
 
-const maxInputBytes = 65_536;
+/** A ticket holds a whole cluster.json, which may have a mebibyte. */
+const inputLimits: Readonly<Record<TokenKind, number>> = {invitation: 65_536, ticket: 2_097_152};
 /** How long to wait for the rest of a text whose writer keeps the input open, as a terminal or ssh does. */
 const pauseMs = 200;
 
@@ -27,6 +28,7 @@ export const readTokenText = (kind: TokenKind, decode: (text: string) => unknown
 type FindProblem = (text: string) => string | undefined;
 
 async function readPiped(kind: TokenKind, findProblem: FindProblem): Promise<string> {
+	const maxInputBytes = inputLimits[kind];
 	const chunks: Buffer[] = [];
 	let bytes = 0;
 	const text = () => decodeText(Buffer.concat(chunks).subarray(0, maxInputBytes));
@@ -56,6 +58,7 @@ async function readPiped(kind: TokenKind, findProblem: FindProblem): Promise<str
  * bytes on macOS.
  */
 async function readPasted(kind: TokenKind, findProblem: FindProblem): Promise<string> {
+	const maxInputBytes = inputLimits[kind];
 	const isTicket = kind === 'ticket';
 	const output = !isTicket && process.stderr.isTTY ? process.stderr : undefined;
 	const terminal = createInterface({

@@ -4,8 +4,8 @@
  * interrupted replacement is finished instead of repeated. It becomes `moving` once the old cluster is set aside.
  */
 
-import {realpath, rename, rm} from 'node:fs/promises';
-import {join} from 'node:path';
+import {mkdir, realpath, rename, rm} from 'node:fs/promises';
+import {dirname, join} from 'node:path';
 import {UserError} from '../../common/errors.ts';
 import {isPresent, pathExists} from '../../common/regular-file.ts';
 import {isSystemError, unlessMissing} from '../../common/system-errors.ts';
@@ -110,7 +110,9 @@ async function installSecret(staged: string, {data, secretFile}: SecretLocation)
 	if (secretFile === undefined) return;
 	const secret = (await readSecretFile({data: staged}))!;
 	const path = (await unlessMissing(realpath(secretFile))) ?? secretFile;
-	await writeSecretFile({data, secretFile: path}, secret).catch((error: unknown) => {
-		if (!isSystemError(error)) throw error;
-	});
+	await mkdir(dirname(path), {recursive: true, mode: 0o700})
+		.then(() => writeSecretFile({data, secretFile: path}, secret))
+		.catch((error: unknown) => {
+			if (!isSystemError(error)) throw error;
+		});
 }

@@ -8,6 +8,9 @@ import {toRoomName} from '../state/rooms.ts';
 import {shortHash} from './chat-folder.ts';
 import {hasIdentity, identityPath, readIdentityIn} from './identity-file.ts';
 
+/** A key is stored under its first nick only. Otherwise two nicks would share it once a new chat has forgotten a rename. */
+export type SecondPerson = {readonly firstNick: string; readonly identity: Identity};
+
 /**
  * The keys of the further people that an account has made in one chat, by --nick or through its own IRC gateway. A
  * person's key is derived from the account's at their first use, so that a copy of `identity` alone still finds it. It is
@@ -23,31 +26,28 @@ export class SecondPeople {
 		this.#folder = folder;
 	}
 
-	/** Resolves with the key that owns `nick` since a rename, or else with the one that was first used under it. */
-	async find(nick: string, renames: Renames | undefined): Promise<Identity> {
+	/** Resolves with the person who owns `nick` since a rename, or else with the one who was first used under it. */
+	async find(nick: string, renames?: Renames): Promise<SecondPerson> {
 		const person = renames?.ownerOf(nick);
 		for (const name of person === undefined ? [] : renames!.nicksOf(nick)) {
-			const identity = await this.#keyOf(name);
-			if (deviceIdOf(identity.publicKey) === person) return identity;
+			const found = await this.find(name);
+			if (deviceIdOf(found.identity.publicKey) === person) return found;
 		}
 
-		return this.#keyOf(nick);
+		const identity = await this.#stored(nick);
+		return identity ? {firstNick: nick, identity} : this.derive(nick);
 	}
 
-	/** Returns the key for a nick that has not been used here. */
-	derive(nick: string): Identity {
-		return identityOfNick(this.#owner.word, nick);
+	/** Returns the person for a nick that has not been used here. */
+	derive(nick: string): SecondPerson {
+		return {firstNick: nick, identity: identityOfNick(this.#owner.word, nick)};
 	}
 
-	/** Stores the key of a nick, if the folder can be written to. */
-	async keep(nick: string, {word}: Identity): Promise<void> {
-		const directory = this.#directoryOf(nick);
-		if (directory !== undefined && (await this.#stored(nick))?.word !== word)
+	/** Stores a person's key, if the folder can be written to. */
+	async keep({firstNick, identity: {word}}: SecondPerson): Promise<void> {
+		const directory = this.#directoryOf(firstNick);
+		if (directory !== undefined && (await this.#stored(firstNick))?.word !== word)
 			attempt(() => writeUserFile(identityPath(directory), `${word}\n`));
-	}
-
-	async #keyOf(nick: string): Promise<Identity> {
-		return (await this.#stored(nick)) ?? this.derive(nick);
 	}
 
 	async #stored(nick: string): Promise<Identity | undefined> {

@@ -8,7 +8,9 @@ import {isDeepStrictEqual} from 'node:util';
 import * as v from 'valibot';
 import {UsageError} from '../../common/errors.ts';
 import {builtInConfigPath} from '../../common/installation.ts';
-import {isPresent, openRegularSync, readAndClose} from '../../common/regular-file.ts';
+import {shellQuote} from '../../common/platform.ts';
+import {programName} from '../../common/program-name.ts';
+import {openRegularSync, readAndClose} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
@@ -16,8 +18,8 @@ import {systemDisk} from '../../replication/index.ts';
 import {wrongConfigAdvice} from '../advice.ts';
 import type {ClusterConfig} from '../cluster.ts';
 import {knownReplicasPath, readKnownReplicas} from './known-replicas.ts';
-import {hasStorage} from './local-storage.ts';
-import {markerPath, replicaIds, replicaPath} from './paths.ts';
+import {hasMarker, hasStorage} from './local-storage.ts';
+import {replicaIds, replicaPath} from './paths.ts';
 
 const setupSchema = v.object({
 	/** The lists of replica ids that the chat has had, the latest last. */
@@ -74,8 +76,9 @@ export async function refuseOtherSetup(file: ClusterConfig, selection: Selection
 	if (file.invitation) return;
 	const {data} = selection;
 	const setups = await readSetups(data);
+	const dropTls = `; to keep its messages without TLS, stop it, and repeat this command after \`${programName} restore ${shellQuote(data)} --replace\` with the same --config and --data`;
 	if (setups.some(({tls}) => tls) && !usesTls(file))
-		throw wrongFile(selection, `has no TLS, but the chat in ${data} is encrypted`);
+		throw wrongFile(selection, `has no TLS, but the chat in ${data} is encrypted`, dropTls);
 	const ids = idsOf(file.listed ?? file.replicas);
 	const lists = setups.flatMap(setup => setup.lists);
 	if (lists.length === 0 || lists.some(list => isDeepStrictEqual(list, ids))) return;
@@ -94,13 +97,13 @@ export async function refuseMissingReplicas(cluster: ClusterConfig, selection: S
 	const {data} = selection;
 	const ids = idsOf(cluster.replicas);
 	const missing = ids.filter(id => !hasStorage(data, id));
-	const hasRun = ids.some(id => isPresent(markerPath(data, id)));
+	const hasRun = ids.some(id => hasMarker(data, id));
 	if (missing.length === 0 || !hasRun || cluster.listed || usesTls(cluster)) return;
 	if ((await readSetups(data)).length > 0) return;
 	throw wrongFile(selection, `lists ${namesOf(missing)}, which the chat in ${data} has never run here`);
 }
 
-const wrongFile = ({config}: Selection, problem: string): UsageError =>
+const wrongFile = ({config}: Selection, problem: string, more = ''): UsageError =>
 	new UsageError(
-		`${config === builtInConfigPath() ? 'the built-in cluster.json' : config} ${problem}: ${wrongConfigAdvice}`,
+		`${config === builtInConfigPath() ? 'the built-in cluster.json' : config} ${problem}: ${wrongConfigAdvice}${more}`,
 	);

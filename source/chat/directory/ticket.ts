@@ -26,7 +26,8 @@ export type Ticket = SecretFile & {
 
 /** Identifies a ticket, and gives its format version. `credentialRefusal` recognizes it in a message. */
 const prefix = 'paxos-chat-SECRET-1-';
-const maxBytes = 2 * 1024 * 1024;
+/** Enough for the longest cluster.json, even if JSON escapes each of its characters. */
+const maxBytes = 8 * 1024 * 1024;
 
 const schema = v.object({
 	secret: v.pipe(

@@ -1,4 +1,14 @@
-import {cpSync, existsSync, globSync, readdirSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {
+	chmodSync,
+	cpSync,
+	existsSync,
+	globSync,
+	readdirSync,
+	readFileSync,
+	rmSync,
+	statSync,
+	writeFileSync,
+} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
@@ -32,7 +42,9 @@ describe('restore --replace', () => {
 		writeFileSync(pathOf('data/replicas'), 'of the old chat');
 		const output = await succeed('restore monday --replace');
 		const [former] = formers();
-		expect(output).toContain(`to delete it: rm -r ${former}\n`);
+		expect(output).toMatch(/with 1 of the 1 message of monday, from \S+ to \S+, up to message 1\n/);
+		expect(output).toContain(`${former}, with 1 later message that`);
+		expect(output).not.toContain('rm -r');
 		expect(globSync('data/{replicas,replica-0/setup,.unfinished}', {cwd: directory.path})).toEqual([]);
 		await say('july');
 		expect(await succeed('restore monday --replace')).toContain('already restored');
@@ -43,7 +55,7 @@ describe('restore --replace', () => {
 			['january', 'june'],
 			['january', 'july'],
 		]);
-		await succeed(`restore ${former} --replace`);
+		expect(await succeed(`restore ${former} --replace`)).toContain(`rm -r ${formers().at(-1)}\n`);
 		expect(textsIn('data')).toEqual(['january', 'june']);
 	});
 
@@ -81,12 +93,43 @@ describe('restore --replace', () => {
 	});
 });
 
+test('restore --replace creates the folder of a secret file', async () => {
+	await succeed('restore monday --replace --data data-1 --secret-file lost/secret');
+	expect(read('lost/secret')).toBe(read('data-1/secret'));
+	expect(await succeed('restore monday --data data-2 --secret-file gone/secret')).toContain(
+		'mkdir -p -m 700 gone\n',
+	);
+});
+
+test.each(['verify --data monday', 'restore monday --data new'])(
+	'%s makes an open backup private',
+	async line => {
+		chmodSync(pathOf('monday'), 0o755);
+		expect(await run(line)).toMatchObject({code: 0, stderr: expect.stringContaining('is now private')});
+		expect(statSync(pathOf('monday')).mode & 0o777).toBe(0o700);
+	},
+);
+
+test('a chat that has tried TLS gets back without it as its refusal says', async () => {
+	const plain = read('cluster.json');
+	writeFileSync(pathOf('cluster.json'), JSON.stringify({...JSON.parse(plain), tls: true}));
+	await succeed('secret');
+	await say('june');
+	writeFileSync(pathOf('cluster.json'), plain);
+	const [, line] = /after `.*paxos-chat (restore [^`]*)`/.exec((await run('cluster')).stderr)!;
+	await succeed(line!);
+	expect(await say('july')).toContain('#3 ann: july');
+});
+
 test('restore gives the other machines its own --data and --secret-file', async () => {
 	const replicas = ['ant', 'bee', 'cat'].map((host, id) => ({id, host, port: 7100}));
 	writeFileSync(pathOf('three.json'), JSON.stringify({f: 1, replicas}));
 	const flags = '--config three.json --data new --secret-file key';
 	const {stdout} = await run(`restore data --as-configured ${flags}`);
-	expect(stdout).toMatch(new RegExp(`^on bee, .* enroll --id 1 ${flags} && .* cluster 1 ${flags}$`, 'm'));
+	expect(stdout).toMatch(/^1\. before .*:\n +cp -p new\/secret key$/m);
+	expect(stdout).toMatch(
+		new RegExp(`^4\\. on bee, .*:\n.* enroll --id 1 ${flags} &&\n.* cluster 1 ${flags}$`, 'm'),
+	);
 });
 
 describe('restore --since', () => {
@@ -100,12 +143,29 @@ describe('restore --since', () => {
 			[inTokyo, ['june']],
 			['2999-01-01 00:00', []],
 		] as const) {
-			const args = ['restore', 'data', '--replace', '--since', since];
+			const args = ['restore', 'data', '--replace', '--force', '--since', since];
 			expect(await runCommand(args, {cwd: directory.path, environment})).toMatchObject({code: 0});
 			expect(textsIn('data')).toEqual(texts);
 		}
 
 		expect(await say('july')).toContain('#3 ann: july');
+	});
+
+	test('drops every message only if it is forced, and takes no other date for a repeat', async () => {
+		const refusal = (words: string) => ({code: 2, stderr: expect.stringContaining(words)});
+		expect(await run('restore data --replace --since 2999-01-01')).toMatchObject(
+			refusal('drop all 1 message'),
+		);
+		expect(await run('restore monday --data new --since 2999-01-01')).toMatchObject(refusal('add --force'));
+		expect([formers(), existsSync(pathOf('new'))]).toEqual([[], false]);
+		await succeed('restore data --replace --since 2999-01-01 --force');
+		const [former] = formers();
+		expect(await run('restore data --replace --since 2020-01-01')).toMatchObject(
+			refusal(`restore ${former} with`),
+		);
+		expect(await run(`restore ${former} --replace --since 2020-01-01`)).toMatchObject(refusal('add --force'));
+		await succeed(`restore ${former} --replace --since 2020-01-01 --force`);
+		expect(textsIn('data')).toEqual(['january']);
 	});
 
 	test('shows the form of a date that it cannot read', async () => {
