@@ -1,5 +1,5 @@
 /** No command guesses which chat is meant, or who its user is. */
-import {readFileSync, writeFileSync} from 'node:fs';
+import {globSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
@@ -82,6 +82,8 @@ describe('a second person', () => {
 		await expectNick('desk', 'desk', ...cafeConfig);
 		await rename('desk', 'tom', 'thomas');
 		await expectNick('desk', 'thomas', ...cafeConfig);
+		// A key under both nicks would make them one person in a chat that has forgotten the rename.
+		expect(globSync('desk/.local/**/people/*/identity', {cwd: root})).toHaveLength(2);
 
 		const [port] = await freePorts(1);
 		const gateway = new TestProcess(

@@ -1,4 +1,5 @@
-import {join} from 'node:path';
+import {dirname, join} from 'node:path';
+import {isPresent, pathExists} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 import {identityOfNick} from '../client/invitation.ts';
@@ -6,7 +7,7 @@ import type {Renames} from '../client/names.ts';
 import {deviceIdOf, type Identity} from '../protocol/identity.ts';
 import {toRoomName} from '../state/rooms.ts';
 import {shortHash} from './chat-folder.ts';
-import {hasIdentity, identityPath, readIdentityIn} from './identity-file.ts';
+import {identityPath, readIdentityIn} from './identity-file.ts';
 
 /** A key is stored under its first nick only. Otherwise two nicks would share it once a new chat has forgotten a rename. */
 export type SecondPerson = {readonly firstNick: string; readonly identity: Identity};
@@ -52,7 +53,9 @@ export class SecondPeople {
 
 	async #stored(nick: string): Promise<Identity | undefined> {
 		const directory = this.#directoryOf(nick);
-		return directory !== undefined && hasIdentity(directory) ? readIdentityIn(directory) : undefined;
+		// A folder of people that cannot be read may hold the key, so that is an error.
+		const exists = directory && isPresent(dirname(directory)) && pathExists(identityPath(directory));
+		return exists ? readIdentityIn(directory) : undefined;
 	}
 
 	/** A nick can be a name that a file system reserves, or folds in its own way. */

@@ -1,3 +1,4 @@
+import {randomBytes} from 'node:crypto';
 import {cpSync, existsSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
@@ -8,6 +9,16 @@ const timeoutMs = 240_000;
 const wrap = (line: string): string => line.replace(/.{70}/g, '$&\r\n');
 
 describe('enroll on a new machine', () => {
+	test('accepts the ticket of a cluster.json that is full of comments', async () => {
+		const [ant, bee] = [await createFounder(), new Machine()];
+		const comments = randomBytes(700_000)
+			.toString('base64')
+			.replace(/.{1,100}/g, '// $&\n');
+		writeFileSync(join(ant.path, 'cluster.json'), comments + ant.read('cluster.json'));
+		await bee.must('enroll --id 1', await ant.must('ticket'));
+		expect(bee.read('cluster.json') === ant.read('cluster.json')).toBe(true);
+	});
+
 	test(
 		'refuses bad input, and accepts a wrapped ticket before the founder runs',
 		async () => {
