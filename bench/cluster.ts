@@ -1,8 +1,8 @@
 import {rmSync} from 'node:fs';
 import {join, resolve} from 'node:path';
-import type {ClusterConfig} from '../source/chat/cluster.ts';
-import {readConfig} from '../source/chat/config.ts';
-import {runningReplicas} from '../source/chat/directory/process-file.ts';
+import type {ClusterConfig} from '../source/chat/model/configuration/cluster.ts';
+import {readConfig} from '../source/chat/model/configuration/config.ts';
+import {runningReplicas} from '../source/chat/storage/directory/process-file.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {TestDirectory, type TestProcess} from '../test/cli/test-process.ts';
 import {cpuMsOf, peakMemoryOf} from './process-usage.ts';

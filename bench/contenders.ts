@@ -3,7 +3,7 @@ import {once} from 'node:events';
 import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
-import {ownCertificate} from '../source/chat/directory/own-certificate.ts';
+import {ownCertificate} from '../source/chat/device/own-certificate.ts';
 import {freePorts} from '../source/demo/harness/cluster-files.ts';
 import {BenchCluster} from './cluster.ts';
 import type {FloorReplicaOptions} from './floor/replica-process.ts';

@@ -1,6 +1,6 @@
 import {dirname, join} from 'node:path';
-import {type Credentials, newCredentials} from '../dist/source/chat/client/credentials.js';
-import {readSecret} from '../dist/source/chat/directory/cluster-secret.js';
+import {readSecret} from '../dist/source/chat/model/configuration/cluster-secret.js';
+import {type Credentials, newCredentials} from '../dist/source/chat/model/people/credentials.js';
 
 /**
  * Returns credentials that include the secret of a `BenchCluster`, because clients without it are

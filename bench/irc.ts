@@ -8,7 +8,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {parseArgs} from 'node:util';
 import {Client} from '../source/chat/client/client.ts';
-import {newWord} from '../source/chat/protocol/identity.ts';
+import {newWord} from '../source/chat/model/protocol/identity.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**

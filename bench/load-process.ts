@@ -5,9 +5,8 @@ import {messageBytes, serveRuns} from './timed-run.ts';
 /** Generates load with the built client of a checkout. The arguments are that checkout and a cluster.json. */
 const [, , checkout, configPath] = process.argv;
 const importFromCheckout = (path: string) => import(pathToFileURL(resolve(checkout!, path)).href);
-const {readConfig}: typeof import('../source/chat/config.ts') = await importFromCheckout(
-	'dist/source/chat/config.js',
-);
+const {readConfig}: typeof import('../source/chat/index.ts') =
+	await importFromCheckout('dist/source/chat/index.js');
 const {startLoad}: typeof import('../source/load/load-generator.ts') = await importFromCheckout(
 	'dist/source/load/load-generator.js',
 );

@@ -1,9 +1,9 @@
 import {appendFileSync} from 'node:fs';
-import {defaults} from '../source/chat/cluster.ts';
-import {nameKeyOf} from '../source/chat/protocol/names.ts';
-import {createVersionRequest} from '../source/chat/state/log-version.ts';
-import {ReplicatedState} from '../source/chat/state/replicated-state.ts';
-import type {MessageRequest, Request} from '../source/chat/state/types.ts';
+import {defaults} from '../source/chat/model/configuration/cluster.ts';
+import {nameKeyOf} from '../source/chat/model/protocol/names.ts';
+import {createVersionRequest} from '../source/chat/model/state/log-version.ts';
+import {ReplicatedState} from '../source/chat/model/state/replicated-state.ts';
+import type {MessageRequest, Request} from '../source/chat/model/state/types.ts';
 
 /** A person with an open session. */
 export type Author = {

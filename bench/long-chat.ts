@@ -1,6 +1,6 @@
 import {Client} from '../source/chat/client/client.ts';
-import {targetOf} from '../source/chat/state/rooms.ts';
-import type {Original, Reference, Target} from '../source/chat/state/types.ts';
+import {targetOf} from '../source/chat/model/state/rooms.ts';
+import type {Original, Reference, Target} from '../source/chat/model/state/types.ts';
 import {runLoad} from '../source/load/load-generator.ts';
 import {BenchCluster} from './cluster.ts';
 import {readCredentials} from './credentials.ts';

@@ -1,6 +1,6 @@
 import {WebSocket} from 'ws';
-import {helloOf, newCredentials} from '../source/chat/client/credentials.ts';
-import {type Challenge, paths, protocolVersion} from '../source/chat/protocol/events.ts';
+import {helloOf, newCredentials} from '../source/chat/model/people/credentials.ts';
+import {type Challenge, paths, protocolVersion} from '../source/chat/model/protocol/events.ts';
 
 /** The endpoints of a raw WebSocket client. Such clients are cheap enough to run thousands in one process. */
 export type Endpoints = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import {readConfig} from '../source/chat/config.ts';
-import {decodeMessagePage} from '../source/chat/protocol/client-codec.ts';
+import {readConfig} from '../source/chat/model/configuration/config.ts';
+import {decodeMessagePage} from '../source/chat/model/protocol/client-codec.ts';
 import {emit, join} from './raw-client.ts';
 
 /**

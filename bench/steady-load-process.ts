@@ -1,5 +1,5 @@
 import {Client} from '../source/chat/client/client.ts';
-import {readConfig} from '../source/chat/config.ts';
+import {readConfig} from '../source/chat/model/configuration/config.ts';
 import {readCredentials} from './credentials.ts';
 
 /**

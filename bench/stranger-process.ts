@@ -1,8 +1,8 @@
 import {setTimeout as pause} from 'node:timers/promises';
 import type {WebSocket} from 'ws';
-import {readConfig} from '../source/chat/config.ts';
-import {newNonce} from '../source/chat/protocol/nonce.ts';
-import {encodeRequest} from '../source/chat/state/request-codec.ts';
+import {readConfig} from '../source/chat/model/configuration/config.ts';
+import {newNonce} from '../source/chat/model/protocol/nonce.ts';
+import {encodeRequest} from '../source/chat/model/state/request-codec.ts';
 import {connect, type Endpoints, emit, isOpen, join, next} from './raw-client.ts';
 
 /**

@@ -3,7 +3,7 @@ import {once} from 'node:events';
 import {setTimeout as pause} from 'node:timers/promises';
 import {fileURLToPath} from 'node:url';
 import {Client} from '../source/chat/client/client.ts';
-import {newCredentials} from '../source/chat/client/credentials.ts';
+import {newCredentials} from '../source/chat/model/people/credentials.ts';
 import {BenchCluster} from './cluster.ts';
 
 /**

@@ -2,7 +2,7 @@ import {mkdtemp, rm} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {Client} from '../source/chat/client/client.ts';
-import {newCredentials} from '../source/chat/client/credentials.ts';
+import {newCredentials} from '../source/chat/model/people/credentials.ts';
 import type {ReplicaId} from '../source/consensus/index.ts';
 import {ClusterFiles} from '../source/demo/harness/cluster-files.ts';
 import {TestCluster} from '../source/demo/harness/test-cluster.ts';

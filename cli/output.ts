@@ -1,4 +1,4 @@
-import {explainError} from '../source/chat/advice.ts';
+import {explainError} from '../source/chat/model/advice.ts';
 import {countOf} from '../source/common/count-of.ts';
 import {messageOf, UserError} from '../source/common/errors.ts';
 import {exitCodes} from '../source/common/exit-codes.ts';

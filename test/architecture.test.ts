@@ -202,7 +202,7 @@ test('replicas take time, randomness and files from their environment, so that t
 	);
 	expect(users).toEqual([
 		// This file reads the clock only to report the progress of a long read.
-		'source/chat/log/log-file.ts',
+		'source/chat/storage/log/log-file.ts',
 		// These implement the real environment.
 		'source/node/http-join-channel.ts',
 		// This file only formats a timestamp from the log.
@@ -234,7 +234,7 @@ test('clients and endpoints reach the system only through adapters, so that the 
 		'server/monitoring',
 	];
 	const users = within(...parts.map(name => `source/chat/${name}`))
-		.filter(path => !path.startsWith('source/chat/endpoint/sockets/'))
+		.filter(path => !path.startsWith('source/chat/server/endpoint/sockets/'))
 		.filter(
 			path =>
 				globals.test(codeOf(path)) ||
@@ -243,7 +243,7 @@ test('clients and endpoints reach the system only through adapters, so that the 
 		);
 	expect(users).toEqual([
 		// Only the nonce of an administrator's handshake comes from the system.
-		'source/chat/client/credentials.ts',
+		'source/chat/model/people/credentials.ts',
 		// These implement the real environment.
 		'source/chat/client/system-client-environment.ts',
 		'source/chat/client/system-clock.ts',
@@ -258,13 +258,13 @@ const nondeterministic =
 
 test('the code that the model checker runs is deterministic and synchronous', () => {
 	const files = [
-		...within('source/consensus', 'source/chat/state'),
+		...within('source/consensus', 'source/chat/model/state'),
 		'source/replication/replica/driver.ts',
-		'source/chat/log/log-fetcher.ts',
+		'source/chat/storage/log/log-fetcher.ts',
 		'source/replication/peers/rate-estimator.ts',
 		'source/replication/peers/flow-control.ts',
 		'source/replication/wire/value-codec.ts',
-		'source/chat/protocol/value-codec.ts',
+		'source/chat/model/protocol/value-codec.ts',
 	];
 	const found = files.flatMap(path =>
 		(codeOf(path).match(nondeterministic) ?? []).map(name => `${path}: ${name}`),
@@ -323,25 +323,25 @@ describe('the screen', () => {
 	const inner = within('source/screen').filter(path => !outer.includes(path));
 	/** The other files that the screen may import: data types, formatters and the program name. */
 	const shown = [
-		'source/chat/argument-types.ts',
-		'source/chat/cluster.ts',
-		'source/chat/state/amendments.ts',
-		'source/chat/state/group-names.ts',
-		'source/chat/state/period.ts',
-		'source/chat/state/rooms.ts',
-		'source/chat/state/types.ts',
-		'source/chat/text/addressing.ts',
-		'source/chat/text/links.ts',
-		'source/chat/text/markdown.ts',
-		'source/chat/text/packages.cjs',
-		'source/chat/text/split-message.ts',
+		'source/chat/model/argument-types.ts',
+		'source/chat/model/configuration/cluster.ts',
+		'source/chat/model/state/amendments.ts',
+		'source/chat/model/state/group-names.ts',
+		'source/chat/model/state/period.ts',
+		'source/chat/model/state/rooms.ts',
+		'source/chat/model/state/types.ts',
+		'source/chat/model/text/addressing.ts',
+		'source/chat/model/text/links.ts',
+		'source/chat/model/text/markdown.ts',
+		'source/chat/model/text/packages.cjs',
+		'source/chat/model/text/split-message.ts',
 		'source/chat/client/client-store.ts',
 		'source/chat/client/describe-devices.ts',
 		'source/chat/client/message-history.ts',
-		'source/chat/monitor/cluster-health.ts',
-		'source/chat/client/names.ts',
-		'source/chat/monitor/monitor-store.ts',
-		'source/chat/monitor/needed-voters.ts',
+		'source/chat/admin/monitor/cluster-health.ts',
+		'source/chat/model/people/names.ts',
+		'source/chat/admin/monitor/monitor-store.ts',
+		'source/chat/admin/monitor/needed-voters.ts',
 		'source/common/count-of.ts',
 		'source/common/errors.ts',
 		'source/common/name-characters.ts',
@@ -350,18 +350,18 @@ describe('the screen', () => {
 		'source/common/lazy.ts',
 		'source/common/remember-last.ts',
 		'source/common/safe-text.ts',
-		'source/common/searchable.ts',
+		'source/chat/model/text/searchable.ts',
 		'source/common/suggestion.ts',
 		'source/consensus/index.ts',
 		'source/demo/scenario-names.ts',
 		'source/load/load-metrics.ts',
-		'source/chat/protocol/diagnosis-text.ts',
-		'source/chat/protocol/diagnosis.ts',
-		'source/chat/protocol/event-text.ts',
-		'source/chat/protocol/events.ts',
-		'source/chat/protocol/limits.ts',
-		'source/chat/protocol/presence-lists.ts',
-		'source/chat/protocol/target-validation.ts',
+		'source/chat/model/protocol/diagnosis-text.ts',
+		'source/chat/model/protocol/diagnosis.ts',
+		'source/chat/model/protocol/event-text.ts',
+		'source/chat/model/protocol/events.ts',
+		'source/chat/model/protocol/limits.ts',
+		'source/chat/model/protocol/presence-lists.ts',
+		'source/chat/model/protocol/target-validation.ts',
 	];
 
 	test('draws and updates without sockets, files or React', () => {
@@ -400,10 +400,10 @@ test('the program asks `pathExists` whether a file exists', () => {
 });
 
 test('one module sends chat messages to clients', () => {
-	const senders = within('source/chat/endpoint', 'source/chat/server').filter(path =>
+	const senders = within('source/chat/server/endpoint', 'source/chat/server').filter(path =>
 		/encodeMessage(?:Page|Row)|\.(?:emit|publish)\([^;]*'(?:messages|read)'/.test(textOf(path)),
 	);
-	expect(senders).toEqual(['source/chat/endpoint/message-gate.ts']);
+	expect(senders).toEqual(['source/chat/server/endpoint/message-gate.ts']);
 });
 
 test('every source file has a doc comment', () => {

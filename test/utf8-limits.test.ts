@@ -1,8 +1,8 @@
 /** Wherever a size in bytes could be estimated from a string's length, crosses the limit with each width of UTF-8. */
 import {describe, expect, test} from '@jest/globals';
-import {JournalValues} from '../source/chat/backup/journal-values.ts';
-import {maxTextBytes} from '../source/chat/protocol/limits.ts';
-import {chatValues} from '../source/chat/protocol/value-codec.ts';
+import {JournalValues} from '../source/chat/admin/backup/journal-values.ts';
+import {maxTextBytes} from '../source/chat/model/protocol/limits.ts';
+import {chatValues} from '../source/chat/model/protocol/value-codec.ts';
 import {encodeEntry} from '../source/replication/journal/entry-codec.ts';
 import {startCluster} from './chat/server/test-cluster.ts';
 import {characterOfEachWidth} from './support/text-of-bytes.ts';

@@ -1,5 +1,5 @@
-import {viewerProof} from '../source/chat/monitor/viewer-proof.ts';
-import {isWord} from '../source/chat/protocol/nonce.ts';
+import {viewerProof} from '../source/chat/admin/monitor/viewer-proof.ts';
+import {isWord} from '../source/chat/model/protocol/nonce.ts';
 
 /** The server sends a heartbeat every 5 s, so a stream that is silent for this long has missed two. */
 const silenceMs = 12_000;

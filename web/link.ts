@@ -1,7 +1,7 @@
 import {hash} from 'node:crypto';
 import * as v from 'valibot';
-import {decodeTarget} from '../source/chat/state/request-codec.ts';
-import type {Destination} from '../source/chat/state/types.ts';
+import {decodeTarget} from '../source/chat/model/state/request-codec.ts';
+import type {Destination} from '../source/chat/model/state/types.ts';
 import {tour} from '../source/demo/tour.ts';
 import type {UserAction} from '../source/screen/user-actions.ts';
 

@@ -1,7 +1,7 @@
+import type {MonitorSnapshot} from '../source/chat/admin/monitor/monitor-store.ts';
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import {isUnloaded} from '../source/chat/client/message-history.ts';
-import type {MonitorSnapshot} from '../source/chat/monitor/monitor-store.ts';
-import {loadRoom} from '../source/chat/state/rooms.ts';
+import {loadRoom} from '../source/chat/model/state/rooms.ts';
 import {safeLine} from '../source/common/safe-text.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {roomNames} from '../source/screen/conversations.ts';

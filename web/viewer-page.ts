@@ -1,7 +1,11 @@
+import {
+	decodeRecordedLine,
+	RecordedCluster,
+	type RecordedLine,
+} from '../source/chat/admin/monitor/recording.ts';
 import type {ConnectionStatus} from '../source/chat/client/client-store.ts';
-import {decodeRecordedLine, RecordedCluster, type RecordedLine} from '../source/chat/monitor/recording.ts';
-import type {MessageRange} from '../source/chat/protocol/events.ts';
-import type {ChatMessage} from '../source/chat/state/types.ts';
+import type {MessageRange} from '../source/chat/model/protocol/events.ts';
+import type {ChatMessage} from '../source/chat/model/state/types.ts';
 import {decodeText} from '../source/common/decode-text.ts';
 import type {Slot} from '../source/consensus/index.ts';
 import {drawDemo} from '../source/screen/demo-content.ts';

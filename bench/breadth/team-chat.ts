@@ -1,6 +1,6 @@
-import {nameKeyOf} from '../../source/chat/protocol/names.ts';
-import {spellingLogVersion} from '../../source/chat/state/log-version.ts';
-import {mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
+import {nameKeyOf} from '../../source/chat/model/protocol/names.ts';
+import {spellingLogVersion} from '../../source/chat/model/state/log-version.ts';
+import {mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {LogWriter} from '../log-writer.ts';
 

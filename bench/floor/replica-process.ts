@@ -4,7 +4,7 @@ import {createServer} from 'node:http';
 import {createServer as createTlsServer} from 'node:https';
 import type {AddressInfo} from 'node:net';
 import {Server, type Socket} from 'socket.io';
-import type {ServerCertificate} from '../../source/chat/directory/certificate.ts';
+import type {ServerCertificate} from '../../source/chat/model/configuration/certificate.ts';
 import {dial, type FloorEvents} from './events.ts';
 
 /**

@@ -1,6 +1,10 @@
-import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readCredentials} from '../../source/chat/client/user-credentials.ts';
-import {type ClusterSecret, readSecret, secretPath} from '../../source/chat/directory/cluster-secret.ts';
+import {
+	type ClusterSecret,
+	readSecret,
+	secretPath,
+} from '../../source/chat/model/configuration/cluster-secret.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import {UsageError} from '../../source/common/errors.ts';
 import {dataAdvice} from './cluster-probe.ts';
 import {type Context, secretOf} from './context.ts';

@@ -1,5 +1,5 @@
-import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {ClusterRecorder} from '../../source/chat/monitor/recorder.ts';
+import {ClusterRecorder} from '../../source/chat/admin/monitor/recorder.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
 import {startAdvice} from './advice.ts';

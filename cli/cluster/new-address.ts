@@ -3,7 +3,7 @@ import {once} from 'node:events';
 import {createServer} from 'node:net';
 import {addAbortSignal} from 'node:stream';
 import {text} from 'node:stream/consumers';
-import type {ClusterConfig, ReplicaAddress} from '../../source/chat/cluster.ts';
+import type {ClusterConfig, ReplicaAddress} from '../../source/chat/model/configuration/cluster.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {isLoopback} from '../../source/common/local-address.ts';
 import {type Address, formatAddress} from '../../source/common/sockets/address.ts';

@@ -1,9 +1,9 @@
 import {execFile} from 'node:child_process';
 import {hostname} from 'node:os';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
-import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/directory/known-replicas.ts';
-import {isVoter} from '../../source/chat/protocol/events.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/model/configuration/known-replicas.ts';
+import {isVoter} from '../../source/chat/model/protocol/events.ts';
 import {UsageError} from '../../source/common/errors.ts';
 import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

@@ -1,6 +1,6 @@
 import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
-import {type Credentials, helloOf} from '../../source/chat/client/credentials.ts';
-import {admitsGuests, type ReplicaAddress} from '../../source/chat/cluster.ts';
+import {admitsGuests, type ReplicaAddress} from '../../source/chat/model/configuration/cluster.ts';
+import {type Credentials, helloOf} from '../../source/chat/model/people/credentials.ts';
 import {log} from '../output.ts';
 import type {Context} from './context.ts';
 

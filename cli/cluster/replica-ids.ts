@@ -1,5 +1,5 @@
-import {parseValue, replicaId} from '../../source/chat/argument-types.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import {parseValue, replicaId} from '../../source/chat/model/argument-types.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 
 /** Parses the id of one of the cluster's replicas. Throws a UserError prefixed with `name`. */

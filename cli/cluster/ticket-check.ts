@@ -1,14 +1,14 @@
 /** Asks the running replicas whether a ticket is current, and whether a machine may give up what it has for it. */
 
-import {newCredentials} from '../../source/chat/client/credentials.ts';
-import {type ClusterConfig, withReplicas} from '../../source/chat/cluster.ts';
-import {parseConfig} from '../../source/chat/config.ts';
-import type {Holdings, MachinePaths} from '../../source/chat/directory/enrollment.ts';
-import {type Ticket, ticketFromFiles} from '../../source/chat/directory/ticket.ts';
-import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import type {ReplicaReport} from '../../source/chat/monitor/monitor-report.ts';
-import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
-import {isVoter, type Status} from '../../source/chat/protocol/events.ts';
+import type {Holdings, MachinePaths} from '../../source/chat/admin/enrollment/enrollment.ts';
+import {type Ticket, ticketFromFiles} from '../../source/chat/admin/enrollment/ticket.ts';
+import {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import type {ReplicaReport} from '../../source/chat/admin/monitor/monitor-report.ts';
+import {type ClusterConfig, withReplicas} from '../../source/chat/model/configuration/cluster.ts';
+import {parseConfig} from '../../source/chat/model/configuration/config.ts';
+import {newCredentials} from '../../source/chat/model/people/credentials.ts';
+import {clusterIdOf} from '../../source/chat/model/protocol/authentication.ts';
+import {isVoter, type Status} from '../../source/chat/model/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 

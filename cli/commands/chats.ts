@@ -1,11 +1,16 @@
-import {readConfig} from '../../source/chat/config.ts';
-import {chooseConfig, defaultChat, joinedChats, setDefaultChat} from '../../source/common/config-path.ts';
+import {
+	chooseConfig,
+	defaultChat,
+	joinedChats,
+	setDefaultChat,
+} from '../../source/chat/device/config-path.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {log, printLine, printLines} from '../output.ts';
-import {formatTable} from './helpers/table.ts';
+import {formatTable} from '../table.ts';
 
 /** `paxos-chat chats [NAME]`: lists the joined chats, after making NAME the default. */
 export function chats([wanted]: readonly string[]): number {

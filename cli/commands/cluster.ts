@@ -1,9 +1,9 @@
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {createDataDirectory} from '../../source/chat/directory/founding.ts';
-import {refuseOtherUser} from '../../source/chat/directory/local-storage.ts';
-import {replicasLogPath} from '../../source/chat/directory/paths.ts';
-import {readProcessFile, runningReplicas} from '../../source/chat/directory/process-file.ts';
-import {refuseOtherVersion} from '../../source/chat/directory/replica-directory.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {createDataDirectory} from '../../source/chat/storage/directory/founding.ts';
+import {refuseOtherUser} from '../../source/chat/storage/directory/local-storage.ts';
+import {replicasLogPath} from '../../source/chat/storage/directory/paths.ts';
+import {readProcessFile, runningReplicas} from '../../source/chat/storage/directory/process-file.ts';
+import {refuseOtherVersion} from '../../source/chat/storage/directory/replica-directory.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';

@@ -1,6 +1,6 @@
-import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/argument-types.ts';
-import {readConfig} from '../../source/chat/config.ts';
-import {chatNamed, chooseConfig, joinedChats} from '../../source/common/config-path.ts';
+import {chatNamed, chooseConfig, joinedChats} from '../../source/chat/device/config-path.ts';
+import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/model/argument-types.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {argumentsOf, type Command, describeFlag, flagsOf} from '../arguments/command.ts';

@@ -1,11 +1,11 @@
 import type {Client} from '../../source/chat/client/client.ts';
 import {describeDevice, shortIdOf} from '../../source/chat/client/describe-devices.ts';
-import {encodeInvitation} from '../../source/chat/client/invitation.ts';
-import {describeDenial} from '../../source/chat/protocol/event-text.ts';
-import type {Profile} from '../../source/chat/protocol/events.ts';
-import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import type {LinkedDevice} from '../../source/chat/state/device-table.ts';
-import {withoutFounding} from '../../source/chat/state/foundings.ts';
+import {encodeInvitation} from '../../source/chat/model/people/invitation.ts';
+import {describeDenial} from '../../source/chat/model/protocol/event-text.ts';
+import type {Profile} from '../../source/chat/model/protocol/events.ts';
+import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
+import type {LinkedDevice} from '../../source/chat/model/state/device-table.ts';
+import {withoutFounding} from '../../source/chat/model/state/foundings.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
@@ -14,7 +14,7 @@ import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
-import {formatTable, formatUtc} from './helpers/table.ts';
+import {formatTable, formatUtc} from '../table.ts';
 import {explainJoining, secondPeopleAdvice} from './invite.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */

@@ -1,6 +1,6 @@
-import {parseValue, probability} from '../../source/chat/argument-types.ts';
-import {AdminClient, type AdminCommandResult} from '../../source/chat/monitor/admin-client.ts';
-import type {FaultCommand} from '../../source/chat/protocol/events.ts';
+import {AdminClient, type AdminCommandResult} from '../../source/chat/admin/monitor/admin-client.ts';
+import {parseValue, probability} from '../../source/chat/model/argument-types.ts';
+import type {FaultCommand} from '../../source/chat/model/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Command} from '../arguments/command.ts';

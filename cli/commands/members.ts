@@ -1,5 +1,5 @@
 import {describeDevice} from '../../source/chat/client/describe-devices.ts';
-import type {MemberList, OpenInvitation} from '../../source/chat/protocol/events.ts';
+import type {MemberList, OpenInvitation} from '../../source/chat/model/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -8,8 +8,8 @@ import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {printJson, printLines} from '../output.ts';
+import {formatTable, formatUtc} from '../table.ts';
 import {openAdminClient} from './faults.ts';
-import {formatTable, formatUtc} from './helpers/table.ts';
 import {requireLeader} from './skip.ts';
 
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */

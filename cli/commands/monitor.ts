@@ -1,8 +1,8 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {isDeepStrictEqual} from 'node:util';
-import type {Monitor} from '../../source/chat/monitor/monitor.ts';
-import type {MonitorReport, ReplicaReport} from '../../source/chat/monitor/monitor-report.ts';
-import {isCutOff} from '../../source/chat/protocol/events.ts';
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import type {MonitorReport, ReplicaReport} from '../../source/chat/admin/monitor/monitor-report.ts';
+import {isCutOff} from '../../source/chat/model/protocol/events.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';
 import {toSafeJson} from '../../source/common/safe-text.ts';
@@ -12,7 +12,7 @@ import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {type Context, loadContext} from '../cluster/context.ts';
 import {exitWithoutReader, isTerminal, printJson, printLines} from '../output.ts';
 import {shutdownSignal, untilShutdown} from '../shutdown.ts';
-import {formatTable} from './helpers/table.ts';
+import {formatTable} from '../table.ts';
 
 export async function monitor(flags: Flags): Promise<number> {
 	const isTui = isTerminal() && !flags.once && !flags.json && !flags.plain;

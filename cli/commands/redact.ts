@@ -1,9 +1,9 @@
 import {readdir} from 'node:fs/promises';
 import {join} from 'node:path';
-import {integer, parseValue} from '../../source/chat/argument-types.ts';
-import {addressOf} from '../../source/chat/cluster.ts';
-import {listFormer} from '../../source/chat/directory/set-aside.ts';
-import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+import {listFormer} from '../../source/chat/admin/backup/set-aside.ts';
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {integer, parseValue} from '../../source/chat/model/argument-types.ts';
+import {addressOf} from '../../source/chat/model/configuration/cluster.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withMonitor} from '../cluster/cluster-access.ts';

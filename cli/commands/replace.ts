@@ -1,11 +1,11 @@
-import {addressOf, type ClusterConfig} from '../../source/chat/cluster.ts';
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {addressOf, type ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {
 	localReplicaIds,
 	refuseForeignData,
 	refuseOtherUser,
-} from '../../source/chat/directory/local-storage.ts';
-import {replaceStorage} from '../../source/chat/directory/replica-directory.ts';
-import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+} from '../../source/chat/storage/directory/local-storage.ts';
+import {replaceStorage} from '../../source/chat/storage/directory/replica-directory.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {programName} from '../../source/common/program-name.ts';

@@ -1,5 +1,5 @@
-import {nick as nickType, parseValue} from '../../source/chat/argument-types.ts';
-import {includesName} from '../../source/chat/client/names.ts';
+import {nick as nickType, parseValue} from '../../source/chat/model/argument-types.ts';
+import {includesName} from '../../source/chat/model/people/names.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/common/program-name.ts';
@@ -9,9 +9,15 @@ import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {probe} from '../cluster/cluster-probe.ts';
 import {type Context, loadContext, secretOf} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
+import {
+	describeOwner,
+	findHolders,
+	type NameHolders,
+	ownerIn,
+	refuseOthers,
+} from '../cluster/name-holders.ts';
+import {readLink, removeLink, viewersName} from '../cluster/web-link.ts';
 import {log, printLine} from '../output.ts';
-import {describeOwner, findHolders, type NameHolders, ownerIn, refuseOthers} from './helpers/name-holders.ts';
-import {readLink, removeLink, viewersName} from './helpers/web-link.ts';
 
 /** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
 export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {

@@ -1,7 +1,7 @@
-import {localReplicaIds} from '../../source/chat/directory/local-storage.ts';
-import type {AdminClient} from '../../source/chat/monitor/admin-client.ts';
-import type {Monitor} from '../../source/chat/monitor/monitor.ts';
-import {isVoter} from '../../source/chat/protocol/events.ts';
+import type {AdminClient} from '../../source/chat/admin/monitor/admin-client.ts';
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {isVoter} from '../../source/chat/model/protocol/events.ts';
+import {localReplicaIds} from '../../source/chat/storage/directory/local-storage.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

@@ -1,21 +1,21 @@
 import type {Client} from '../../source/chat/client/client.ts';
 import type {SubmitResult} from '../../source/chat/client/session-results.ts';
-import {choosesNewOwner} from '../../source/chat/state/contacts.ts';
-import {namesSeveral} from '../../source/chat/state/group-names.ts';
-import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
-import {CredentialFinder} from '../../source/chat/text/invitations.ts';
-import {splitMessage} from '../../source/chat/text/split-message.ts';
+import {choosesNewOwner} from '../../source/chat/model/state/contacts.ts';
+import {namesSeveral} from '../../source/chat/model/state/group-names.ts';
+import {loadRoom, mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';
+import {CredentialFinder} from '../../source/chat/model/text/invitations.ts';
+import {splitMessage} from '../../source/chat/model/text/split-message.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
+import {parseConversation} from '../arguments/conversation-argument.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';
 import {loadContext, nickOf} from '../cluster/context.ts';
 import {selectPerson} from '../cluster/select-person.ts';
+import {readText} from '../input/text-input.ts';
 import {log} from '../output.ts';
 import {untilShutdown} from '../shutdown.ts';
-import {parseConversation} from './helpers/conversation-argument.ts';
-import {readText} from './helpers/text-input.ts';
 
 /**
  * `paxos-chat send ROOM [TEXT…]`: posts one text, in as many messages as it needs. It stops at the first one that is not

@@ -1,5 +1,5 @@
-import {integer, parseValue} from '../../source/chat/argument-types.ts';
-import type {Monitor} from '../../source/chat/monitor/monitor.ts';
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {integer, parseValue} from '../../source/chat/model/argument-types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';

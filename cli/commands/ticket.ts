@@ -1,5 +1,5 @@
-import {serverCertificate} from '../../source/chat/directory/certificate.ts';
-import {encodeTicket, ticketFromFiles} from '../../source/chat/directory/ticket.ts';
+import {encodeTicket, ticketFromFiles} from '../../source/chat/admin/enrollment/ticket.ts';
+import {serverCertificate} from '../../source/chat/model/configuration/certificate.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext, refuseJoined} from '../cluster/context.ts';

@@ -1,15 +1,15 @@
-import {makePrivate} from '../../source/chat/backup/private-source.ts';
+import {makePrivate} from '../../source/chat/admin/backup/private-source.ts';
 import {
 	type ReplicaVerification,
 	type Verification,
 	verifyStorage as verifyData,
-} from '../../source/chat/backup/verify.ts';
+} from '../../source/chat/admin/backup/verify.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {log, printJson, printLines} from '../output.ts';
-import {formatTable} from './helpers/table.ts';
+import {formatTable} from '../table.ts';
 
 /** `paxos-chat verify`: checks the files in DATA without changing them. Works while replicas run. */
 export async function verify(flags: Flags): Promise<number> {

@@ -2,8 +2,8 @@
 import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
 import {readMentions} from '../../source/chat/client/mentions.ts';
-import {mainRoom, privately, roomOf} from '../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {log} from '../output.ts';

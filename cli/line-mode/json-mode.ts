@@ -1,10 +1,10 @@
 import {fstatSync} from 'node:fs';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
-import type {Credentials} from '../../source/chat/client/credentials.ts';
 import {readFiltered} from '../../source/chat/client/filtered-reads.ts';
-import type {Presence, ReadRequest} from '../../source/chat/protocol/events.ts';
-import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
-import {mainRoom} from '../../source/chat/state/rooms.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
+import type {Presence, ReadRequest} from '../../source/chat/model/protocol/events.ts';
+import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
+import {mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Context} from '../cluster/context.ts';

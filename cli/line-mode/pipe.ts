@@ -1,5 +1,5 @@
-import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
+import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {startsPrivately} from '../../source/screen/update/doubts.ts';
 import type {Context} from '../cluster/context.ts';

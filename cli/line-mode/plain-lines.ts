@@ -1,7 +1,7 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
-import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/state/amendments.ts';
-import {isGroup} from '../../source/chat/state/group-names.ts';
-import {isPrivate, mainRoom} from '../../source/chat/state/rooms.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/model/state/amendments.ts';
+import {isGroup} from '../../source/chat/model/state/group-names.ts';
+import {isPrivate, mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {safeLine, safeNick} from '../../source/common/safe-text.ts';
 import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
 import type {ShownMessage} from '../../source/screen/line-mode/line-screen.ts';

@@ -1,10 +1,10 @@
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
-import {type Addressed, nicksOf, toConversationName} from '../../source/chat/client/names.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {SubmitResult} from '../../source/chat/client/session-results.ts';
-import type {Profile} from '../../source/chat/protocol/events.ts';
-import {loadRoom, mainRoom, targetOf} from '../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {type Addressed, nicksOf, toConversationName} from '../../source/chat/model/people/names.ts';
+import type {Profile} from '../../source/chat/model/protocol/events.ts';
+import {loadRoom, mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {conversationOf} from '../../source/screen/conversations.ts';
 import type {ShownMessage} from '../../source/screen/line-mode/line-screen.ts';
 import {type Context, nickOf} from '../cluster/context.ts';

@@ -1,7 +1,7 @@
+import type {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
+import {Recorder} from '../../source/chat/admin/monitor/recorder.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import {Recorder} from '../../source/chat/monitor/recorder.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {setBackMs, steadyTime} from '../../source/common/steady-time.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
 import {type DemoContent, drawDemo, type Paragraph} from '../../source/screen/demo-content.ts';

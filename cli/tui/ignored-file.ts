@@ -1,7 +1,7 @@
 import {unwatchFile, watchFile} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
-import {validItems} from '../../source/chat/protocol/schema-parts.ts';
+import {validItems} from '../../source/chat/model/protocol/schema-parts.ts';
 import type {IgnoredPeople, UiEvent} from '../../source/screen/state.ts';
 import {StateFile} from './state-file.ts';
 

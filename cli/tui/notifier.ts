@@ -1,5 +1,5 @@
 import {spawn} from 'node:child_process';
-import {isPrivate, roomOf} from '../../source/chat/state/rooms.ts';
+import {isPrivate, roomOf} from '../../source/chat/model/state/rooms.ts';
 import {safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
 import type {NotifiedMessage} from '../../source/screen/state.ts';
 import {expandHome} from './side-actions.ts';

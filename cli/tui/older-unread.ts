@@ -1,9 +1,9 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
 import {readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
-import {isGroup} from '../../source/chat/state/group-names.ts';
-import {mainRoom, privately} from '../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {isGroup} from '../../source/chat/model/state/group-names.ts';
+import {mainRoom, privately} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import {isByUser} from '../../source/screen/conversations.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';

@@ -2,17 +2,17 @@ import {readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
+import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/chat/device/device-file.ts';
 import {
 	count,
 	createDecoder,
 	hexId,
 	positiveInteger,
 	validItems,
-} from '../../source/chat/protocol/schema-parts.ts';
-import {namesSeveral} from '../../source/chat/state/group-names.ts';
-import {clientTargetSchema} from '../../source/chat/state/request-schemas.ts';
+} from '../../source/chat/model/protocol/schema-parts.ts';
+import {namesSeveral} from '../../source/chat/model/state/group-names.ts';
+import {clientTargetSchema} from '../../source/chat/model/state/request-schemas.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
-import {keepAside, maxDeviceFileBytes, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {readRegularFile} from '../../source/common/regular-file.ts';
 import {unlessMissing} from '../../source/common/system-errors.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
+import {keepAside, readDeviceFile, refuseNewerFormat} from '../../source/chat/device/device-file.ts';
 import {FileTooLongError} from '../../source/common/bounded-file.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
-import {keepAside, readDeviceFile, refuseNewerFormat} from '../../source/common/device-file.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {attempt, codeOf} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';

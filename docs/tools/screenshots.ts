@@ -1,7 +1,7 @@
 import {mkdir, mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
-import {found} from '../../source/chat/directory/founding.ts';
+import {found} from '../../source/chat/storage/directory/founding.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand} from '../../test/cli/test-process.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';

@@ -2,7 +2,6 @@
 
 export {UserError} from '../common/errors.ts';
 export {ClientError, type ClientErrorCode} from './client/client-error.ts';
-export type {Credentials} from './client/credentials.ts';
 export {
 	type ConnectOptions,
 	connect,
@@ -18,10 +17,11 @@ export {
 	replyTo,
 } from './client/public-targets.ts';
 export type {OpenFailure, SubmitResult} from './client/session-results.ts';
-export type {ClusterConfig} from './cluster.ts';
-export {readChosenConfig as readConfig} from './directory/chosen-config.ts';
-export type {Presence, Profile} from './protocol/events.ts';
-export type {Identity} from './protocol/identity.ts';
-export {amend, isAmendment} from './state/amendments.ts';
-export type {ChatMessage, EmojiName} from './state/types.ts';
-export {splitMessage} from './text/split-message.ts';
+export {readChosenConfig as readConfig} from './device/chosen-config.ts';
+export type {ClusterConfig} from './model/configuration/cluster.ts';
+export type {Credentials} from './model/people/credentials.ts';
+export type {Presence, Profile} from './model/protocol/events.ts';
+export type {Identity} from './model/protocol/identity.ts';
+export {amend, isAmendment} from './model/state/amendments.ts';
+export type {ChatMessage, EmojiName} from './model/state/types.ts';
+export {splitMessage} from './model/text/split-message.ts';

@@ -1,8 +1,8 @@
 import {findFirst, type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
-import {roomPattern} from '../chat/protocol/limits.ts';
-import type {LoggedFounding} from '../chat/state/foundings.ts';
-import {privately, toRoomName} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import {roomPattern} from '../chat/model/protocol/limits.ts';
+import type {LoggedFounding} from '../chat/model/state/foundings.ts';
+import {privately, toRoomName} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import {UserError} from '../common/errors.ts';
 import type {Delivery} from './delivery.ts';
 import type {IrcConnection} from './irc-connection.ts';

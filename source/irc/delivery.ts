@@ -1,8 +1,8 @@
-import type {Renames} from '../chat/client/names.ts';
 import type {Session} from '../chat/client/session.ts';
-import {groupKey, isGroup} from '../chat/state/group-names.ts';
-import {isPrivate, privately, roomOf, toRoomName} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import type {Renames} from '../chat/model/people/names.ts';
+import {groupKey, isGroup} from '../chat/model/state/group-names.ts';
+import {isPrivate, privately, roomOf, toRoomName} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import {count, createDecoder} from '../chat/protocol/schema-parts.ts';
-import {privately} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import {count, createDecoder} from '../chat/model/protocol/schema-parts.ts';
+import {privately} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import {messageOf} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import {Progress, progressStates} from './progress.ts';

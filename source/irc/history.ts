@@ -2,10 +2,10 @@ import type {ClientStore} from '../chat/client/client-store.ts';
 import {emptyRange, readAll, readParts} from '../chat/client/log-reads.ts';
 import {maxMentions, readMentions} from '../chat/client/mentions.ts';
 import {isUnloaded} from '../chat/client/message-history.ts';
-import type {MessageRange, ReadRequest} from '../chat/protocol/events.ts';
-import {isPrivate, privately, roomOf} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
-import {isMentionOf} from '../chat/text/addressing.ts';
+import type {MessageRange, ReadRequest} from '../chat/model/protocol/events.ts';
+import {isPrivate, privately, roomOf} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
+import {isMentionOf} from '../chat/model/text/addressing.ts';
 
 const pageMessages = 500;
 /** Size of the LRU page cache. Clients that reconnect at the same time tend to read the same pages. */

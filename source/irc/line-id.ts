@@ -1,4 +1,4 @@
-import type {LoggedFounding} from '../chat/state/foundings.ts';
+import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 
 /**
  * Identifies one of the IRC lines into which a chat message is split. The msgids of a three-line message at

@@ -1,7 +1,7 @@
 import {maxMentions} from '../chat/client/mentions.ts';
-import {roomOf} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
-import {isMentionOf} from '../chat/text/addressing.ts';
+import {roomOf} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
+import {isMentionOf} from '../chat/model/text/addressing.ts';
 import {UserError} from '../common/errors.ts';
 import {safeNick} from '../common/safe-text.ts';
 import type {History} from './history.ts';

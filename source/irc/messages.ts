@@ -1,9 +1,9 @@
-import {roomPattern} from '../chat/protocol/limits.ts';
-import {annotatedText, describeAmendment, isAmendment} from '../chat/state/amendments.ts';
-import type {LoggedFounding} from '../chat/state/foundings.ts';
-import {groupKey, isGroup, maxPeople} from '../chat/state/group-names.ts';
-import {isPrivate, roomOf} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import {roomPattern} from '../chat/model/protocol/limits.ts';
+import {annotatedText, describeAmendment, isAmendment} from '../chat/model/state/amendments.ts';
+import type {LoggedFounding} from '../chat/model/state/foundings.ts';
+import {groupKey, isGroup, maxPeople} from '../chat/model/state/group-names.ts';
+import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../common/safe-text.ts';
 import {excerptOf, ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';

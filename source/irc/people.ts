@@ -1,5 +1,5 @@
-import type {Presence} from '../chat/protocol/events.ts';
-import {toRoomName} from '../chat/state/rooms.ts';
+import type {Presence} from '../chat/model/protocol/events.ts';
+import {toRoomName} from '../chat/model/state/rooms.ts';
 
 /** A change in a person's rooms, announced to the IRC clients in those rooms. */
 export type PeopleChange = {

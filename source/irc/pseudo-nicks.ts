@@ -1,4 +1,4 @@
-import {toRoomName} from '../chat/state/rooms.ts';
+import {toRoomName} from '../chat/model/state/rooms.ts';
 
 /**
  * The length in bytes above which a group is not shown as a query. A NICK line must have room for two pseudo-nicks

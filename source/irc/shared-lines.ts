@@ -1,4 +1,4 @@
-import type {ChatMessage} from '../chat/state/types.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 
 /**
  * Messages formatted once into a buffer that many IRC connections share. IRC clients display their own

@@ -6,8 +6,8 @@
  * That is the case if and only if no operation was started after an operation at a later position had
  * returned. See `checkRealTimeOrder`.
  */
-import {decodeLogLines} from '../chat/state/log-lines.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import {decodeLogLines} from '../chat/model/state/log-lines.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import type {Operation} from './operation-log.ts';
 

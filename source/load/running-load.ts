@@ -1,11 +1,11 @@
 import type {Client} from '../chat/client/client.ts';
 import type {ClientOptions} from '../chat/client/client-options.ts';
 import type {ConnectionStatus} from '../chat/client/client-store.ts';
-import type {Credentials} from '../chat/client/credentials.ts';
 import type {Session} from '../chat/client/session.ts';
 import type {SubmitResult} from '../chat/client/session-results.ts';
-import type {ClusterConfig} from '../chat/cluster.ts';
-import {loadRoom} from '../chat/state/rooms.ts';
+import type {ClusterConfig} from '../chat/model/configuration/cluster.ts';
+import type {Credentials} from '../chat/model/people/credentials.ts';
+import {loadRoom} from '../chat/model/state/rooms.ts';
 import {monotonicMs} from '../common/monotonic.ts';
 import {steadyTime} from '../common/steady-time.ts';
 import {type ReplicaId, type View, viewsBetween} from '../consensus/index.ts';

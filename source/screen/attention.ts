@@ -1,7 +1,7 @@
 /** Decides which messages may claim the user's attention, for the TUI and line mode alike. */
-import {isPrivate, roomOf} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
-import {addressesRoom, isMentionOf, mentions} from '../chat/text/addressing.ts';
+import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
+import {addressesRoom, isMentionOf, mentions} from '../chat/model/text/addressing.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {isByUser, notifyLevelOf} from './conversations.ts';
 import {joinedRooms, type UiState} from './state.ts';

@@ -1,7 +1,7 @@
 /** How the prompt names those who will read a line. Nothing is sent to people whose names do not fit on the screen. */
-import {includesName} from '../chat/client/names.ts';
-import {namesOf} from '../chat/state/group-names.ts';
-import {mainRoom} from '../chat/state/rooms.ts';
+import {includesName} from '../chat/model/people/names.ts';
+import {namesOf} from '../chat/model/state/group-names.ts';
+import {mainRoom} from '../chat/model/state/rooms.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {spacedLabel} from './conversations.ts';
 import {isTiny} from './screen-size.ts';

@@ -1,7 +1,7 @@
-import {includesName} from '../chat/client/names.ts';
-import {everybody, loadRoom} from '../chat/state/rooms.ts';
-import {loadEmoji} from '../chat/text/packages.cjs';
-import {searchable} from '../common/searchable.ts';
+import {includesName} from '../chat/model/people/names.ts';
+import {everybody, loadRoom} from '../chat/model/state/rooms.ts';
+import {loadEmoji} from '../chat/model/text/packages.cjs';
+import {searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {type Line, withText} from './line-editor.ts';
 import {choice, nickChoices, roomChoices} from './slash-commands/arguments.ts';

@@ -6,10 +6,16 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
-import {type Addressed, addresseesOf, includesName, labelOf, type Renames} from '../chat/client/names.ts';
-import {namesOf, privateRoom} from '../chat/state/group-names.ts';
-import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/state/rooms.ts';
-import type {ChatMessage} from '../chat/state/types.ts';
+import {
+	type Addressed,
+	addresseesOf,
+	includesName,
+	labelOf,
+	type Renames,
+} from '../chat/model/people/names.ts';
+import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
+import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
 import {rememberLast} from '../common/remember-last.ts';
 import {safeLine, safeNick} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';

@@ -1,7 +1,7 @@
-import type {MonitoredEvent} from '../chat/monitor/monitor-store.ts';
-import {describeEvent, eventKind} from '../chat/protocol/event-text.ts';
-import type {ReplicaEvent} from '../chat/protocol/events.ts';
-import {searchable} from '../common/searchable.ts';
+import type {MonitoredEvent} from '../chat/admin/monitor/monitor-store.ts';
+import {describeEvent, eventKind} from '../chat/model/protocol/event-text.ts';
+import type {ReplicaEvent} from '../chat/model/protocol/events.ts';
+import {searchable} from '../chat/model/text/searchable.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {viewName} from '../consensus/index.ts';
 import {replicaNames, type ScreenInput} from './cluster-view.ts';

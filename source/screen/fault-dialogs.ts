@@ -1,4 +1,4 @@
-import {neededVoters} from '../chat/monitor/needed-voters.ts';
+import {neededVoters} from '../chat/admin/monitor/needed-voters.ts';
 import {type ReplicaId, type Slot, viewName} from '../consensus/index.ts';
 import {
 	availableVoters,

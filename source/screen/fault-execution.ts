@@ -1,5 +1,5 @@
-import type {MonitorStore} from '../chat/monitor/monitor-store.ts';
-import type {CommandResult, FaultCommand} from '../chat/protocol/events.ts';
+import type {MonitorStore} from '../chat/admin/monitor/monitor-store.ts';
+import type {CommandResult, FaultCommand} from '../chat/model/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {currentLeader, replicaNames} from './cluster-view.ts';
 import type {Fault} from './fault-dialogs.ts';

@@ -1,4 +1,4 @@
-import {searchable} from '../common/searchable.ts';
+import {searchable} from '../chat/model/text/searchable.ts';
 import {emptyLine} from './line-editor.ts';
 import {current, leaveMode, type UiState, withCurrent} from './state.ts';
 

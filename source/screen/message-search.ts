@@ -1,5 +1,5 @@
-import type {ChatMessage} from '../chat/state/types.ts';
-import {mentions} from '../chat/text/addressing.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
+import {mentions} from '../chat/model/text/addressing.ts';
 
 /** A message to jump to. `position` is a message number. */
 export type SearchGoal =

@@ -1,9 +1,9 @@
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
-import {includesName, labelOf} from '../chat/client/names.ts';
-import type {Presence} from '../chat/protocol/events.ts';
-import {peopleByRoom} from '../chat/protocol/presence-lists.ts';
-import {namesOf, namesSeveral} from '../chat/state/group-names.ts';
-import {mainRoom, toRoomName} from '../chat/state/rooms.ts';
+import {includesName, labelOf} from '../chat/model/people/names.ts';
+import type {Presence} from '../chat/model/protocol/events.ts';
+import {peopleByRoom} from '../chat/model/protocol/presence-lists.ts';
+import {namesOf, namesSeveral} from '../chat/model/state/group-names.ts';
+import {mainRoom, toRoomName} from '../chat/model/state/rooms.ts';
 import {rememberLast} from '../common/remember-last.ts';
 
 /**

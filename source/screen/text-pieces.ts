@@ -2,7 +2,7 @@
  * Segmenting and measuring text by Unicode's rules is slow, but most characters never join their neighbours. Text is
  * therefore cut into short pieces that can be handled independently, and whose results are cached.
  */
-import {loadStringWidth} from '../chat/text/packages.cjs';
+import {loadStringWidth} from '../chat/model/text/packages.cjs';
 import {rememberTexts} from './remember-texts.ts';
 
 /** Matches a colour or style (SGR), or the start or end of a hyperlink (OSC 8). */

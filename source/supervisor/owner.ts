@@ -1,5 +1,5 @@
 import {setTimeout as sleep} from 'node:timers/promises';
-import {firstOwner, isAlive, readProcessFile} from '../chat/directory/process-file.ts';
+import {firstOwner, isAlive, readProcessFile} from '../chat/storage/directory/process-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 
 /** How often a replica checks that its owner is alive. */

@@ -2,7 +2,7 @@ import {type ChildProcess, type SpawnOptions, spawn} from 'node:child_process';
 import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
-import {ownerVariable} from '../chat/directory/process-file.ts';
+import {ownerVariable} from '../chat/storage/directory/process-file.ts';
 import {ownCommand} from '../common/installation.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';

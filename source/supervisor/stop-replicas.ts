@@ -1,8 +1,8 @@
 import {statSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {findChatLog, replicaPath} from '../chat/directory/paths.ts';
-import type {LocalReplica} from '../chat/directory/process-file.ts';
-import {ownerOf, runningReplicas} from '../chat/directory/process-file.ts';
+import {findChatLog, replicaPath} from '../chat/storage/directory/paths.ts';
+import type {LocalReplica} from '../chat/storage/directory/process-file.ts';
+import {ownerOf, runningReplicas} from '../chat/storage/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import {exitCodes} from '../common/exit-codes.ts';
 import {attempt, codeOf} from '../common/system-errors.ts';

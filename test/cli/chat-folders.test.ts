@@ -2,16 +2,16 @@ import {existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} 
 import {dirname, join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
+import {connect} from '../../source/chat/index.ts';
 import {
 	decodeInvitation,
 	encodeInvitation,
 	identityOfInvitation,
 	identityOfNick,
 	inviteeConfig,
-} from '../../source/chat/client/invitation.ts';
-import {connect} from '../../source/chat/index.ts';
-import type {MemberList} from '../../source/chat/protocol/events.ts';
-import {newWord} from '../../source/chat/protocol/identity.ts';
+} from '../../source/chat/model/people/invitation.ts';
+import type {MemberList} from '../../source/chat/model/protocol/events.ts';
+import {newWord} from '../../source/chat/model/protocol/identity.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';

@@ -4,9 +4,9 @@ import {cpSync, existsSync, globSync, openSync, readFileSync, writeFileSync} fro
 import {createServer} from 'node:net';
 import {join, resolve} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import {readConfig} from '../../source/chat/config.ts';
-import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import {describeEvent} from '../../source/chat/protocol/event-text.ts';
+import {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
+import {describeEvent} from '../../source/chat/model/protocol/event-text.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {failure, success} from './results.ts';
 import {isListening, runCommand, TestDirectory, type TestProcess, waitUntil} from './test-process.ts';

@@ -11,30 +11,30 @@ import {type ChatUse, type FlagTexts, parseFlags} from '../../cli/arguments/flag
 import {loadContext} from '../../cli/cluster/context.ts';
 import {credentialsOf} from '../../cli/cluster/credentials.ts';
 import {selectPerson} from '../../cli/cluster/select-person.ts';
-import {acceptInvitation} from '../../cli/commands/join.ts';
+import {acceptInvitation} from '../../cli/commands/join/join.ts';
 import type {Client} from '../../source/chat/client/client.ts';
-import type {Credentials} from '../../source/chat/client/credentials.ts';
-import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/client/invitation.ts';
-import type {ReplicaAddress} from '../../source/chat/cluster.ts';
-import {isHost, readConfig} from '../../source/chat/config.ts';
-import {ensureCertificate, findServerKey} from '../../source/chat/directory/certificate.ts';
 import {
 	rememberReplicas,
 	resolveChat,
 	shortHash,
 	stagingFolder,
-} from '../../source/chat/directory/chat-folder.ts';
-import {readStoredIdentity} from '../../source/chat/directory/identity-file.ts';
-import {personDirectory} from '../../source/chat/directory/typed-texts.ts';
-import {clusterIdOf} from '../../source/chat/protocol/authentication.ts';
+} from '../../source/chat/device/chat-folder.ts';
+import {chatNamed, defaultChat, joinedChats} from '../../source/chat/device/config-path.ts';
+import {readStoredIdentity} from '../../source/chat/device/identity-file.ts';
+import {personDirectory} from '../../source/chat/device/typed-texts.ts';
+import {ensureCertificate, findServerKey} from '../../source/chat/model/configuration/certificate.ts';
+import type {ReplicaAddress} from '../../source/chat/model/configuration/cluster.ts';
+import {isHost, readConfig} from '../../source/chat/model/configuration/config.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
+import {type DecodedInvitation, identityOfInvitation} from '../../source/chat/model/people/invitation.ts';
+import {clusterIdOf} from '../../source/chat/model/protocol/authentication.ts';
 import {
 	createIdentity,
 	type Identity,
 	invitationHashOf,
 	newWord,
-} from '../../source/chat/protocol/identity.ts';
-import type {ReplicaPlace} from '../../source/chat/state/types.ts';
-import {chatNamed, defaultChat, joinedChats} from '../../source/common/config-path.ts';
+} from '../../source/chat/model/protocol/identity.ts';
+import type {ReplicaPlace} from '../../source/chat/model/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {pinOf} from '../../source/common/sockets/key-pin.ts';
 import {createCertificate} from '../../source/common/sockets/self-signed.ts';

@@ -6,15 +6,15 @@ import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
-import {rememberReplicas} from '../../source/chat/directory/chat-folder.ts';
-import {found} from '../../source/chat/directory/founding.ts';
+import {rememberReplicas} from '../../source/chat/device/chat-folder.ts';
 import {
 	knownReplicasPath,
 	readKnownReplicas,
 	writeKnownReplicas,
-} from '../../source/chat/directory/known-replicas.ts';
-import type {KnownReplicas} from '../../source/chat/protocol/events.ts';
-import {newWord} from '../../source/chat/protocol/identity.ts';
+} from '../../source/chat/model/configuration/known-replicas.ts';
+import type {KnownReplicas} from '../../source/chat/model/protocol/events.ts';
+import {newWord} from '../../source/chat/model/protocol/identity.ts';
+import {found} from '../../source/chat/storage/directory/founding.ts';
 import {createCertificate} from '../../source/common/sockets/self-signed.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 

@@ -3,7 +3,7 @@ import {X509Certificate} from 'node:crypto';
 import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect} from '@jest/globals';
-import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
+import {ownCertificate} from '../../source/chat/device/own-certificate.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';

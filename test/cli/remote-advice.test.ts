@@ -2,7 +2,7 @@ import {describe, expect, jest, test} from '@jest/globals';
 import {type FlagTexts, parseFlags} from '../../cli/arguments/flags.ts';
 import {startAdvice} from '../../cli/cluster/advice.ts';
 import {LocalReplicas} from '../../cli/cluster/local-replicas.ts';
-import {defaults} from '../../source/chat/cluster.ts';
+import {defaults} from '../../source/chat/model/configuration/cluster.ts';
 import {onCleanup} from '../support/cleanup.ts';
 
 const variables = {PAXOS_CHAT_DATA: 'data-client', PAXOS_CHAT_SECRET_FILE: 'own/secret'};

@@ -1,9 +1,9 @@
 import {existsSync, globSync, readFileSync, renameSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {ensureFounded, isHalfReplaced} from '../../source/chat/directory/founding.ts';
-import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import {listFormer} from '../../source/chat/directory/set-aside.ts';
+import {listFormer} from '../../source/chat/admin/backup/set-aside.ts';
+import {ensureFounded, isHalfReplaced} from '../../source/chat/storage/directory/founding.ts';
+import {openReplicaDirectory} from '../../source/chat/storage/directory/replica-directory.ts';
 import {killAtEachStep} from '../support/kill-at-each-step.ts';
 import {TestDirectory} from './test-process.ts';
 

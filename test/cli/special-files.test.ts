@@ -2,7 +2,7 @@ import {execFileSync} from 'node:child_process';
 import {globSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {afterEach, beforeEach, describe, expect, test} from '@jest/globals';
-import {createSampleReplica} from '../chat/log/sample-replica.ts';
+import {createSampleReplica} from '../chat/storage/log/sample-replica.ts';
 import {TestDirectory, waitUntil} from './test-process.ts';
 
 let directory: TestDirectory;

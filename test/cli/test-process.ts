@@ -3,7 +3,7 @@ import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {createConnection} from 'node:net';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';

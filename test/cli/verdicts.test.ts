@@ -3,7 +3,7 @@
 import {cpSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {root} from '../source-files.ts';

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import {writeConfig} from '../../source/chat/directory/write-config.ts';
+import {writeConfig} from '../../source/chat/model/configuration/write-config.ts';
 import {tailOperations} from '../../source/load/operation-log.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../support/mounted-disk.ts';
@@ -65,7 +65,7 @@ describe('writeConfig', () => {
 	test('leaves a whole text if it is killed while it overwrites the file', () => {
 		const path = configIn(temporaryDirectory());
 		linkSync(path, `${path}.link`);
-		const module = new URL('../../source/chat/directory/write-config.ts', import.meta.url);
+		const module = new URL('../../source/chat/model/configuration/write-config.ts', import.meta.url);
 		// Only the overwriting passes a position.
 		const script = `
 			const {writeSync} = fs;

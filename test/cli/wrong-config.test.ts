@@ -1,7 +1,7 @@
 import {globSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {parseConfig} from '../../source/chat/config.ts';
+import {parseConfig} from '../../source/chat/model/configuration/config.ts';
 import {failure, success} from './results.ts';
 import {TestDirectory} from './test-process.ts';
 

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatPromised} from '../../source/chat/state/types.ts';
+import type {ChatPromised} from '../../source/chat/model/state/types.ts';
 import {accept, accepted, CoreHarness, heartbeat, prepare, promise, request, value} from './core-harness.ts';
 
 const one = value(request(1));

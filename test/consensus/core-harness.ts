@@ -1,5 +1,5 @@
-import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {MessageRequest, Request} from '../../source/chat/state/types.ts';
+import {requestFunctions} from '../../source/chat/model/state/requests.ts';
+import type {MessageRequest, Request} from '../../source/chat/model/state/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/events.ts';
 import type * as core from '../../source/consensus/index.ts';
 import {Replica} from '../../source/consensus/replica.ts';

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatValue} from '../../source/chat/state/types.ts';
+import type {ChatValue} from '../../source/chat/model/state/types.ts';
 import {type Configuration, firstViewOf, noOp, type Slot} from '../../source/consensus/index.ts';
 import {noVoters, Voters} from '../../source/consensus/voters.ts';
 import {

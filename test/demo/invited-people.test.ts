@@ -4,7 +4,7 @@ import {mkdirSync, symlinkSync, writeFileSync} from 'node:fs';
 import {delimiter, dirname, join, resolve} from 'node:path';
 import {text} from 'node:stream/consumers';
 import {expect} from '@jest/globals';
-import {decodeInvitation} from '../../source/chat/client/invitation.ts';
+import {decodeInvitation} from '../../source/chat/model/people/invitation.ts';
 import {waitUntil} from '../cli/test-process.ts';
 import {textOf} from '../source-files.ts';
 import {onCleanup} from '../support/cleanup.ts';

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import {type Credentials, newCredentials} from '../../source/chat/client/credentials.ts';
-import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import type {Invite} from '../../source/chat/state/types.ts';
+import {type Credentials, newCredentials} from '../../source/chat/model/people/credentials.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
+import type {Invite} from '../../source/chat/model/state/types.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
 import {shortPasswordOf} from '../../source/irc/login.ts';
 import {startCluster} from '../chat/server/test-cluster.ts';

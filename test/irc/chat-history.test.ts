@@ -1,6 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
 import type {ReadPart} from '../../source/chat/client/log-reads.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {answerChatHistory} from '../../source/irc/chat-history.ts';
 import type {Delivery} from '../../source/irc/delivery.ts';
 import type {IrcConnection} from '../../source/irc/irc-connection.ts';

@@ -1,8 +1,8 @@
 import {describe, expect, jest, test} from '@jest/globals';
-import {newCredentials} from '../../source/chat/client/credentials.ts';
-import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
-import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import {targetOf} from '../../source/chat/state/rooms.ts';
+import {ownCertificate} from '../../source/chat/device/own-certificate.ts';
+import {newCredentials} from '../../source/chat/model/people/credentials.ts';
+import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
+import {targetOf} from '../../source/chat/model/state/rooms.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {registrationMs} from '../../source/irc/irc-connection.ts';
 import type {IrcGatewayOptions} from '../../source/irc/irc-gateway.ts';

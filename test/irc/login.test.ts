@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {newWord} from '../../source/chat/protocol/identity.ts';
+import {newWord} from '../../source/chat/model/protocol/identity.ts';
 import {credentialsOfNick, credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
 
 test('a password that somebody has made up yields no key, since others could guess it', () => {

@@ -7,7 +7,7 @@ import type {AddressInfo} from 'node:net';
 import {setImmediate} from 'node:timers/promises';
 import * as tls from 'node:tls';
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {scheduleHandshakes} from '../../source/chat/endpoint/sockets/http-server.ts';
+import {scheduleHandshakes} from '../../source/chat/server/endpoint/sockets/http-server.ts';
 import {ConnectionQuota} from '../../source/common/connection-quota.ts';
 import {createGuardedHttpServer} from '../../source/common/sockets/guarded-http-server.ts';
 import {createSocketServer} from '../../source/common/sockets/socket-server.ts';
@@ -30,7 +30,7 @@ jest.unstable_mockModule('node:tls', () => ({
 		tls.createServer({...options, handshakeTimeout: ircTimeoutMs}, accept),
 }));
 const {startListeners} = await import('./listeners.ts');
-const {ownCertificate} = await import('../../source/chat/directory/own-certificate.ts');
+const {ownCertificate} = await import('../../source/chat/device/own-certificate.ts');
 const {registrationMs} = await import('../../source/irc/irc-connection.ts');
 
 const checks = () => verify.mock.calls.length + timingSafeEqual.mock.calls.length;

@@ -1,10 +1,10 @@
 import {writeFileSync} from 'node:fs';
-import {WebServer} from '../../cli/commands/helpers/web-server.ts';
-import {readConfig} from '../../source/chat/config.ts';
-import {ensureCertificate} from '../../source/chat/directory/certificate.ts';
-import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
-import {paths, protocolVersion as version} from '../../source/chat/protocol/events.ts';
-import {createIdentity, newWord} from '../../source/chat/protocol/identity.ts';
+import {WebServer} from '../../cli/commands/web/server.ts';
+import {ownCertificate} from '../../source/chat/device/own-certificate.ts';
+import {ensureCertificate} from '../../source/chat/model/configuration/certificate.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
+import {paths, protocolVersion as version} from '../../source/chat/model/protocol/events.ts';
+import {createIdentity, newWord} from '../../source/chat/model/protocol/identity.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {IrcGateway} from '../../source/irc/irc-gateway.ts';
 import {startNode} from '../../source/node/index.ts';

@@ -2,7 +2,7 @@ import {appendFile, writeFile} from 'node:fs/promises';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {checkHistories, type Read, type ReplicaLog, type Rule} from '../../source/load/history-checker.ts';
 import {
 	type Operation,

@@ -1,8 +1,8 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {parseConfig} from '../../source/chat/config.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {parseConfig} from '../../source/chat/model/configuration/config.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {startLoad} from '../../source/load/load-generator.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';

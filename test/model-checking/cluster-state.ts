@@ -1,4 +1,4 @@
-import type {ChatJournalEntry, SubmittedRequest} from '../../source/chat/state/types.ts';
+import type {ChatJournalEntry, SubmittedRequest} from '../../source/chat/model/state/types.ts';
 import type {Configuration, ReplicaOptions, Slot} from '../../source/consensus/index.ts';
 import {epochOf, firstViewOf} from '../../source/consensus/index.ts';
 import {findViolation} from './invariants.ts';

@@ -1,5 +1,5 @@
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import type {ChatJournalEntry} from '../../source/chat/state/types.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import type {ChatJournalEntry} from '../../source/chat/model/state/types.ts';
 import type {ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf} from '../../source/consensus/index.ts';
 import type {ObservedNode} from './invariants.ts';

@@ -1,4 +1,4 @@
-import {decodeValue} from '../../source/chat/protocol/value-codec.ts';
+import {decodeValue} from '../../source/chat/model/protocol/value-codec.ts';
 import type {Slot} from '../../source/consensus/index.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
 import {describeValue} from '../simulation/trace-format.ts';

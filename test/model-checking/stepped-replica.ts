@@ -1,13 +1,18 @@
 import {isDeepStrictEqual} from 'node:util';
-import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
-import {ChatMachine, type ChatStorage} from '../../source/chat/log/chat-machine.ts';
-import type {ChatPeerMessage, LogTransfer} from '../../source/chat/protocol/messages.ts';
-import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
-import {decodeLogLines, type LogLine} from '../../source/chat/state/log-lines.ts';
-import {LogWalk} from '../../source/chat/state/log-walk.ts';
-import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import {requestFunctions} from '../../source/chat/state/requests.ts';
-import type {ChatJournalEntry, ChatValue, Request, SubmittedRequest} from '../../source/chat/state/types.ts';
+import {type ClusterConfig, defaults} from '../../source/chat/model/configuration/cluster.ts';
+import type {ChatPeerMessage, LogTransfer} from '../../source/chat/model/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/model/protocol/value-codec.ts';
+import {decodeLogLines, type LogLine} from '../../source/chat/model/state/log-lines.ts';
+import {LogWalk} from '../../source/chat/model/state/log-walk.ts';
+import {ReplicatedState} from '../../source/chat/model/state/replicated-state.ts';
+import {requestFunctions} from '../../source/chat/model/state/requests.ts';
+import type {
+	ChatJournalEntry,
+	ChatValue,
+	Request,
+	SubmittedRequest,
+} from '../../source/chat/model/state/types.ts';
+import {ChatMachine, type ChatStorage} from '../../source/chat/storage/log/chat-machine.ts';
 import type {Configuration, ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView, Replica} from '../../source/consensus/index.ts';
 import type {LogPoint} from '../../source/replication/journal/log-point.ts';

@@ -11,17 +11,17 @@ const share = (folder: string, names: readonly string[], ...tests: readonly stri
 export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	// Who is admitted, and as whom; who may read, write, edit or administer what.
 	...share(
-		'source/chat/state',
+		'source/chat/model/state',
 		['authorize', 'members', 'device-table', 'invitation-table', 'name-table'],
-		...within('chat/state', 'devices', 'members', 'replicated-state'),
-		...within('chat/endpoint', 'admission', 'profile-publisher'),
+		...within('chat/model/state', 'devices', 'members', 'replicated-state'),
+		...within('chat/server/endpoint', 'admission', 'profile-publisher'),
 		'chat/server/list-members',
 	),
 	...share(
-		'source/chat/state',
+		'source/chat/model/state',
 		['replicated-state', 'references', 'rooms'],
 		...within(
-			'chat/state',
+			'chat/model/state',
 			'replicated-state',
 			'references',
 			'devices',
@@ -31,13 +31,17 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		),
 	),
 	...share(
-		'source/chat/endpoint',
+		'source/chat/server/endpoint',
 		['admission', 'nicks', 'request-completion', 'client-connection', 'client-endpoint', 'session-router'],
-		...within('chat/endpoint', 'admission', 'client-endpoint', 'read-marks', 'log-reader', 'presence'),
-		...within('chat/state', 'devices', 'members'),
+		...within('chat/server/endpoint', 'admission', 'client-endpoint', 'read-marks', 'log-reader', 'presence'),
+		...within('chat/model/state', 'devices', 'members'),
 		'chat/server/people',
 	),
-	...share('source/chat/protocol', ['identity', 'client-codec'], 'chat/protocol/{identity,client-codec}'),
+	...share(
+		'source/chat/model/protocol',
+		['identity', 'client-codec'],
+		'chat/model/protocol/{identity,client-codec}',
+	),
 	'source/replication/wire/authentication.ts': ['replication/wire/authentication'],
 	...share(
 		'source/replication/peers',
@@ -45,26 +49,26 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		'replication/peers/peer-transport',
 	),
 	'source/chat/server/monitoring/metrics.ts': ['chat/server/monitoring/metrics'],
-	'cli/commands/helpers/name-holders.ts': ['cli/commands/name-holders'],
+	'cli/cluster/name-holders.ts': ['cli/commands/name-holders'],
 	...share('source/node', ['join', 'open-node'], 'node/{join,faults,node}'),
 
 	// How private messages, and facts about them, leave a replica or an IRC gateway.
 	...share(
-		'source/chat/endpoint',
+		'source/chat/server/endpoint',
 		['message-gate', 'log-reader', 'subscriptions'],
-		...within('chat/endpoint', 'message-gate', 'log-reader', 'subscriptions', 'admission'),
+		...within('chat/server/endpoint', 'message-gate', 'log-reader', 'subscriptions', 'admission'),
 		'chat/server/reading',
 	),
 	...share(
-		'source/chat/endpoint',
+		'source/chat/server/endpoint',
 		['read-mark-exchange', 'profile-publisher', 'presence-table'],
-		...within('chat/endpoint', 'profile-publisher', 'read-marks', 'presence', 'admission'),
+		...within('chat/server/endpoint', 'profile-publisher', 'read-marks', 'presence', 'admission'),
 	),
-	'source/chat/state/readable-lines.ts': ['chat/state/readable-lines'],
+	'source/chat/model/state/readable-lines.ts': ['chat/model/state/readable-lines'],
 	'source/chat/server/reference-lookups.ts': ['chat/server/reference-lookups'],
 	'source/chat/server/monitoring/slot-summary.ts': ['chat/server/monitoring/slot-summary'],
 	'source/chat/client/correspondents.ts': ['chat/client/correspondents', 'chat/client/reissued-names'],
-	'source/chat/monitor/recording.ts': ['chat/monitor/recording'],
+	'source/chat/admin/monitor/recording.ts': ['chat/admin/monitor/recording'],
 	...share(
 		'source/irc',
 		['delivery', 'irc-gateway', 'irc-connection', 'chat-history', 'history', 'login', 'logins'],
@@ -79,24 +83,30 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		'consensus/scripts',
 	),
 	...share('source/replication/journal', ['journal', 'recovery', 'journal-lengths'], 'replication/journal/*'),
-	'source/replication/replica/checkpoints.ts': ['replication/replica/checkpoints', 'chat/log/chat-machine'],
-	'source/replication/replica/hand-over.ts': ['replication/replica/hand-over', 'chat/state/replica-list'],
+	'source/replication/replica/checkpoints.ts': [
+		'replication/replica/checkpoints',
+		'chat/storage/log/chat-machine',
+	],
+	'source/replication/replica/hand-over.ts': [
+		'replication/replica/hand-over',
+		'chat/model/state/replica-list',
+	],
 	'source/replication/replica/voter-policy.ts': ['chat/server/chat-voters'],
-	'source/chat/state/replica-list.ts': ['chat/state/replica-list'],
+	'source/chat/model/state/replica-list.ts': ['chat/model/state/replica-list'],
 	...share(
-		'source/chat/log',
+		'source/chat/storage/log',
 		['recover-chat', 'chat-machine'],
-		'chat/log/{recover-chat,chat-machine,chat-log}',
+		'chat/storage/log/{recover-chat,chat-machine,chat-log}',
 	),
-	'source/replication/disk/replica-identity.ts': ['chat/directory/replica-directory'],
+	'source/replication/disk/replica-identity.ts': ['chat/storage/directory/replica-directory'],
 	...share(
-		'source/chat/backup',
+		'source/chat/admin/backup',
 		['journal-values', 'copy-chat', 'restore', 'keep-recent'],
-		...within('chat/backup', 'journal-values', 'restore'),
+		...within('chat/admin/backup', 'journal-values', 'restore'),
 		'releases/stored-chat',
 	),
 	'source/chat/client/outbox.ts': ['chat/client/outbox', 'simulation/outbox'],
-	'source/chat/log/log-fetcher.ts': ['chat/log/log-fetcher'],
+	'source/chat/storage/log/log-fetcher.ts': ['chat/storage/log/log-fetcher'],
 	'source/chat/server/operator-commands.ts': ['chat/server/operator-commands'],
 	'source/node/node-state.ts': ['node/{node-state,snapshot-equivalence}'],
 	...share('source/node', ['snapshot-fetcher', 'snapshot-files'], 'node/snapshot-transfer'),
@@ -105,7 +115,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 
 	// The rest of the core and of its driver.
 	'source/consensus/views.ts': ['consensus/views'],
-	'source/chat/state/session-table.ts': ['chat/state/session-eviction'],
+	'source/chat/model/state/session-table.ts': ['chat/model/state/session-eviction'],
 	'source/replication/replica/driver.ts': ['replication/replica/driver'],
 	'source/replication/replica/linearizable-reads.ts': ['replication/replica/linearizable-reads'],
 };

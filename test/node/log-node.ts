@@ -1,4 +1,4 @@
-import {encodeLogLine} from '../../source/chat/state/log-lines.ts';
+import {encodeLogLine} from '../../source/chat/model/state/log-lines.ts';
 import {type NodeError, startNode} from '../../source/node/index.ts';
 
 /**

@@ -3,7 +3,7 @@ import {chmodSync, existsSync, readdirSync, rmSync, statSync} from 'node:fs';
 import {request} from 'node:https';
 import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
-import {ownCertificate} from '../../source/chat/directory/own-certificate.ts';
+import {ownCertificate} from '../../source/chat/device/own-certificate.ts';
 import {defaultOptions} from '../../source/consensus/index.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {CommandError, recoverCluster} from '../../source/node/index.ts';

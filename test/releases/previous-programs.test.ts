@@ -3,7 +3,7 @@ import {once} from 'node:events';
 import {readFileSync, writeFileSync} from 'node:fs';
 import {delimiter, join} from 'node:path';
 import {expect, jest} from '@jest/globals';
-import {latestLogVersion} from '../../source/chat/state/log-version.ts';
+import {latestLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {type JsonProgram, Member} from '../cli/member.ts';
 import {runCommand, TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';

@@ -1,9 +1,9 @@
 import {copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join, resolve} from 'node:path';
 import {beforeEach, expect, jest, test} from '@jest/globals';
-import {readConfig} from '../../source/chat/config.ts';
-import {Monitor} from '../../source/chat/monitor/monitor.ts';
-import {latestLogVersion} from '../../source/chat/state/log-version.ts';
+import {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
+import {latestLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {checkHistories} from '../../source/load/history-checker.ts';
 import {type Operation, readOperations} from '../../source/load/operation-log.ts';
 import {TestDirectory, type TestProcess, waitUntil} from '../cli/test-process.ts';
@@ -33,7 +33,7 @@ function install(version: number): string {
 	const modules = join(program, 'node_modules');
 	if (!existsSync(modules)) symlinkSync(resolve('node_modules'), modules);
 	const declaration = `latestLogVersion = ${latestLogVersion};`;
-	for (const path of ['dist/source/chat/state/log-version.js', 'dist/cli/bundle/main.js']) {
+	for (const path of ['dist/source/chat/model/state/log-version.js', 'dist/cli/bundle/main.js']) {
 		const file = join(program, path);
 		const code = readFileSync(file, 'utf8');
 		expect(code).toContain(declaration);

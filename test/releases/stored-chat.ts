@@ -1,11 +1,11 @@
 import {existsSync, readdirSync, readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {newCredentials} from '../../source/chat/client/credentials.ts';
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {readConfig} from '../../source/chat/config.ts';
-import {resolveChatForAnyKey} from '../../source/chat/directory/chat-folder.ts';
-import {createIdentity} from '../../source/chat/protocol/identity.ts';
-import {annotatedText} from '../../source/chat/state/amendments.ts';
+import {resolveChatForAnyKey} from '../../source/chat/device/chat-folder.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {readConfig} from '../../source/chat/model/configuration/config.ts';
+import {newCredentials} from '../../source/chat/model/people/credentials.ts';
+import {createIdentity} from '../../source/chat/model/protocol/identity.ts';
+import {annotatedText} from '../../source/chat/model/state/amendments.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {copySet, deviceVariables, filesBelow, findFile} from './stored-files.ts';

@@ -2,10 +2,10 @@
 import {chmodSync, cpSync, existsSync, globSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {readOrigin} from '../../source/chat/directory/origin.ts';
-import {SecondPeople} from '../../source/chat/directory/second-people.ts';
-import {personDirectory} from '../../source/chat/directory/typed-texts.ts';
-import {createIdentity, deviceIdOf} from '../../source/chat/protocol/identity.ts';
+import {readOrigin} from '../../source/chat/admin/backup/origin.ts';
+import {SecondPeople} from '../../source/chat/device/second-people.ts';
+import {personDirectory} from '../../source/chat/device/typed-texts.ts';
+import {createIdentity, deviceIdOf} from '../../source/chat/model/protocol/identity.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {storedDirectory} from './stored-files.ts';
 

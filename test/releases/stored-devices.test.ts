@@ -5,10 +5,14 @@
 import {readFileSync, renameSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {decodeInvitation, encodeInvitation} from '../../source/chat/client/invitation.ts';
-import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../source/chat/monitor/recording.ts';
-import {annotatedText} from '../../source/chat/state/amendments.ts';
-import {latestLogVersion} from '../../source/chat/state/log-version.ts';
+import {
+	decodeRecordedLine,
+	RecordedCluster,
+	RecordingEncoder,
+} from '../../source/chat/admin/monitor/recording.ts';
+import {decodeInvitation, encodeInvitation} from '../../source/chat/model/people/invitation.ts';
+import {annotatedText} from '../../source/chat/model/state/amendments.ts';
+import {latestLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand, TestProcess, waitUntil} from '../cli/test-process.ts';
 import {TestIrcClient} from '../irc/irc-client.ts';

@@ -5,7 +5,7 @@ import {join} from 'node:path';
 import {inspect} from 'node:util';
 import {gunzipSync} from 'node:zlib';
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {groupsLogVersion} from '../../source/chat/state/log-version.ts';
+import {groupsLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {recoverCluster, startNode} from '../../source/node/index.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';

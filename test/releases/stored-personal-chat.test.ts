@@ -2,10 +2,10 @@
 import {readFileSync, renameSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {restoreBackup} from '../../source/chat/backup/restore.ts';
-import {verifyStorage} from '../../source/chat/backup/verify.ts';
-import {groupsLogVersion} from '../../source/chat/state/log-version.ts';
-import {privately} from '../../source/chat/state/rooms.ts';
+import {restoreBackup} from '../../source/chat/admin/backup/restore.ts';
+import {verifyStorage} from '../../source/chat/admin/backup/verify.ts';
+import {groupsLogVersion} from '../../source/chat/model/state/log-version.ts';
+import {privately} from '../../source/chat/model/state/rooms.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand, TestProcess, waitUntil} from '../cli/test-process.ts';
 import {TestIrcClient} from '../irc/irc-client.ts';

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {completionsFor} from '../../source/screen/completion.ts';
 import {emptyLine, withText} from '../../source/screen/line-editor.ts';
 import {current, type Effect, newConversation, type UiState, withCurrent} from '../../source/screen/state.ts';

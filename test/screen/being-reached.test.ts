@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import {Renames} from '../../source/chat/client/names.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import {Renames} from '../../source/chat/model/people/names.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {current, newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';

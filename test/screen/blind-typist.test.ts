@@ -5,7 +5,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';
 import {noon} from './fixtures.ts';

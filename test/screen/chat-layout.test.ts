@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {type Conversation, newConversation, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';

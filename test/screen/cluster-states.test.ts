@@ -1,8 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
-import {serverDecoders} from '../../source/chat/protocol/client-codec.ts';
-import {maxCount} from '../../source/chat/protocol/limits.ts';
+import type {MonitoredReplica} from '../../source/chat/admin/monitor/monitor-store.ts';
+import {serverDecoders} from '../../source/chat/model/protocol/client-codec.ts';
+import {maxCount} from '../../source/chat/model/protocol/limits.ts';
 import {hasQuorum} from '../../source/screen/cluster-view.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import type {ScreenView} from '../../source/screen/screen-size.ts';

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {Renames} from '../../source/chat/client/names.ts';
+import {Renames} from '../../source/chat/model/people/names.ts';
 import {current, normalMode} from '../../source/screen/state.ts';
 import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, shownIn, uiStateOf} from './fixtures.ts';
 import {inLineMode} from './line-mode-answer.ts';

@@ -3,7 +3,7 @@ import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {emptyLine} from '../../source/screen/line-editor.ts';
 import {

@@ -1,9 +1,9 @@
 import {expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
-import {includesName, nicksOf} from '../../source/chat/client/names.ts';
-import type {Visitor} from '../../source/chat/endpoint/admission.ts';
-import {PresenceTable} from '../../source/chat/endpoint/presence-table.ts';
-import {nameKeyOf} from '../../source/chat/protocol/names.ts';
+import {includesName, nicksOf} from '../../source/chat/model/people/names.ts';
+import {nameKeyOf} from '../../source/chat/model/protocol/names.ts';
+import type {Visitor} from '../../source/chat/server/endpoint/admission.ts';
+import {PresenceTable} from '../../source/chat/server/endpoint/presence-table.ts';
 import {conversationOf} from '../../source/screen/conversations.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {textOf} from '../../source/screen/text-rows.ts';

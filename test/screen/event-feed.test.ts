@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import type {ReplicaEvent} from '../../source/chat/protocol/events.ts';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
+import type {ReplicaEvent} from '../../source/chat/model/protocol/events.ts';
 import {eventsOf} from '../../source/screen/event-feed.ts';
 import {noon, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 

@@ -1,6 +1,6 @@
 import {setImmediate} from 'node:timers/promises';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {groupKey} from '../../source/chat/state/group-names.ts';
+import {groupKey} from '../../source/chat/model/state/group-names.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {resultsOf} from '../../source/screen/search-results.ts';
 import {current, type Effect} from '../../source/screen/state.ts';

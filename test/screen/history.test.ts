@@ -1,9 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import {searchHistory} from '../../cli/tui/history-search.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import {isLoad, loadRoom} from '../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
-import {searchable} from '../../source/common/searchable.ts';
+import {isLoad, loadRoom} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {searchable} from '../../source/chat/model/text/searchable.ts';
 import {partOf} from '../../source/screen/conversations.ts';
 import type {HistorySearch} from '../../source/screen/message-search.ts';
 import {current, normalMode, type UiState, type UpdateResult} from '../../source/screen/state.ts';

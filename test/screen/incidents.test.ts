@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {MonitoredReplica} from '../../source/chat/monitor/monitor-store.ts';
+import type {MonitoredReplica} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {UiState} from '../../source/screen/state.ts';
 import {

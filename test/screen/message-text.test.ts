@@ -1,10 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {renderScreen} from '../../cli/tui/components/render-screen.tsx';
-import {maxTextBytes} from '../../source/chat/protocol/limits.ts';
-import {findLinks} from '../../source/chat/text/links.ts';
-import {linesWithoutFences, parseInline, parseLines} from '../../source/chat/text/markdown.ts';
-import {splitMessage} from '../../source/chat/text/split-message.ts';
+import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
+import {findLinks} from '../../source/chat/model/text/links.ts';
+import {linesWithoutFences, parseInline, parseLines} from '../../source/chat/model/text/markdown.ts';
+import {splitMessage} from '../../source/chat/model/text/split-message.ts';
 import {withoutHiddenLinks} from '../../source/screen/message-text/hidden-links.ts';
 import {renderText} from '../../source/screen/message-text/render-text.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import {Renames} from '../../source/chat/client/names.ts';
-import type {Presence} from '../../source/chat/protocol/events.ts';
+import {Renames} from '../../source/chat/model/people/names.ts';
+import type {Presence} from '../../source/chat/model/protocol/events.ts';
 import {messagesIn} from '../../source/screen/conversations.ts';
 import {current, joinedRooms, type UiState} from '../../source/screen/state.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';

@@ -1,8 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import type {Status} from '../../source/chat/protocol/events.ts';
+import type {Status} from '../../source/chat/model/protocol/events.ts';
 import {firstViewOf} from '../../source/consensus/views.ts';
 import {beforeStart} from '../../source/screen/cluster-view.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';

@@ -1,5 +1,5 @@
 import {searchHistory} from '../../cli/tui/history-search.ts';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {type OuterEffect, ScreenController} from '../../source/screen/screen-controller.ts';

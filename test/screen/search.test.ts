@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {current, type Effect, type UpdateResult} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {cpuTimeOf} from '../support/cpu-time.ts';

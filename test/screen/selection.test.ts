@@ -1,7 +1,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import type {PendingMessage} from '../../source/chat/client/client-store.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {
 	current,
 	joinedRooms,

@@ -1,7 +1,7 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
-import {AdminClient} from '../../source/chat/monitor/admin-client.ts';
-import {Monitor} from '../../source/chat/monitor/monitor.ts';
+import {AdminClient} from '../../source/chat/admin/monitor/admin-client.ts';
+import {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
 import {currentLeader} from '../../source/screen/cluster-view.ts';
 import {UserActions} from '../../source/screen/user-actions.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';

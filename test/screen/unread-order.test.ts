@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {initialUiState, newConversation, type UiEvent} from '../../source/screen/state.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {personOf} from '../support/person-of.ts';

@@ -3,7 +3,7 @@ import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {defaultClientLimits} from '../../source/chat/client/limits.ts';
 import {Outbox, type OutboxEntry} from '../../source/chat/client/outbox.ts';
 import type {Session} from '../../source/chat/client/session.ts';
-import {newNonce} from '../../source/chat/protocol/nonce.ts';
+import {newNonce} from '../../source/chat/model/protocol/nonce.ts';
 import type {UiEvent} from '../../source/screen/state.ts';
 import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';
 import {readFrom} from '../support/message-reader.ts';

@@ -9,16 +9,16 @@
  *   4 Mi       maxReusedBytes (record-buffer)                  replication/journal/journal
  *   256 Ki     chunkLength (checksummed-json)                  replication/disk/checksummed-json
  *   500 items  sliceLength (checksummed-json)                  replication/disk/checksummed-json
- *   1 Mi       blockBytes (journal-values)                     chat/backup/restore
- *   1 Mi       Output (copy-chat)                              chat/backup/restore
- *   1 Mi       targetPacketLength (packet-codec)               chat/protocol/peer-codec
+ *   1 Mi       blockBytes (journal-values)                     chat/admin/backup/restore
+ *   1 Mi       Output (copy-chat)                              chat/admin/backup/restore
+ *   1 Mi       targetPacketLength (packet-codec)               chat/model/protocol/peer-codec
  *   2 Ki       tlsRecordBytes (tls-records)                    chat/server/encryption
  *   500 items  pageMessages (client-store)                     chat/client/store
  *   500 items  pageMessages (irc/history)                      irc/history
  *   256 Ki     partBytes (irc/delivery)                        irc/irc-gateway
- *   200 items  pageMessages (subscriptions)                    chat/endpoint/subscriptions
- *   256 Ki     pageBytes (subscriptions)                       chat/endpoint/subscriptions
- *   256 Ki *   pageBytes (current-messages)                    chat/log/current-messages
+ *   200 items  pageMessages (subscriptions)                    chat/server/endpoint/subscriptions
+ *   256 Ki     pageBytes (subscriptions)                       chat/server/endpoint/subscriptions
+ *   256 Ki *   pageBytes (current-messages)                    chat/storage/log/current-messages
  *   64 Ki      chunkBytes (log-file, kept-file)                here
  *   64 Ki      markBytes (chat-log)                            here
  *   8 Mi *     checkpointBytes (chat-machine)                  here

@@ -1,8 +1,8 @@
 import {mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
-import {copyChat} from '../../source/chat/backup/copy-chat.ts';
-import {replicaPath} from '../../source/chat/directory/paths.ts';
-import {chatValues} from '../../source/chat/protocol/value-codec.ts';
+import {copyChat} from '../../source/chat/admin/backup/copy-chat.ts';
+import {chatValues} from '../../source/chat/model/protocol/value-codec.ts';
+import {replicaPath} from '../../source/chat/storage/directory/paths.ts';
 import {type Configuration, epochOf, type ReplicaId} from '../../source/consensus/index.ts';
 import {readJournal, systemDisk} from '../../source/replication/index.ts';
 import {dataDirectory} from './founding.ts';

@@ -1,6 +1,6 @@
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
-import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/state/types.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/model/protocol/value-codec.ts';
+import type {ChatInput, ChatJournalEntry, ChatValue} from '../../source/chat/model/state/types.ts';
 import type {Configuration, ProtocolEvent, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {diskFaultActions} from './disk-faults.ts';
 import type {SuddenFault} from './fault-kinds.ts';

@@ -1,9 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
+import {diagnoseCluster, healthOf} from '../../source/chat/admin/monitor/cluster-health.ts';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../source/chat/client/connection-state.ts';
-import {diagnoseCluster, healthOf} from '../../source/chat/monitor/cluster-health.ts';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import type {Outage, Warning} from '../../source/chat/protocol/diagnosis.ts';
+import type {Outage, Warning} from '../../source/chat/model/protocol/diagnosis.ts';
 import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {noFaults} from './fault-kinds.ts';

@@ -1,6 +1,6 @@
-import {secretPath} from '../../source/chat/directory/cluster-secret.ts';
-import {createCluster} from '../../source/chat/directory/create-cluster.ts';
-import {replicaPath} from '../../source/chat/directory/paths.ts';
+import {secretPath} from '../../source/chat/model/configuration/cluster-secret.ts';
+import {createCluster} from '../../source/chat/storage/directory/create-cluster.ts';
+import {replicaPath} from '../../source/chat/storage/directory/paths.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {systemHost} from '../../source/replication/system-environment.ts';
 import {Random} from '../../source/simulation/random.ts';

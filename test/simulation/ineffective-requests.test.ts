@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import type {MessageRequest} from '../../source/chat/state/types.ts';
+import type {MessageRequest} from '../../source/chat/model/state/types.ts';
 import {defaultSettings, toCoreOptions} from '../../source/replication/settings.ts';
 import {noFaults} from './fault-kinds.ts';
 import {SimulatedClient} from './simulated-client.ts';

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
-import {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {ChatValue} from '../../source/chat/state/types.ts';
+import {ReplicatedState} from '../../source/chat/model/state/replicated-state.ts';
+import type {ChatValue} from '../../source/chat/model/state/types.ts';
 import {firstViewOf} from '../../source/consensus/index.ts';
 import {accept, firstVoters, promise, request, value} from '../consensus/core-harness.ts';
 import {InvariantChecker, InvariantViolation} from './invariant-checker.ts';

@@ -1,9 +1,9 @@
-import type {IndexedResult} from '../../source/chat/protocol/events.ts';
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
-import {decodeLogLines} from '../../source/chat/state/log-lines.ts';
-import type {StateSnapshot} from '../../source/chat/state/replicated-state.ts';
-import {encodeState} from '../../source/chat/state/state-codec.ts';
+import type {IndexedResult} from '../../source/chat/model/protocol/events.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import {encodeValue} from '../../source/chat/model/protocol/value-codec.ts';
+import {decodeLogLines} from '../../source/chat/model/state/log-lines.ts';
+import type {StateSnapshot} from '../../source/chat/model/state/replicated-state.ts';
+import {encodeState} from '../../source/chat/model/state/state-codec.ts';
 import type {
 	ChatJournalEntry,
 	ChatMessage,
@@ -14,7 +14,7 @@ import type {
 	Denial,
 	Request,
 	RequestResult,
-} from '../../source/chat/state/types.ts';
+} from '../../source/chat/model/state/types.ts';
 import type {Configuration, Promised, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {epochOf, leaderOf, noView} from '../../source/consensus/index.ts';
 import {coversSlot, type Reports} from './received-promises.ts';

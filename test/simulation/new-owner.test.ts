@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
-import {invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import {privately, targetOf} from '../../source/chat/state/rooms.ts';
+import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
+import {privately, targetOf} from '../../source/chat/model/state/rooms.ts';
 import {noFaults} from './fault-kinds.ts';
 import {clusterSecret} from './founding.ts';
 import {Simulation} from './simulation.ts';

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
-import type {Presence} from '../../source/chat/protocol/events.ts';
+import type {Presence} from '../../source/chat/model/protocol/events.ts';
 import {noFaults} from './fault-kinds.ts';
 import {clusterSecret} from './founding.ts';
 import {Simulation} from './simulation.ts';

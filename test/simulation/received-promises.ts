@@ -1,4 +1,4 @@
-import type {ChatProposal, Request} from '../../source/chat/state/types.ts';
+import type {ChatProposal, Request} from '../../source/chat/model/state/types.ts';
 import type {Promised, ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 
 /** For each replica whose promise covers a slot, the vote that it reports there; undefined if it has none. */

@@ -1,10 +1,10 @@
+import type {Request} from '../../source/chat/model/state/types.ts';
 import {
 	newChatLogPath,
 	type ReplicaPaths,
 	replicaPath,
 	replicaPaths,
-} from '../../source/chat/directory/paths.ts';
-import type {Request} from '../../source/chat/state/types.ts';
+} from '../../source/chat/storage/directory/paths.ts';
 import {UserError} from '../../source/common/errors.ts';
 import type {Replica, ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {decodeChecksummed} from '../../source/replication/disk/checksummed-json.ts';

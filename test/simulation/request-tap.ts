@@ -1,8 +1,8 @@
-import {decodeRequests, decodeResults} from '../../source/chat/protocol/client-codec.ts';
-import type {AttachSessions, IndexedResult} from '../../source/chat/protocol/events.ts';
-import {sessionIdOf} from '../../source/chat/protocol/nonce.ts';
-import {resultIdOf} from '../../source/chat/state/requests.ts';
-import type {ClientRequest} from '../../source/chat/state/types.ts';
+import {decodeRequests, decodeResults} from '../../source/chat/model/protocol/client-codec.ts';
+import type {AttachSessions, IndexedResult} from '../../source/chat/model/protocol/events.ts';
+import {sessionIdOf} from '../../source/chat/model/protocol/nonce.ts';
+import {resultIdOf} from '../../source/chat/model/state/requests.ts';
+import type {ClientRequest} from '../../source/chat/model/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {ClientHost} from './client-network/client-host.ts';
 import type {SimulatedConnection} from './client-network/simulated-connection.ts';

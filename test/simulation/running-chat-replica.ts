@@ -1,13 +1,13 @@
-import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import type {ChatListener} from '../../source/chat/log/chat-machine.ts';
-import {readStateCache} from '../../source/chat/log/state-cache.ts';
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import {chatCodecs} from '../../source/chat/model/protocol/peer-codec.ts';
+import type {ReplicatedState} from '../../source/chat/model/state/replicated-state.ts';
+import type {ChatInput, Request} from '../../source/chat/model/state/types.ts';
 import type {ChatClients} from '../../source/chat/server/chat-clients.ts';
 import type {ChatReplica, ChatReplicaOptions, RunningChat} from '../../source/chat/server/chat-replica.ts';
 import type {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
-import type {ReplicatedState} from '../../source/chat/state/replicated-state.ts';
-import type {ChatInput, Request} from '../../source/chat/state/types.ts';
+import {openReplicaDirectory} from '../../source/chat/storage/directory/replica-directory.ts';
+import type {ChatListener} from '../../source/chat/storage/log/chat-machine.ts';
+import {readStateCache} from '../../source/chat/storage/log/state-cache.ts';
 import {
 	type Output,
 	type ProtocolEvent,

@@ -1,11 +1,11 @@
 import {Client} from '../../source/chat/client/client.ts';
-import type {Credentials} from '../../source/chat/client/credentials.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {SubmitResult} from '../../source/chat/client/session-results.ts';
-import type {IndexedResult} from '../../source/chat/protocol/events.ts';
-import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/protocol/identity.ts';
-import {isAmendment} from '../../source/chat/state/amendments.ts';
-import type {ClientRequest, Destination, Reference} from '../../source/chat/state/types.ts';
+import type {Credentials} from '../../source/chat/model/people/credentials.ts';
+import type {IndexedResult} from '../../source/chat/model/protocol/events.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
+import {isAmendment} from '../../source/chat/model/state/amendments.ts';
+import type {ClientRequest, Destination, Reference} from '../../source/chat/model/state/types.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {ClientHost} from './client-network/client-host.ts';
 import {clusterSecret} from './founding.ts';

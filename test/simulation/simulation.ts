@@ -1,10 +1,10 @@
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {defaults} from '../../source/chat/cluster.ts';
-import type {EndpointLimits} from '../../source/chat/endpoint/limits.ts';
-import {encodeValue} from '../../source/chat/protocol/value-codec.ts';
-import {createFoundingRequest} from '../../source/chat/state/log-version.ts';
-import type {ApplyResult} from '../../source/chat/state/replicated-state.ts';
-import type {ChatValue} from '../../source/chat/state/types.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {defaults} from '../../source/chat/model/configuration/cluster.ts';
+import {encodeValue} from '../../source/chat/model/protocol/value-codec.ts';
+import {createFoundingRequest} from '../../source/chat/model/state/log-version.ts';
+import type {ApplyResult} from '../../source/chat/model/state/replicated-state.ts';
+import type {ChatValue} from '../../source/chat/model/state/types.ts';
+import type {EndpointLimits} from '../../source/chat/server/endpoint/limits.ts';
 import type {ReplicaId, ReplicaOptions, Slot, View} from '../../source/consensus/index.ts';
 import {noView} from '../../source/consensus/index.ts';
 import type {Settings as LibrarySettings} from '../../source/replication/settings.ts';

@@ -1,10 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
 import {ReplicaConnection} from '../../source/chat/client/connection.ts';
-import {helloOf} from '../../source/chat/client/credentials.ts';
 import type {SubscriptionStart} from '../../source/chat/client/subscription.ts';
-import type {Status} from '../../source/chat/protocol/events.ts';
-import type {Destination} from '../../source/chat/state/types.ts';
+import {helloOf} from '../../source/chat/model/people/credentials.ts';
+import type {Status} from '../../source/chat/model/protocol/events.ts';
+import type {Destination} from '../../source/chat/model/state/types.ts';
 import {noFaults} from './fault-kinds.ts';
 import {clusterSecret} from './founding.ts';
 import {Simulation} from './simulation.ts';

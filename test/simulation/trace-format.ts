@@ -1,6 +1,6 @@
-import {describeEvent} from '../../source/chat/protocol/event-text.ts';
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import type {ChatJournalEntry, ChatMessage, ChatValue} from '../../source/chat/state/types.ts';
+import {describeEvent} from '../../source/chat/model/protocol/event-text.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import type {ChatJournalEntry, ChatMessage, ChatValue} from '../../source/chat/model/state/types.ts';
 import type {ProtocolEvent} from '../../source/consensus/index.ts';
 import {fullViewName} from '../../source/consensus/index.ts';
 

@@ -1,8 +1,8 @@
 import {appendFileSync, mkdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {replicaPath} from '../../source/chat/directory/paths.ts';
-import {writeProcessFile} from '../../source/chat/directory/process-file.ts';
+import {replicaPath} from '../../source/chat/storage/directory/paths.ts';
+import {writeProcessFile} from '../../source/chat/storage/directory/process-file.ts';
 import {lockDirectory} from '../../source/replication/disk/directory-lock.ts';
 import {waitForOwnerExit} from '../../source/supervisor/owner.ts';
 

@@ -1,5 +1,5 @@
-import type {MessageRange} from '../../source/chat/protocol/events.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {MessageRange} from '../../source/chat/model/protocol/events.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 
 /** Wraps consecutive messages in a `MessageRange`. */
 export const rangeOf = (

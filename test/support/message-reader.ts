@@ -1,7 +1,7 @@
-import type {MessageRange, ReadRequest} from '../../source/chat/protocol/events.ts';
-import {encodeChatMessage} from '../../source/chat/state/message-codec.ts';
-import {createTest} from '../../source/chat/state/message-filter.ts';
-import type {ChatMessage} from '../../source/chat/state/types.ts';
+import type {MessageRange, ReadRequest} from '../../source/chat/model/protocol/events.ts';
+import {encodeChatMessage} from '../../source/chat/model/state/message-codec.ts';
+import {createTest} from '../../source/chat/model/state/message-filter.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 
 /** The maximum number of messages that one read request scans. */
 const searched = 500;

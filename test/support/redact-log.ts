@@ -1,5 +1,5 @@
-import {LogWalk} from '../../source/chat/state/log-walk.ts';
-import {findText, type RedactedSlot, withoutTexts} from '../../source/chat/state/redaction.ts';
+import {LogWalk} from '../../source/chat/model/state/log-walk.ts';
+import {findText, type RedactedSlot, withoutTexts} from '../../source/chat/model/state/redaction.ts';
 import type {Slot} from '../../source/consensus/index.ts';
 import {logStart} from '../../source/replication/journal/log-point.ts';
 import {nextHash} from '../../source/replication/replica/hash-chain.ts';

@@ -1,6 +1,6 @@
 import {type ParseArgsConfig, parseArgs} from 'node:util';
 import {handleClosedOutput} from '../../cli/output.ts';
-import {type ArgumentType, parseValue} from '../../source/chat/argument-types.ts';
+import {type ArgumentType, parseValue} from '../../source/chat/model/argument-types.ts';
 
 /** A command-line flag. Without a `type` it is a boolean switch. */
 type Flag = {

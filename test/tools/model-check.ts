@@ -1,4 +1,4 @@
-import {integer} from '../../source/chat/argument-types.ts';
+import {integer} from '../../source/chat/model/argument-types.ts';
 import {checkModel, type ModelCheckReport} from '../model-checking/model-checker.ts';
 import {longScopes, quickScopes, type ScopeName, scopes} from '../model-checking/scopes.ts';
 import {parseCommandLine} from './command-line.ts';

@@ -1,4 +1,4 @@
-import {integer} from '../../source/chat/argument-types.ts';
+import {integer} from '../../source/chat/model/argument-types.ts';
 import {countOf} from '../../source/common/count-of.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
 import {isReconfigurationProfile, type RunReport, simulate} from '../simulation/run.ts';

@@ -7,7 +7,7 @@ import {execFileSync} from 'node:child_process';
 import {existsSync, mkdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {hostname} from 'node:os';
 import {dirname, join, relative, resolve} from 'node:path';
-import {groupsLogVersion} from '../../source/chat/state/log-version.ts';
+import {groupsLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {runCommand} from '../cli/test-process.ts';
 import {
 	deviceVariables,

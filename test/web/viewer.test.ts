@@ -2,9 +2,13 @@ import {readFileSync, truncateSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import type {Page} from 'playwright-core';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
+import {
+	decodeRecordedLine,
+	RecordedCluster,
+	RecordingEncoder,
+} from '../../source/chat/admin/monitor/recording.ts';
 import {ClientStore} from '../../source/chat/client/client-store.ts';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import {decodeRecordedLine, RecordedCluster, RecordingEncoder} from '../../source/chat/monitor/recording.ts';
 import {messageAt, placesOf} from '../chat/client/fixtures.ts';
 import {TestDirectory, waitUntil} from '../cli/test-process.ts';
 import {rangeOf} from '../support/message-range.ts';

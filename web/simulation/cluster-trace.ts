@@ -1,5 +1,5 @@
-import {isLoad} from '../../source/chat/state/rooms.ts';
-import type {Request} from '../../source/chat/state/types.ts';
+import {isLoad} from '../../source/chat/model/state/rooms.ts';
+import type {Request} from '../../source/chat/model/state/types.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {
 	type Message,

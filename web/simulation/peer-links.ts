@@ -1,5 +1,5 @@
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import {chatCodecs} from '../../source/chat/protocol/peer-codec.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import {chatCodecs} from '../../source/chat/model/protocol/peer-codec.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {createPacketCodec} from '../../source/replication/index.ts';
 import type {Links} from '../../source/simulation/simulated-network.ts';

@@ -1,11 +1,11 @@
+import {compareLogs} from '../../source/chat/admin/monitor/log-comparison.ts';
+import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {notRunning} from '../../source/chat/client/connection-failure.ts';
-import {type ClusterConfig, defaults} from '../../source/chat/cluster.ts';
-import {createCluster} from '../../source/chat/directory/create-cluster.ts';
-import {newChatLogPath, replicaPath} from '../../source/chat/directory/paths.ts';
-import {compareLogs} from '../../source/chat/monitor/log-comparison.ts';
-import {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import type {CommandResult, FaultRequest} from '../../source/chat/protocol/events.ts';
-import type {RequestResult} from '../../source/chat/state/types.ts';
+import {type ClusterConfig, defaults} from '../../source/chat/model/configuration/cluster.ts';
+import type {CommandResult, FaultRequest} from '../../source/chat/model/protocol/events.ts';
+import type {RequestResult} from '../../source/chat/model/state/types.ts';
+import {createCluster} from '../../source/chat/storage/directory/create-cluster.ts';
+import {newChatLogPath, replicaPath} from '../../source/chat/storage/directory/paths.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {SimulatedDisk} from '../../source/simulation/simulated-disk.ts';

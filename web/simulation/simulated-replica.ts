@@ -1,15 +1,15 @@
-import type {ClusterConfig} from '../../source/chat/cluster.ts';
-import {openReplicaDirectory} from '../../source/chat/directory/replica-directory.ts';
-import {completeRequest} from '../../source/chat/endpoint/request-completion.ts';
-import type {MonitorStore} from '../../source/chat/monitor/monitor-store.ts';
-import {createRejection} from '../../source/chat/protocol/client-codec.ts';
-import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/protocol/events.ts';
-import type {ChatPeerMessage} from '../../source/chat/protocol/messages.ts';
-import {newNonce} from '../../source/chat/protocol/nonce.ts';
+import type {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
+import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {createRejection} from '../../source/chat/model/protocol/client-codec.ts';
+import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/model/protocol/events.ts';
+import type {ChatPeerMessage} from '../../source/chat/model/protocol/messages.ts';
+import {newNonce} from '../../source/chat/model/protocol/nonce.ts';
+import type {ChatMessage, ClientRequest, RequestResult} from '../../source/chat/model/state/types.ts';
 import {type ChatReplica, startChatReplica} from '../../source/chat/server/chat-replica.ts';
+import {completeRequest} from '../../source/chat/server/endpoint/request-completion.ts';
 import {executeFaultCommand} from '../../source/chat/server/monitoring/fault-commands.ts';
 import {StatusReporter} from '../../source/chat/server/monitoring/status.ts';
-import type {ChatMessage, ClientRequest, RequestResult} from '../../source/chat/state/types.ts';
+import {openReplicaDirectory} from '../../source/chat/storage/directory/replica-directory.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {Environment} from '../../source/replication/index.ts';
 

@@ -1,4 +1,4 @@
-import type {FaultCommand, ReplicaEvent, Status} from '../../source/chat/protocol/events.ts';
+import type {FaultCommand, ReplicaEvent, Status} from '../../source/chat/model/protocol/events.ts';
 import {monotonicMs} from '../../source/common/monotonic.ts';
 import type {ReplicaId, Slot, View} from '../../source/consensus/index.ts';
 import {expect} from '../../source/demo/harness/expectations.ts';

@@ -1,6 +1,6 @@
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
-import type {Hyperlink} from '../../../source/chat/text/links.ts';
+import type {Hyperlink} from '../../../source/chat/model/text/links.ts';
 import {toAscii} from '../../../source/screen/glyphs.ts';
 import {type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
 import {themes} from '../../../source/screen/theme.ts';

@@ -1,5 +1,5 @@
-import {isGroup} from '../../../source/chat/state/group-names.ts';
-import {isPrivate} from '../../../source/chat/state/rooms.ts';
+import {isGroup} from '../../../source/chat/model/state/group-names.ts';
+import {isPrivate} from '../../../source/chat/model/state/rooms.ts';
 import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
 import type {NotifiedMessage} from '../../../source/screen/state.ts';
 

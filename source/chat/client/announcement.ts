@@ -1,7 +1,7 @@
 import {isDeepStrictEqual} from 'node:util';
-import {clientDecoders} from '../protocol/client-codec.ts';
-import type {Presence, ReadMarks} from '../protocol/events.ts';
-import {maxPeoplePerClient, maxReadMarks, strangerPacketBytes} from '../protocol/limits.ts';
+import {clientDecoders} from '../model/protocol/client-codec.ts';
+import type {Presence, ReadMarks} from '../model/protocol/events.ts';
+import {maxPeoplePerClient, maxReadMarks, strangerPacketBytes} from '../model/protocol/limits.ts';
 import type {ReplicaConnection} from './connection.ts';
 
 /** The minimum time between updates, since a gateway's presence list can change many times per second. */

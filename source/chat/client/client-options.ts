@@ -1,11 +1,11 @@
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import type {ClusterConfig} from '../cluster.ts';
-import type {KnownReplicas, Profile, Redactions} from '../protocol/events.ts';
-import type {ChatMessage} from '../state/types.ts';
+import type {ClusterConfig} from '../model/configuration/cluster.ts';
+import type {Credentials} from '../model/people/credentials.ts';
+import type {KnownReplicas, Profile, Redactions} from '../model/protocol/events.ts';
+import type {ChatMessage} from '../model/state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientError} from './client-error.ts';
 import type {ConnectionStatus} from './client-store.ts';
-import type {Credentials} from './credentials.ts';
 import type {ClientLimits} from './limits.ts';
 import type {LogReadsOptions} from './log-reads.ts';
 import type {OutboxFile} from './outbox.ts';

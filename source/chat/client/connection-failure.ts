@@ -1,4 +1,4 @@
-import type {Denial} from '../state/types.ts';
+import type {Denial} from '../model/state/types.ts';
 
 /** Why a connection has failed or ended. Programs decide by `kind`, and `reason` is for people. */
 export type ConnectionFailure = {

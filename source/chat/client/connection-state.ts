@@ -1,9 +1,9 @@
 import {formatAddress} from '../../common/sockets/address.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {addressOf, type ClusterConfig} from '../cluster.ts';
-import {diagnose, type Outage, type ReplicaFacts, type Warning} from '../protocol/diagnosis.ts';
-import {describeOutage, describeWarning} from '../protocol/diagnosis-text.ts';
-import type {ServiceState} from '../protocol/events.ts';
+import {addressOf, type ClusterConfig} from '../model/configuration/cluster.ts';
+import {diagnose, type Outage, type ReplicaFacts, type Warning} from '../model/protocol/diagnosis.ts';
+import {describeOutage, describeWarning} from '../model/protocol/diagnosis-text.ts';
+import type {ServiceState} from '../model/protocol/events.ts';
 import type {ConnectionStatus} from './client-store.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
 

@@ -1,4 +1,4 @@
-import type {LinkedDevice} from '../state/device-table.ts';
+import type {LinkedDevice} from '../model/state/device-table.ts';
 
 /** The number of hex digits of a device's id that are shown to users. */
 const shortIdLength = 8;

@@ -1,7 +1,7 @@
 import type {Slot} from '../../consensus/index.ts';
 import type {Clock} from '../../replication/index.ts';
-import type {MessageRange} from '../protocol/events.ts';
-import type {ChatMessage} from '../state/types.ts';
+import type {MessageRange} from '../model/protocol/events.ts';
+import type {ChatMessage} from '../model/state/types.ts';
 import type {ReplicaConnection} from './connection.ts';
 import {type ReadPart, readParts} from './log-reads.ts';
 

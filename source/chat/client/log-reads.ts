@@ -1,14 +1,14 @@
 import {assert} from '../../consensus/index.ts';
 import type {Clock} from '../../replication/index.ts';
-import {clientDecoders} from '../protocol/client-codec.ts';
+import {clientDecoders} from '../model/protocol/client-codec.ts';
 import {
 	type MessageRange,
 	maxConcurrentReads,
 	type NumberedRead,
 	type ReadRequest,
-} from '../protocol/events.ts';
-import {isInPeriod} from '../state/period.ts';
-import type {ChatMessage} from '../state/types.ts';
+} from '../model/protocol/events.ts';
+import {isInPeriod} from '../model/state/period.ts';
+import type {ChatMessage} from '../model/state/types.ts';
 import {ClientError} from './client-error.ts';
 import type {ReplicaConnection} from './connection.ts';
 

@@ -1,6 +1,6 @@
-import {everybody} from '../state/rooms.ts';
-import type {ChatMessage} from '../state/types.ts';
-import {addressesRoom, isMentionOf} from '../text/addressing.ts';
+import {everybody} from '../model/state/rooms.ts';
+import type {ChatMessage} from '../model/state/types.ts';
+import {addressesRoom, isMentionOf} from '../model/text/addressing.ts';
 import {type ReadPart, readMatching} from './log-reads.ts';
 
 /** The maximum number of missed mentions shown to a returning user. */

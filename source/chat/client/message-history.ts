@@ -1,7 +1,7 @@
-import type {MessageRange, Redactions} from '../protocol/events.ts';
-import {amend, applyRedactions, isAmendment, withoutContent} from '../state/amendments.ts';
-import {loadRoom} from '../state/rooms.ts';
-import type {ChatMessage} from '../state/types.ts';
+import type {MessageRange, Redactions} from '../model/protocol/events.ts';
+import {amend, applyRedactions, isAmendment, withoutContent} from '../model/state/amendments.ts';
+import {loadRoom} from '../model/state/rooms.ts';
+import type {ChatMessage} from '../model/state/types.ts';
 
 /** A placeholder for a run of consecutive messages that are not in memory. */
 export type Omission = {

@@ -1,7 +1,7 @@
 import type {Slot} from '../../consensus/index.ts';
-import {sessionIdOf} from '../protocol/nonce.ts';
-import {isAmendment} from '../state/amendments.ts';
-import type {ChatMessage, Destination} from '../state/types.ts';
+import {sessionIdOf} from '../model/protocol/nonce.ts';
+import {isAmendment} from '../model/state/amendments.ts';
+import type {ChatMessage, Destination} from '../model/state/types.ts';
 import {ClientError} from './client-error.ts';
 import type {ClientStore} from './client-store.ts';
 import type {ClientLimits} from './limits.ts';

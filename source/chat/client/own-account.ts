@@ -1,10 +1,10 @@
 /** Any account can listen on a loopback port, so a client does not talk to a replica that it knows only by its port. */
 
 import {isLoopback} from '../../common/local-address.ts';
-import type {ClusterConfig} from '../cluster.ts';
-import {type Challenge, protocolVersion} from '../protocol/events.ts';
+import type {ClusterConfig} from '../model/configuration/cluster.ts';
+import type {Credentials} from '../model/people/credentials.ts';
+import {type Challenge, protocolVersion} from '../model/protocol/events.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
-import type {Credentials} from './credentials.ts';
 
 /** Whether a replica must prove that this account runs it, because the user has nothing else to go by. */
 export const needsOwnAccount = (

@@ -1,8 +1,8 @@
 import {programName} from '../../common/program-name.ts';
-import type {MessageRange} from '../protocol/events.ts';
-import {namesOf, namesSeveral} from '../state/group-names.ts';
-import {isLoad} from '../state/rooms.ts';
-import type {ChatMessage, ClientMessage, Destination} from '../state/types.ts';
+import type {MessageRange} from '../model/protocol/events.ts';
+import {namesOf, namesSeveral} from '../model/state/group-names.ts';
+import {isLoad} from '../model/state/rooms.ts';
+import type {ChatMessage, ClientMessage, Destination} from '../model/state/types.ts';
 import type {ClientLimits} from './limits.ts';
 
 /**

@@ -1,5 +1,5 @@
-import {estimatePageBytes} from '../protocol/slow-links.ts';
-import type {ChatMessage} from '../state/types.ts';
+import {estimatePageBytes} from '../model/protocol/slow-links.ts';
+import type {ChatMessage} from '../model/state/types.ts';
 
 /** How long a page should occupy the link, and thus how long it may hold up a result. */
 const targetMs = 400;

@@ -1,7 +1,7 @@
-import type {Profile} from '../protocol/events.ts';
-import {deviceIdOf, type Identity} from '../protocol/identity.ts';
+import type {Credentials} from '../model/people/credentials.ts';
+import type {Profile} from '../model/protocol/events.ts';
+import {deviceIdOf, type Identity} from '../model/protocol/identity.ts';
 import type {ClientError} from './client-error.ts';
-import type {Credentials} from './credentials.ts';
 import type {Session} from './session.ts';
 
 /** The latest profile of each device that uses a client. Only a gateway has more than its own. */

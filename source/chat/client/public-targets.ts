@@ -1,9 +1,9 @@
 /** The targets of the client library. Unlike those of the protocol, they always name their room, even #main. */
 
 import * as v from 'valibot';
-import {isGroup, namesOf} from '../state/group-names.ts';
-import {isPrivate, mainRoom, roomOf} from '../state/rooms.ts';
-import type {ChatMessage, Destination, Reference} from '../state/types.ts';
+import {isGroup, namesOf} from '../model/state/group-names.ts';
+import {isPrivate, mainRoom, roomOf} from '../model/state/rooms.ts';
+import type {ChatMessage, Destination, Reference} from '../model/state/types.ts';
 import {messageArgument} from './public-arguments.ts';
 
 /** Marks a message as a topic, a notice, a reply or an amendment. */

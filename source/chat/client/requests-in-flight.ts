@@ -1,9 +1,9 @@
 import {assert} from '../../consensus/index.ts';
-import type {IndexedResult, IndexedResults} from '../protocol/events.ts';
-import {namesSeveral} from '../state/group-names.ts';
-import {groupsLogVersion} from '../state/log-version.ts';
-import {type EncodedRequest, encodeRequest} from '../state/request-codec.ts';
-import type {ClientMessage} from '../state/types.ts';
+import type {IndexedResult, IndexedResults} from '../model/protocol/events.ts';
+import {namesSeveral} from '../model/state/group-names.ts';
+import {groupsLogVersion} from '../model/state/log-version.ts';
+import {type EncodedRequest, encodeRequest} from '../model/state/request-codec.ts';
+import type {ClientMessage} from '../model/state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ReplicaConnection} from './connection.ts';
 import type {Session} from './session.ts';

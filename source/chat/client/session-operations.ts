@@ -1,5 +1,5 @@
 import {assert} from '../../consensus/index.ts';
-import type {AdminChange, Destination, DeviceChange} from '../state/types.ts';
+import type {AdminChange, Destination, DeviceChange} from '../model/state/types.ts';
 import type {OpenFailure, SubmitResult} from './session-results.ts';
 
 /** An operation that a user has asked of a session. It takes as many requests as it needs, possibly none. */

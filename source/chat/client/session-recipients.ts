@@ -1,8 +1,8 @@
-import {choosesNewOwner} from '../state/contacts.ts';
-import {namesOf, namesSeveral} from '../state/group-names.ts';
-import type {Destination} from '../state/types.ts';
+import {includesName} from '../model/people/names.ts';
+import {choosesNewOwner} from '../model/state/contacts.ts';
+import {namesOf, namesSeveral} from '../model/state/group-names.ts';
+import type {Destination} from '../model/state/types.ts';
 import type {ClientStore} from './client-store.ts';
-import {includesName} from './names.ts';
 import type {MessageOperation, SessionOperation} from './session-operations.ts';
 
 /** Addresses a session's private messages to people, because a name may pass from one person to another. */

@@ -1,6 +1,6 @@
 import type {Slot} from '../../consensus/index.ts';
-import {describeDenial, isDenial} from '../protocol/event-text.ts';
-import type {Denial} from '../state/types.ts';
+import {describeDenial, isDenial} from '../model/protocol/event-text.ts';
+import type {Denial} from '../model/state/types.ts';
 import type {ClientErrorCode} from './client-error.ts';
 
 /** The result of submitting a message. Every message gets exactly one. */

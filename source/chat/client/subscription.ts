@@ -1,4 +1,4 @@
-import type {MessagePage, MessageRange} from '../protocol/events.ts';
+import type {MessagePage, MessageRange} from '../model/protocol/events.ts';
 import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
 
 /**

@@ -1,8 +1,8 @@
 import {UsageError} from '../../common/errors.ts';
 import {programName} from '../../common/program-name.ts';
-import {type ChatContext, hasLostKey} from '../directory/chat-folder.ts';
-import {identityPath, readIdentity} from '../directory/identity-file.ts';
-import type {Credentials} from './credentials.ts';
+import {type ChatContext, hasLostKey} from '../device/chat-folder.ts';
+import {identityPath, readIdentity} from '../device/identity-file.ts';
+import type {Credentials} from '../model/people/credentials.ts';
 
 /**
  * Loads the current user's credentials. The identity is the one that the `paxos-chat` command uses, so the

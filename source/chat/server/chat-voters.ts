@@ -2,13 +2,13 @@ import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
-import {wrongConfigAdvice} from '../advice.ts';
-import type {ClusterConfig} from '../cluster.ts';
-import {addressOf} from '../cluster.ts';
-import type {ChatMachine} from '../log/chat-machine.ts';
-import {describeFounding} from '../protocol/event-text.ts';
-import type {LogTransfer} from '../protocol/messages.ts';
-import type {Request} from '../state/types.ts';
+import {wrongConfigAdvice} from '../model/advice.ts';
+import type {ClusterConfig} from '../model/configuration/cluster.ts';
+import {addressOf} from '../model/configuration/cluster.ts';
+import {describeFounding} from '../model/protocol/event-text.ts';
+import type {LogTransfer} from '../model/protocol/messages.ts';
+import type {Request} from '../model/state/types.ts';
+import type {ChatMachine} from '../storage/log/chat-machine.ts';
 
 /** The parts of a replica that `ChatVoters` uses. */
 type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'voters'> & {

@@ -1,6 +1,6 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import {describeFullDisks, writersOfReserve} from '../protocol/event-text.ts';
-import type {DiskSpaceEvent, Without} from '../protocol/events.ts';
+import {describeFullDisks, writersOfReserve} from '../model/protocol/event-text.ts';
+import type {DiskSpaceEvent, Without} from '../model/protocol/events.ts';
 
 /** A `DiskSpaceEvent` without its `view`, which the caller adds. */
 export type DiskSpaceChange = Without<DiskSpaceEvent, 'view'>;

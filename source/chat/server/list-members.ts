@@ -1,6 +1,6 @@
-import type {MemberList} from '../protocol/events.ts';
-import {invitationDenial} from '../state/invitation-table.ts';
-import type {Members} from '../state/members.ts';
+import type {MemberList} from '../model/protocol/events.ts';
+import {invitationDenial} from '../model/state/invitation-table.ts';
+import type {Members} from '../model/state/members.ts';
 
 /** Lists the members, and the invitations that can be used at `time`, in Unix milliseconds. */
 export function listMembers(members: Members, time: number): MemberList {

@@ -7,7 +7,7 @@ import {isLoopback} from '../../common/local-address.ts';
 import {programName} from '../../common/program-name.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import {addressOf, allAddresses, type ClusterConfig} from '../cluster.ts';
+import {addressOf, allAddresses, type ClusterConfig} from '../model/configuration/cluster.ts';
 import type {ServerOptions} from './server-options.ts';
 
 /** Checks that a replica's address can be bound, and releases it again. Rejects like `listen`. */

@@ -1,12 +1,12 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Clock, Host, RunningReplica} from '../../replication/index.ts';
-import type {ChatMachine} from '../log/chat-machine.ts';
-import type {CommandResult, OperatorCommand} from '../protocol/events.ts';
-import type {LogTransfer} from '../protocol/messages.ts';
-import {nameKeyOf} from '../protocol/names.ts';
-import {newFoundingId} from '../state/foundings.ts';
-import {createFoundingRequest} from '../state/log-version.ts';
-import type {Request} from '../state/types.ts';
+import type {CommandResult, OperatorCommand} from '../model/protocol/events.ts';
+import type {LogTransfer} from '../model/protocol/messages.ts';
+import {nameKeyOf} from '../model/protocol/names.ts';
+import {newFoundingId} from '../model/state/foundings.ts';
+import {createFoundingRequest} from '../model/state/log-version.ts';
+import type {Request} from '../model/state/types.ts';
+import type {ChatMachine} from '../storage/log/chat-machine.ts';
 import {listMembers} from './list-members.ts';
 
 type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;

@@ -1,8 +1,8 @@
-import type {ChatLog} from '../log/chat-log.ts';
-import {toOriginal} from '../state/references.ts';
-import type {ReplicatedState} from '../state/replicated-state.ts';
-import {requestFunctions} from '../state/requests.ts';
-import type {MessageRequest, Request} from '../state/types.ts';
+import {toOriginal} from '../model/state/references.ts';
+import type {ReplicatedState} from '../model/state/replicated-state.ts';
+import {requestFunctions} from '../model/state/requests.ts';
+import type {MessageRequest, Request} from '../model/state/types.ts';
+import type {ChatLog} from '../storage/log/chat-log.ts';
 
 type ReferenceLookupsOptions = {
 	readonly state: Pick<ReplicatedState, 'isObsolete' | 'position'>;

@@ -4,7 +4,7 @@ import {joinWithAnd} from '../../common/join-with-and.ts';
 import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Divergence} from '../../replication/index.ts';
-import type {ReplicaDirectory} from '../directory/replica-directory.ts';
+import type {ReplicaDirectory} from '../storage/directory/replica-directory.ts';
 
 /** The fatal error of a replica with whose state no majority of the voters can agree. */
 export function stateDiverged({path}: ReplicaDirectory, id: ReplicaId, {slot, against, isTie}: Divergence) {

@@ -1,7 +1,7 @@
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
-import type {ClusterConfig} from '../cluster.ts';
+import type {ClusterConfig} from '../model/configuration/cluster.ts';
 
 /** Options for `startServer`. */
 export type ServerOptions = {

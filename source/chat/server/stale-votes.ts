@@ -1,8 +1,8 @@
 import type {Slot, View} from '../../consensus/index.ts';
 import type {RunningReplica} from '../../replication/index.ts';
-import type {ChatMachine} from '../log/chat-machine.ts';
-import type {LogTransfer} from '../protocol/messages.ts';
-import type {Request} from '../state/types.ts';
+import type {LogTransfer} from '../model/protocol/messages.ts';
+import type {Request} from '../model/state/types.ts';
+import type {ChatMachine} from '../storage/log/chat-machine.ts';
 
 type Replica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'machine' | 'propose'>;
 

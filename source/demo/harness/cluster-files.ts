@@ -4,9 +4,9 @@ import {once} from 'node:events';
 import {cp, mkdir, rename, rm, writeFile} from 'node:fs/promises';
 import {createServer} from 'node:net';
 import {join} from 'node:path';
-import type {ClusterConfig, ReplicaAddress} from '../../chat/cluster.ts';
-import {parseConfig} from '../../chat/config.ts';
-import {ensureFounded} from '../../chat/directory/founding.ts';
+import type {ClusterConfig, ReplicaAddress} from '../../chat/model/configuration/cluster.ts';
+import {parseConfig} from '../../chat/model/configuration/config.ts';
+import {ensureFounded} from '../../chat/storage/directory/founding.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {ensureDataDirectory} from '../../replication/index.ts';
 

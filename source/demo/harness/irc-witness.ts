@@ -1,7 +1,7 @@
 import {appendFileSync, readFileSync} from 'node:fs';
 import {delimiter, join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
-import {loadRoom} from '../../chat/state/rooms.ts';
+import {loadRoom} from '../../chat/model/state/rooms.ts';
 import {pathExists} from '../../common/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import type {Operation} from '../../load/operation-log.ts';

@@ -1,5 +1,5 @@
-import type {ClusterConfig} from '../../chat/cluster.ts';
-import type {MonitorStore} from '../../chat/monitor/monitor-store.ts';
+import type {MonitorStore} from '../../chat/admin/monitor/monitor-store.ts';
+import type {ClusterConfig} from '../../chat/model/configuration/cluster.ts';
 
 /** Explains one step of a scenario to an audience that is new to Paxos. */
 export type Caption = {

@@ -1,7 +1,7 @@
 import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {createInterface} from 'node:readline';
-import {testSettings} from '../../chat/config.ts';
+import {testSettings} from '../../chat/model/configuration/config.ts';
 import {ownCommand} from '../../common/installation.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 

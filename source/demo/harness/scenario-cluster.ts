@@ -1,4 +1,4 @@
-import type {ReplicaEvent, Status} from '../../chat/protocol/events.ts';
+import type {ReplicaEvent, Status} from '../../chat/model/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName, viewsBetween} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';

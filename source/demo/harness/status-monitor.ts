@@ -1,7 +1,7 @@
-import type {ClusterConfig} from '../../chat/cluster.ts';
-import {Monitor} from '../../chat/monitor/monitor.ts';
-import type {MonitorStore} from '../../chat/monitor/monitor-store.ts';
-import type {Status} from '../../chat/protocol/events.ts';
+import {Monitor} from '../../chat/admin/monitor/monitor.ts';
+import type {MonitorStore} from '../../chat/admin/monitor/monitor-store.ts';
+import type {ClusterConfig} from '../../chat/model/configuration/cluster.ts';
+import type {Status} from '../../chat/model/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {fullViewName, type ReplicaId, type View} from '../../consensus/index.ts';
 import type {Read} from '../../load/history-checker.ts';

@@ -1,9 +1,9 @@
 import {appendFileSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
-import type {ClusterConfig} from '../../chat/cluster.ts';
-import {testSettings} from '../../chat/config.ts';
-import {AdminClient} from '../../chat/monitor/admin-client.ts';
-import type {FaultCommand, ReplicaEvent, Status} from '../../chat/protocol/events.ts';
+import {AdminClient} from '../../chat/admin/monitor/admin-client.ts';
+import type {ClusterConfig} from '../../chat/model/configuration/cluster.ts';
+import {testSettings} from '../../chat/model/configuration/config.ts';
+import type {FaultCommand, ReplicaEvent, Status} from '../../chat/model/protocol/events.ts';
 import {countOf} from '../../common/count-of.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName} from '../../consensus/index.ts';

@@ -4,11 +4,11 @@
  */
 
 import {findOriginal} from '../../chat/client/message-history.ts';
-import {labelOf} from '../../chat/client/names.ts';
-import {describeDenial} from '../../chat/protocol/event-text.ts';
-import {isGroup} from '../../chat/state/group-names.ts';
-import {isPrivate, mainRoom} from '../../chat/state/rooms.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import {labelOf} from '../../chat/model/people/names.ts';
+import {describeDenial} from '../../chat/model/protocol/event-text.ts';
+import {isGroup} from '../../chat/model/state/group-names.ts';
+import {isPrivate, mainRoom} from '../../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';

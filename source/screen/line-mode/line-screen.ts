@@ -1,12 +1,12 @@
+import type {MonitorSnapshot} from '../../chat/admin/monitor/monitor-store.ts';
 import {ClientError} from '../../chat/client/client-error.ts';
 import type {ClientStore, PendingMessage} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
 import type {Session} from '../../chat/client/session.ts';
-import type {MonitorSnapshot} from '../../chat/monitor/monitor-store.ts';
-import {isAmendment} from '../../chat/state/amendments.ts';
-import {isGroup} from '../../chat/state/group-names.ts';
-import {isLoad, mainRoom} from '../../chat/state/rooms.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import {isAmendment} from '../../chat/model/state/amendments.ts';
+import {isGroup} from '../../chat/model/state/group-names.ts';
+import {isLoad, mainRoom} from '../../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';

@@ -1,4 +1,4 @@
-import type {Hyperlink} from '../../chat/text/links.ts';
+import type {Hyperlink} from '../../chat/model/text/links.ts';
 import type {Row} from '../text-rows.ts';
 
 /**

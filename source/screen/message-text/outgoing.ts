@@ -1,4 +1,4 @@
-import {maxTextBytes} from '../../chat/protocol/limits.ts';
+import {maxTextBytes} from '../../chat/model/protocol/limits.ts';
 
 /** Returns why a text is too long for an edit, which cannot be split, or null if it fits. */
 export function refusalOfEdit(text: string): string | null {

@@ -1,6 +1,6 @@
-import {findLinks, type Hyperlink} from '../../chat/text/links.ts';
-import {type MarkdownLine, parseInline, parseLines} from '../../chat/text/markdown.ts';
-import {searchable} from '../../common/searchable.ts';
+import {findLinks, type Hyperlink} from '../../chat/model/text/links.ts';
+import {type MarkdownLine, parseInline, parseLines} from '../../chat/model/text/markdown.ts';
+import {searchable} from '../../chat/model/text/searchable.ts';
 import {graphemesOf} from '../text-pieces.ts';
 import type {Row, Span} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';

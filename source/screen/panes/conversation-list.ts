@@ -1,5 +1,5 @@
-import {namesOf} from '../../chat/state/group-names.ts';
-import {mainRoom} from '../../chat/state/rooms.ts';
+import {namesOf} from '../../chat/model/state/group-names.ts';
+import {mainRoom} from '../../chat/model/state/rooms.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, spacedLabel} from '../conversations.ts';

@@ -1,8 +1,8 @@
 import type {ClientSnapshot} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
-import {emojiByName, groupReactions} from '../../chat/state/amendments.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
-import {linesWithoutFences} from '../../chat/text/markdown.ts';
+import {emojiByName, groupReactions} from '../../chat/model/state/amendments.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
+import {linesWithoutFences} from '../../chat/model/text/markdown.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';

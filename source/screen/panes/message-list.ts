@@ -1,5 +1,5 @@
 import {indexOfPosition, isOmission, isUnloaded, type Omission} from '../../chat/client/message-history.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {bestMatch, isFoldRow} from '../message-text/render-text.ts';
 import type {Anchor, UiState} from '../state.ts';

@@ -1,10 +1,10 @@
 import type {ClientSnapshot} from '../../chat/client/client-store.ts';
-import {includesName, labelOf, toConversationName} from '../../chat/client/names.ts';
-import type {Presence} from '../../chat/protocol/events.ts';
-import {annotatedText} from '../../chat/state/amendments.ts';
-import {namesOf} from '../../chat/state/group-names.ts';
-import {mainRoom} from '../../chat/state/rooms.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import {includesName, labelOf, toConversationName} from '../../chat/model/people/names.ts';
+import type {Presence} from '../../chat/model/protocol/events.ts';
+import {annotatedText} from '../../chat/model/state/amendments.ts';
+import {namesOf} from '../../chat/model/state/group-names.ts';
+import {mainRoom} from '../../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import {formatDate, formatTime, type SessionInfo} from '../cluster-view.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';

@@ -1,7 +1,7 @@
-import type {ChatMessage} from '../../chat/state/types.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
+import {searchable} from '../../chat/model/text/searchable.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
-import {searchable} from '../../common/searchable.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';

@@ -1,6 +1,6 @@
-import {type ArgumentType, integer, replicaId} from '../../chat/argument-types.ts';
-import {includesName} from '../../chat/client/names.ts';
-import {namesOf} from '../../chat/state/group-names.ts';
+import {type ArgumentType, integer, replicaId} from '../../chat/model/argument-types.ts';
+import {includesName} from '../../chat/model/people/names.ts';
+import {namesOf} from '../../chat/model/state/group-names.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeRoom, roomNames, typedNames} from '../conversations.ts';
 import type {Completion, UiState} from '../state.ts';

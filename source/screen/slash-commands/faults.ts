@@ -1,4 +1,4 @@
-import {probability} from '../../chat/argument-types.ts';
+import {probability} from '../../chat/model/argument-types.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {isUp, type ScreenInput, stateOf} from '../cluster-view.ts';
 import {type Fault, refusalOf} from '../fault-dialogs.ts';

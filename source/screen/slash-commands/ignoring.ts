@@ -1,4 +1,4 @@
-import {includesName} from '../../chat/client/names.ts';
+import {includesName} from '../../chat/model/people/names.ts';
 import {ignoredNicks, unignore} from '../update/ignoring.ts';
 import {showNotice, withEffects} from '../update/results.ts';
 import {choice, nickChoices} from './arguments.ts';

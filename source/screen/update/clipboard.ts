@@ -1,6 +1,6 @@
 import {indexOfPosition} from '../../chat/client/message-history.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
-import {linesWithoutFences} from '../../chat/text/markdown.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
+import {linesWithoutFences} from '../../chat/model/text/markdown.ts';
 import {countOf} from '../../common/count-of.ts';
 import {type SafeText, safeLine, safeText} from '../../common/safe-text.ts';
 import {replicaOf, type ScreenInput} from '../cluster-view.ts';

@@ -1,6 +1,6 @@
 /** Signs that a text is not what its writer means to send, or not meant for the conversation that it is in. */
 
-import {foldCase} from '../../common/searchable.ts';
+import {foldCase} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
 import {current, type UiState, type UnsurePlace} from '../state.ts';

@@ -1,4 +1,4 @@
-import {includesName} from '../../chat/client/names.ts';
+import {includesName} from '../../chat/model/people/names.ts';
 import {safeLine, safeNick} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';

@@ -1,11 +1,11 @@
 import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
-import {nicksOf, type Renames} from '../../chat/client/names.ts';
-import {describeDenial} from '../../chat/protocol/event-text.ts';
-import type {Profile} from '../../chat/protocol/events.ts';
-import {everybody} from '../../chat/state/rooms.ts';
-import {nicksAfterAt} from '../../chat/text/addressing.ts';
+import {nicksOf, type Renames} from '../../chat/model/people/names.ts';
+import {describeDenial} from '../../chat/model/protocol/event-text.ts';
+import type {Profile} from '../../chat/model/protocol/events.ts';
+import {everybody} from '../../chat/model/state/rooms.ts';
+import {nicksAfterAt} from '../../chat/model/text/addressing.ts';
+import {foldCase} from '../../chat/model/text/searchable.ts';
 import {safeLine} from '../../common/safe-text.ts';
-import {foldCase} from '../../common/searchable.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {labelFor, renameLevels} from '../conversations.ts';

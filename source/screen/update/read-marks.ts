@@ -1,7 +1,7 @@
-import type {ReadMarks} from '../../chat/protocol/events.ts';
-import {roomPattern} from '../../chat/protocol/limits.ts';
-import {mainRoom} from '../../chat/state/rooms.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import type {ReadMarks} from '../../chat/model/protocol/events.ts';
+import {roomPattern} from '../../chat/model/protocol/limits.ts';
+import {mainRoom} from '../../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {isCountable} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';

@@ -1,5 +1,5 @@
 import {findOriginal, indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
-import {repliedPosition} from '../../chat/state/amendments.ts';
+import {repliedPosition} from '../../chat/model/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';

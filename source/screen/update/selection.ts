@@ -4,9 +4,9 @@ import {
 	hasReachedEditLimit,
 	maxReactionsPerMessage,
 	repliedPosition,
-} from '../../chat/state/amendments.ts';
-import {isLoad} from '../../chat/state/rooms.ts';
-import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/state/types.ts';
+} from '../../chat/model/state/amendments.ts';
+import {isLoad} from '../../chat/model/state/rooms.ts';
+import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/model/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn, isAuthor, isRemovedDevice} from '../conversations.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';

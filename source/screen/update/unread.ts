@@ -1,9 +1,9 @@
 /** Counts unread messages and mentions, and decides which message the user is notified of. */
 
 import {messageAt} from '../../chat/client/message-history.ts';
-import {groupKey, isGroup} from '../../chat/state/group-names.ts';
-import {isPrivate} from '../../chat/state/rooms.ts';
-import type {ChatMessage} from '../../chat/state/types.ts';
+import {groupKey, isGroup} from '../../chat/model/state/group-names.ts';
+import {isPrivate} from '../../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {isCountable, mentionsUser, opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, isByUser, labelFrom, notifyLevelOf} from '../conversations.ts';

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {announcePresence, announceReadMarks} from '../../../source/chat/client/announcement.ts';
 import type {ReplicaConnection} from '../../../source/chat/client/connection.ts';
-import type {Presence} from '../../../source/chat/protocol/events.ts';
+import type {Presence} from '../../../source/chat/model/protocol/events.ts';
 
 const alice: Presence = {nick: 'alice', rooms: ['#main'], away: null};
 const bob: Presence = {...alice, nick: 'bob'};

@@ -11,8 +11,8 @@ import {
 	type Session,
 	targetOf,
 } from '../../../source/chat/index.ts';
-import {roomOf} from '../../../source/chat/state/rooms.ts';
-import {emojiNames} from '../../../source/chat/state/types.ts';
+import {roomOf} from '../../../source/chat/model/state/rooms.ts';
+import {emojiNames} from '../../../source/chat/model/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {type InProcessCluster, startCluster, until} from '../server/test-cluster.ts';
 

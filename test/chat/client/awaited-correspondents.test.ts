@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {ClientError} from '../../../source/chat/client/client-error.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {ManualChat} from './manual-chat.ts';
 
 /** Restarts alice's client after her conversation with bob, whose name has passed to a newcomer. */

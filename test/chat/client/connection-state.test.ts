@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {type ConnectionFailure, notRunning} from '../../../source/chat/client/connection-failure.ts';
 import {describeConnection} from '../../../source/chat/client/connection-state.ts';
-import type {ServiceState} from '../../../source/chat/protocol/events.ts';
+import type {ServiceState} from '../../../source/chat/model/protocol/events.ts';
 import {healthyState} from './fake-replica.ts';
 import {clusterAt} from './fixtures.ts';
 

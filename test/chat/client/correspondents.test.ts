@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {Correspondents} from '../../../source/chat/client/correspondents.ts';
-import {Renames} from '../../../source/chat/client/names.ts';
+import {Renames} from '../../../source/chat/model/people/names.ts';
 import {messageAt} from './fixtures.ts';
 
 /** A private message. Each party is written as `PERSON/NICK`. */

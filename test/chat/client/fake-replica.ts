@@ -1,7 +1,11 @@
 import {createServer, type Server as HttpServer} from 'node:http';
 import type {AddressInfo} from 'node:net';
 import {Server, type Socket} from 'socket.io';
-import {decodeRequests, encodeMessagePage, encodeResult} from '../../../source/chat/protocol/client-codec.ts';
+import {
+	decodeRequests,
+	encodeMessagePage,
+	encodeResult,
+} from '../../../source/chat/model/protocol/client-codec.ts';
 import {
 	type Challenge,
 	type ClientToServer,
@@ -15,14 +19,14 @@ import {
 	type ServiceState,
 	type Status,
 	type Subscribe,
-} from '../../../source/chat/protocol/events.ts';
-import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
+} from '../../../source/chat/model/protocol/events.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/model/protocol/nonce.ts';
 import type {
 	ChatMessage,
 	ClientMessage,
 	ClientRequest,
 	RequestResult,
-} from '../../../source/chat/state/types.ts';
+} from '../../../source/chat/model/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {rangeOf} from '../../support/message-range.ts';

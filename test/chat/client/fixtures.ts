@@ -1,7 +1,7 @@
 import {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
-import {type ClusterConfig, defaults} from '../../../source/chat/cluster.ts';
-import type {ChatMessage, ReplicaPlace} from '../../../source/chat/state/types.ts';
+import {type ClusterConfig, defaults} from '../../../source/chat/model/configuration/cluster.ts';
+import type {ChatMessage, ReplicaPlace} from '../../../source/chat/model/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {waitTimeoutMs} from '../../support/wait.ts';
 

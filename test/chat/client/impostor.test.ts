@@ -1,10 +1,10 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {io} from 'socket.io-client';
-import {Monitor} from '../../../source/chat/monitor/monitor.ts';
-import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
-import {type Challenge, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
-import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {Monitor} from '../../../source/chat/admin/monitor/monitor.ts';
+import {clusterIdOf} from '../../../source/chat/model/protocol/authentication.ts';
+import {type Challenge, paths, protocolVersion} from '../../../source/chat/model/protocol/events.ts';
+import {newNonce} from '../../../source/chat/model/protocol/nonce.ts';
 import {TestProcess, waitUntil} from '../../cli/test-process.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {type InProcessCluster, startCluster} from '../server/test-cluster.ts';

@@ -1,9 +1,9 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
-import {serverDecoders} from '../../../source/chat/protocol/client-codec.ts';
-import {decodeLogLines} from '../../../source/chat/state/log-lines.ts';
-import {encodeMessageRow} from '../../../source/chat/state/message-codec.ts';
-import {decodeRequest} from '../../../source/chat/state/request-codec.ts';
+import {serverDecoders} from '../../../source/chat/model/protocol/client-codec.ts';
+import {decodeLogLines} from '../../../source/chat/model/state/log-lines.ts';
+import {encodeMessageRow} from '../../../source/chat/model/state/message-codec.ts';
+import {decodeRequest} from '../../../source/chat/model/state/request-codec.ts';
 import {type FakeReplica, startFakeCluster, statusOf, until} from './fake-replica.ts';
 import {createClient, messageAt} from './fixtures.ts';
 

@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {nicksOf} from '../../../source/chat/client/names.ts';
+import {nicksOf} from '../../../source/chat/model/people/names.ts';
 import {conversationOf} from '../../../source/screen/conversations.ts';
 import {LineModeInChat} from '../../screen/line-mode-in-chat.ts';
 import {personOf} from '../../support/person-of.ts';

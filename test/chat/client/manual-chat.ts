@@ -1,16 +1,16 @@
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import type {Outbox} from '../../../source/chat/client/outbox.ts';
 import {Session, type SessionClient, type SessionOptions} from '../../../source/chat/client/session.ts';
-import {completeRequest} from '../../../source/chat/endpoint/request-completion.ts';
-import type {MessageRange} from '../../../source/chat/protocol/events.ts';
-import {newNonce} from '../../../source/chat/protocol/nonce.ts';
-import {groupsLogVersion} from '../../../source/chat/state/log-version.ts';
-import type {Members} from '../../../source/chat/state/members.ts';
-import {toOriginal} from '../../../source/chat/state/references.ts';
-import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {resultIdOf} from '../../../source/chat/state/requests.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {MessageRange} from '../../../source/chat/model/protocol/events.ts';
+import {newNonce} from '../../../source/chat/model/protocol/nonce.ts';
+import {groupsLogVersion} from '../../../source/chat/model/state/log-version.ts';
+import type {Members} from '../../../source/chat/model/state/members.ts';
+import {toOriginal} from '../../../source/chat/model/state/references.ts';
+import {ReplicatedState} from '../../../source/chat/model/state/replicated-state.ts';
+import {resultIdOf} from '../../../source/chat/model/state/requests.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
+import {completeRequest} from '../../../source/chat/server/endpoint/request-completion.ts';
 import {personOf} from '../../support/person-of.ts';
 
 /**

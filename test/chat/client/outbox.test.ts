@@ -4,8 +4,8 @@ import {ClientError} from '../../../source/chat/client/client-error.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
 import {defaultClientLimits} from '../../../source/chat/client/limits.ts';
 import {mergeOutboxes, Outbox, type OutboxEntry} from '../../../source/chat/client/outbox.ts';
-import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/model/protocol/nonce.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {messageAt, messagesFrom} from './fixtures.ts';
 
 const secret = newNonce();

@@ -1,12 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {encodeInvitation} from '../../../source/chat/client/invitation.ts';
-import {readConfig} from '../../../source/chat/config.ts';
-import {newWord} from '../../../source/chat/protocol/identity.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {Destination} from '../../../source/chat/state/types.ts';
+import {readConfig} from '../../../source/chat/model/configuration/config.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {encodeInvitation} from '../../../source/chat/model/people/invitation.ts';
+import {newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {Destination} from '../../../source/chat/model/state/types.ts';
 import {shortPasswordOf} from '../../../source/irc/login.ts';
 import {startCluster, until} from '../server/test-cluster.ts';
 import {ManualChat} from './manual-chat.ts';

@@ -13,8 +13,8 @@ import {
 	type Session,
 	targetOf,
 } from '../../../source/chat/index.ts';
-import {createIdentity as deriveIdentity} from '../../../source/chat/protocol/identity.ts';
-import {roomOf} from '../../../source/chat/state/rooms.ts';
+import {createIdentity as deriveIdentity} from '../../../source/chat/model/protocol/identity.ts';
+import {roomOf} from '../../../source/chat/model/state/rooms.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {startCluster, until} from '../server/test-cluster.ts';

@@ -1,7 +1,7 @@
 /** @stall-free-clock */
 import {expect, test} from '@jest/globals';
-import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import {startEndpoint} from '../endpoint/fixtures.ts';
+import {ReplicatedState} from '../../../source/chat/model/state/replicated-state.ts';
+import {startEndpoint} from '../server/endpoint/fixtures.ts';
 import {clusterAt, createClient} from './fixtures.ts';
 
 test('a client can use any number of sessions in sequence', async () => {

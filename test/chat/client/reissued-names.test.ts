@@ -9,10 +9,10 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {nicksOf} from '../../../source/chat/client/names.ts';
 import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {nicksOf} from '../../../source/chat/model/people/names.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {personOf} from '../../support/person-of.ts';
 import {ManualChat} from './manual-chat.ts';
 

@@ -1,14 +1,14 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
 import {WebSocket} from 'ws';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import type {ClusterConfig} from '../../../source/chat/cluster.ts';
-import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
-import {Monitor} from '../../../source/chat/monitor/monitor.ts';
+import {AdminClient} from '../../../source/chat/admin/monitor/admin-client.ts';
+import {Monitor} from '../../../source/chat/admin/monitor/monitor.ts';
+import type {ClusterConfig} from '../../../source/chat/model/configuration/cluster.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
 import {rawServer} from '../../replication/peers/raw-peer.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {pollUntil} from '../../support/wait.ts';
-import {secret, startEndpoint} from '../endpoint/fixtures.ts';
+import {secret, startEndpoint} from '../server/endpoint/fixtures.ts';
 import {clusterAt, createClient} from './fixtures.ts';
 
 /**

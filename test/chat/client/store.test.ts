@@ -1,8 +1,8 @@
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {type ClientSnapshot, ClientStore} from '../../../source/chat/client/client-store.ts';
 import {isUnloaded, type Omission} from '../../../source/chat/client/message-history.ts';
-import {isLoad, loadRoom, mainRoom} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {isLoad, loadRoom, mainRoom} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {rangeOf} from '../../support/message-range.ts';
 import {readFrom} from '../../support/message-reader.ts';
 import {messagesFrom} from './fixtures.ts';

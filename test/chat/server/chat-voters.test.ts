@@ -1,9 +1,9 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {defaults} from '../../../source/chat/cluster.ts';
-import {replicaSetOf} from '../../../source/chat/log/replica-set.ts';
+import {defaults} from '../../../source/chat/model/configuration/cluster.ts';
+import {ReplicatedState} from '../../../source/chat/model/state/replicated-state.ts';
+import type {Request} from '../../../source/chat/model/state/types.ts';
 import {ChatVoters} from '../../../source/chat/server/chat-voters.ts';
-import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
-import type {Request} from '../../../source/chat/state/types.ts';
+import {replicaSetOf} from '../../../source/chat/storage/log/replica-set.ts';
 import type {Configuration, Replica, ReplicaId} from '../../../source/consensus/index.ts';
 import type {LivePeers} from '../../../source/replication/replica/voter-policy.ts';
 import {nextVoters, VoterPolicy} from '../../../source/replication/replica/voter-policy.ts';

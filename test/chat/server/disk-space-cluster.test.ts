@@ -1,12 +1,12 @@
 import {describe, expect, test} from '@jest/globals';
-import {Monitor} from '../../../source/chat/monitor/monitor.ts';
+import {Monitor} from '../../../source/chat/admin/monitor/monitor.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {pollUntil, waitTimeoutMs} from '../../support/wait.ts';
-import {connectClient, createOpenRequest, createRequest, type TestClient} from '../endpoint/fixtures.ts';
+import {connectClient, createOpenRequest, createRequest, type TestClient} from './endpoint/fixtures.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 
 /** Starts three replicas whose free disk space is controlled through `freeBytes`. */

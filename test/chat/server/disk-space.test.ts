@@ -1,6 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
 import {DiskSpace, type DiskSpaceChange} from '../../../source/chat/server/disk-space.ts';
-import {createDisk, LoneReplica} from '../log/lone-replica.ts';
+import {createDisk, LoneReplica} from '../storage/log/lone-replica.ts';
 
 /** Creates the `DiskSpace` of replica 0 in a cluster of 2f + 1. `disk.bytes` controls its free space. */
 function createDiskSpace(f: number, reserveBytes = 1000) {

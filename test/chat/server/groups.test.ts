@@ -1,11 +1,11 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
 import {connect, replyTo, targetOf} from '../../../source/chat/index.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {namesOf} from '../../../source/chat/state/group-names.ts';
-import {privately} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {namesOf} from '../../../source/chat/model/state/group-names.ts';
+import {privately} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {type InProcessCluster, startCluster, until} from './test-cluster.ts';
 

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
+import {Members} from '../../../source/chat/model/state/members.ts';
 import {listMembers} from '../../../source/chat/server/list-members.ts';
-import {Members} from '../../../source/chat/state/members.ts';
 
 test('listMembers lists an invitation until it expires', () => {
 	const members = new Members();

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {defaults} from '../../../source/chat/cluster.ts';
+import {defaults} from '../../../source/chat/model/configuration/cluster.ts';
 import {findUnencrypted, findUnreachable} from '../../../source/chat/server/listen.ts';
 
 /** Simulates a Debian host name, which /etc/hosts maps to loopback with a line such as `127.0.1.1 ant`. */

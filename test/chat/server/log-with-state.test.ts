@@ -2,8 +2,8 @@
 import {renameSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {restoreBackup} from '../../../source/chat/backup/restore.ts';
-import {verifyStorage} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/admin/backup/verify.ts';
 import {isUnloaded} from '../../../source/chat/client/message-history.ts';
 import type {SubscriptionStart} from '../../../source/chat/client/subscription.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';

@@ -1,8 +1,8 @@
 /** @stall-free-clock */
 import {expect, test} from '@jest/globals';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {checkedNamePattern, nickPattern} from '../../../source/chat/protocol/limits.ts';
-import {connectClient, createRequest} from '../endpoint/fixtures.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {checkedNamePattern, nickPattern} from '../../../source/chat/model/protocol/limits.ts';
+import {connectClient, createRequest} from './endpoint/fixtures.ts';
 import {startCluster} from './test-cluster.ts';
 
 test.each(['eve', null])(

@@ -1,7 +1,7 @@
 import {randomBytes} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
+import {ReplicatedState} from '../../../source/chat/model/state/replicated-state.ts';
 import {OperatorCommands} from '../../../source/chat/server/operator-commands.ts';
-import {ReplicatedState} from '../../../source/chat/state/replicated-state.ts';
 import {ManualClock} from '../../replication/manual-clock.ts';
 
 const ids = [0, 1, 2];

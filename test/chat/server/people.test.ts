@@ -2,9 +2,9 @@
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
 import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
-import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {privately, targetOf} from '../../../source/chat/state/rooms.ts';
+import {type Credentials, newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {privately, targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {emptyLine, withText} from '../../../source/screen/line-editor.ts';
 import {initialUiState, newConversation} from '../../../source/screen/state.ts';
 import {startCluster, until} from './test-cluster.ts';

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
+import {readSecret} from '../../../source/chat/model/configuration/cluster-secret.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {InProcessCluster, until, untilDescribed} from './test-cluster.ts';
 

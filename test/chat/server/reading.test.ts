@@ -1,8 +1,8 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
-import type {MessageFilter} from '../../../source/chat/state/message-filter.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {MessageFilter} from '../../../source/chat/model/state/message-filter.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import type {SearchGoal} from '../../../source/screen/message-search.ts';
 import {startCluster, until} from './test-cluster.ts';
 

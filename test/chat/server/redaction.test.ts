@@ -2,11 +2,11 @@
 import {cp, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {restoreBackup} from '../../../source/chat/backup/restore.ts';
-import {verifyStorage} from '../../../source/chat/backup/verify.ts';
+import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/admin/backup/verify.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
 

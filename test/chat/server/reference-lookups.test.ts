@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
+import type {ChatMessage, MessageRequest} from '../../../source/chat/model/state/types.ts';
 import {ReferenceLookups} from '../../../source/chat/server/reference-lookups.ts';
-import type {ChatMessage, MessageRequest} from '../../../source/chat/state/types.ts';
 
 const sender = {client: 'c', sequence: 1, nick: 'ann', text: 'hi'};
 const messageAt = (position: number): ChatMessage => ({...sender, position, slot: 1, author: 'a11', at: 1});

@@ -1,19 +1,19 @@
 import {join} from 'node:path';
 import {afterEach, describe, expect, jest, test} from '@jest/globals';
-import {restoreBackup} from '../../../source/chat/backup/restore.ts';
-import {verifyStorage} from '../../../source/chat/backup/verify.ts';
-import type {Client} from '../../../source/chat/client/client.ts';
-import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
-import {readMentions} from '../../../source/chat/client/mentions.ts';
-import type {Session} from '../../../source/chat/client/session.ts';
+import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {verifyStorage} from '../../../source/chat/admin/backup/verify.ts';
 import {
 	decodeRecordedLine,
 	RecordedCluster,
 	RecordingEncoder,
-} from '../../../source/chat/monitor/recording.ts';
-import {annotatedText} from '../../../source/chat/state/amendments.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage, EmojiName} from '../../../source/chat/state/types.ts';
+} from '../../../source/chat/admin/monitor/recording.ts';
+import type {Client} from '../../../source/chat/client/client.ts';
+import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
+import {readMentions} from '../../../source/chat/client/mentions.ts';
+import type {Session} from '../../../source/chat/client/session.ts';
+import {annotatedText} from '../../../source/chat/model/state/amendments.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage, EmojiName} from '../../../source/chat/model/state/types.ts';
 import {type LogFile, systemDisk} from '../../../source/replication/index.ts';
 import {filesWith} from '../../support/files-with.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';

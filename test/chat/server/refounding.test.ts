@@ -2,10 +2,10 @@
 import {cp, rm} from 'node:fs/promises';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {restoreBackup} from '../../../source/chat/backup/restore.ts';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
-import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
+import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {AdminClient} from '../../../source/chat/admin/monitor/admin-client.ts';
+import {readSecret} from '../../../source/chat/model/configuration/cluster-secret.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
 import {IrcGateway} from '../../../source/irc/irc-gateway.ts';
 import {TestIrcClient} from '../../irc/irc-client.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';

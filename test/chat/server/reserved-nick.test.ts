@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {nameKeyOf} from '../../../source/chat/protocol/names.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {nameKeyOf} from '../../../source/chat/model/protocol/names.ts';
 import {personOf} from '../../support/person-of.ts';
 import {ManualChat} from '../client/manual-chat.ts';
 import {startCluster} from './test-cluster.ts';

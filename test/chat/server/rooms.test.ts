@@ -1,12 +1,12 @@
 /** @stall-free-clock */
 import {readFileSync, writeFileSync} from 'node:fs';
 import {expect, test} from '@jest/globals';
+import {AdminClient} from '../../../source/chat/admin/monitor/admin-client.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';
 import {waitTimeoutMs} from '../../support/wait.ts';
 import {InProcessCluster, startCluster, until} from './test-cluster.ts';

@@ -1,9 +1,9 @@
 /** @stall-free-clock */
 import {cp, rm} from 'node:fs/promises';
 import {expect, test} from '@jest/globals';
-import {type ClusterConfig, withReplicas} from '../../../source/chat/cluster.ts';
-import {secretPath} from '../../../source/chat/directory/cluster-secret.ts';
-import {AdminClient} from '../../../source/chat/monitor/admin-client.ts';
+import {AdminClient} from '../../../source/chat/admin/monitor/admin-client.ts';
+import {type ClusterConfig, withReplicas} from '../../../source/chat/model/configuration/cluster.ts';
+import {secretPath} from '../../../source/chat/model/configuration/cluster-secret.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {waitTimeoutMs} from '../../support/wait.ts';

@@ -12,12 +12,12 @@ import {
 import {createServer} from 'node:net';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {explainError} from '../../../source/chat/advice.ts';
-import {verifyStorage} from '../../../source/chat/backup/verify.ts';
-import {readStateCache, writeStateCache} from '../../../source/chat/log/state-cache.ts';
-import {Monitor} from '../../../source/chat/monitor/monitor.ts';
-import {confirmedLength} from '../../../source/chat/monitor/monitor-report.ts';
-import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {verifyStorage} from '../../../source/chat/admin/backup/verify.ts';
+import {Monitor} from '../../../source/chat/admin/monitor/monitor.ts';
+import {confirmedLength} from '../../../source/chat/admin/monitor/monitor-report.ts';
+import {explainError} from '../../../source/chat/model/advice.ts';
+import {chatValues} from '../../../source/chat/model/protocol/value-codec.ts';
+import {readStateCache, writeStateCache} from '../../../source/chat/storage/log/state-cache.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import type {FileOperations} from '../../../source/replication/disk/disk.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';

@@ -1,4 +1,4 @@
-import {readConfig} from '../../../source/chat/config.ts';
+import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {startServer} from '../../../source/chat/server/server.ts';
 
 /**

@@ -6,7 +6,7 @@ import {flagTable, spellingOf} from '../../../cli/arguments/flags.ts';
 import {helpOf, mainHelp} from '../../../cli/arguments/help.ts';
 import {parseArguments} from '../../../cli/arguments/parse-arguments.ts';
 import {readConfig} from '../../../source/chat/index.ts';
-import {nickRule} from '../../../source/chat/protocol/limits.ts';
+import {nickRule} from '../../../source/chat/model/protocol/limits.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {shellQuote} from '../../../source/common/platform.ts';
 import {onCleanup} from '../../support/cleanup.ts';

@@ -1,11 +1,11 @@
 import {cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
-import {certificateIn, readConfig} from '../../../source/chat/config.ts';
-import {findServerKey, withCertificate} from '../../../source/chat/directory/certificate.ts';
-import {markerPath} from '../../../source/chat/directory/paths.ts';
+import {findServerKey, withCertificate} from '../../../source/chat/model/configuration/certificate.ts';
+import {certificateIn, readConfig} from '../../../source/chat/model/configuration/config.ts';
+import {markerPath} from '../../../source/chat/storage/directory/paths.ts';
 import {stopReplicas} from '../../../source/supervisor/stop-replicas.ts';
-import {createSampleReplica} from '../../chat/log/sample-replica.ts';
+import {createSampleReplica} from '../../chat/storage/log/sample-replica.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {failure, success} from '../results.ts';

@@ -1,10 +1,10 @@
 import {cpSync, globSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect} from '@jest/globals';
-import {readConfig} from '../../../source/chat/config.ts';
-import {findServerKey} from '../../../source/chat/directory/certificate.ts';
-import {createCluster} from '../../../source/chat/directory/create-cluster.ts';
-import {createDataDirectory} from '../../../source/chat/directory/founding.ts';
+import {findServerKey} from '../../../source/chat/model/configuration/certificate.ts';
+import {readConfig} from '../../../source/chat/model/configuration/config.ts';
+import {createCluster} from '../../../source/chat/storage/directory/create-cluster.ts';
+import {createDataDirectory} from '../../../source/chat/storage/directory/founding.ts';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {systemHost} from '../../../source/replication/index.ts';
 import {onCleanup} from '../../support/cleanup.ts';

@@ -1,8 +1,8 @@
 import {globSync, readdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {readSecret} from '../../../source/chat/directory/cluster-secret.ts';
-import {findHoldings} from '../../../source/chat/directory/enrollment.ts';
+import {findHoldings} from '../../../source/chat/admin/enrollment/enrollment.ts';
+import {readSecret} from '../../../source/chat/model/configuration/cluster-secret.ts';
 import {killAtEachStep} from '../../support/kill-at-each-step.ts';
 import {createSuccessor, Machine, startChat} from './enrolled-machines.ts';
 

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {readKnownReplicas} from '../../../source/chat/directory/known-replicas.ts';
+import {readKnownReplicas} from '../../../source/chat/model/configuration/known-replicas.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const directory = new TestDirectory();

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
-import {holdersIn} from '../../../cli/commands/helpers/name-holders.ts';
-import type {MemberList} from '../../../source/chat/protocol/events.ts';
+import {holdersIn} from '../../../cli/cluster/name-holders.ts';
+import type {MemberList} from '../../../source/chat/model/protocol/events.ts';
 
 const list: MemberList = {
 	members: [{person: '1'.repeat(32), nick: 'bob', formerNicks: ['rob'], isGateway: false, devices: []}],

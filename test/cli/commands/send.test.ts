@@ -1,7 +1,7 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import {readConfig} from '../../../source/chat/config.ts';
+import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
 

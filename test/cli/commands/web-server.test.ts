@@ -4,8 +4,8 @@ import {connect} from 'node:net';
 import {text as textOf} from 'node:stream/consumers';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
-import {WebServer, type WebServerOptions} from '../../../cli/commands/helpers/web-server.ts';
-import {viewerProof} from '../../../source/chat/monitor/viewer-proof.ts';
+import {WebServer, type WebServerOptions} from '../../../cli/commands/web/server.ts';
+import {viewerProof} from '../../../source/chat/admin/monitor/viewer-proof.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 
 async function start(options: Partial<WebServerOptions> = {}) {

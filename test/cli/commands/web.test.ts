@@ -5,7 +5,7 @@ import {get} from 'node:https';
 import {join} from 'node:path';
 import {connect} from 'node:tls';
 import {describe, expect, test} from '@jest/globals';
-import {ownCertificate} from '../../../source/chat/directory/own-certificate.ts';
+import {ownCertificate} from '../../../source/chat/device/own-certificate.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {TestDirectory, TestProcess, waitUntil} from '../test-process.ts';
 

@@ -1,8 +1,8 @@
 import {existsSync, readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {clusterIdOf} from '../../../source/chat/protocol/authentication.ts';
-import {invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import {roomOf} from '../../../source/chat/state/rooms.ts';
+import {clusterIdOf} from '../../../source/chat/model/protocol/authentication.ts';
+import {invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import {roomOf} from '../../../source/chat/model/state/rooms.ts';
 import {type InProcessCluster, startCluster, until} from '../../chat/server/test-cluster.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {binCommand, TestDirectory} from '../test-process.ts';

@@ -1,6 +1,6 @@
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
-import {maxTextBytes} from '../../../source/chat/protocol/limits.ts';
+import {maxTextBytes} from '../../../source/chat/model/protocol/limits.ts';
 import {startCluster} from '../../chat/server/test-cluster.ts';
 import {Relay} from '../../irc/model/relay.ts';
 import {root} from '../../source-files.ts';

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {startChat} from '../line-mode/person.ts';
 

@@ -1,7 +1,7 @@
 import {mkdirSync, renameSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect} from '@jest/globals';
-import type {MonitorReport} from '../../../source/chat/monitor/monitor-report.ts';
+import type {MonitorReport} from '../../../source/chat/admin/monitor/monitor-report.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {failure} from '../results.ts';
 import {binCommand, runCommand, TestDirectory, waitUntil} from '../test-process.ts';

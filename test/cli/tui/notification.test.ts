@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {notificationOf} from '../../../cli/tui/terminal/notification.ts';
-import type {Target} from '../../../source/chat/state/types.ts';
+import type {Target} from '../../../source/chat/model/state/types.ts';
 
 const mention = {nick: 'bob', text: 'hi alice'};
 

@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {readOlderUnread} from '../../../cli/tui/older-unread.ts';
 import type {ReadPart} from '../../../source/chat/client/log-reads.ts';
-import {createTest} from '../../../source/chat/state/message-filter.ts';
+import {createTest} from '../../../source/chat/model/state/message-filter.ts';
 import {chatMessageOf, createScreen, screenInputOf} from '../../screen/fixtures.ts';
 
 test('readOlderUnread finds each message that the user has neither read nor answered, once', async () => {

@@ -3,7 +3,7 @@ import {type Flags, parseFlags} from '../../../cli/arguments/flags.ts';
 import {nickOf} from '../../../cli/cluster/context.ts';
 import {parseReplicaId} from '../../../cli/cluster/replica-ids.ts';
 import {shouldUseColor} from '../../../cli/tui/open-tui.ts';
-import {parseConfig} from '../../../source/chat/config.ts';
+import {parseConfig} from '../../../source/chat/model/configuration/config.ts';
 
 describe('shouldUseColor', () => {
 	const table: ReadonlyArray<

@@ -4,7 +4,7 @@ import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {openOutbox} from '../../../cli/tui/outbox-file.ts';
 import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
-import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {newNonce} from '../../../source/chat/model/protocol/nonce.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 

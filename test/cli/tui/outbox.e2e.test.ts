@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {afterAll, beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../../source/chat/client/client.ts';
-import {readConfig} from '../../../source/chat/config.ts';
+import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {parseLog} from '../../../source/load/history-checker.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {closeAfterTest} from '../../support/cleanup.ts';

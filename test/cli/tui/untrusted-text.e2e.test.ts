@@ -1,5 +1,5 @@
 import {afterEach, beforeAll, expect, test} from '@jest/globals';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {refusedOf, startFakeCluster, statusOf} from '../../chat/client/fake-replica.ts';
 import {hostile} from '../../common/hostile-text.ts';
 import {TestTerminal} from '../../support/terminal.ts';

@@ -1,9 +1,9 @@
 import {Client} from '../../../source/chat/client/client.ts';
-import {type Credentials, newCredentials} from '../../../source/chat/client/credentials.ts';
-import {identityOfInvitation} from '../../../source/chat/client/invitation.ts';
 import type {OpenFailure} from '../../../source/chat/client/session-results.ts';
-import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/protocol/identity.ts';
-import type {Access} from '../../../source/chat/state/types.ts';
+import {type Credentials, newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {identityOfInvitation} from '../../../source/chat/model/people/invitation.ts';
+import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
+import type {Access} from '../../../source/chat/model/state/types.ts';
 import {IrcGateway, type IrcGatewayOptions} from '../../../source/irc/irc-gateway.ts';
 import {type InProcessCluster, startCluster} from '../../chat/server/test-cluster.ts';
 import {createDevicesFile} from '../devices-file.ts';

@@ -1,5 +1,5 @@
 import type {Session} from '../../../source/chat/client/session.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {ClosedChat, type NamedDevice} from './closed-chat.ts';

@@ -1,5 +1,5 @@
-import {newCredentials} from '../../../source/chat/client/credentials.ts';
-import {targetOf} from '../../../source/chat/state/rooms.ts';
+import {newCredentials} from '../../../source/chat/model/people/credentials.ts';
+import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {TestIrcClient} from '../irc-client.ts';
 import {ClosedChat} from './closed-chat.ts';

@@ -1,6 +1,6 @@
 /** Checks the promises of docs/irc.md by comparing what a device has typed and received with the chat log. */
 
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import type {IrcUser, TypedLine} from './irc-user.ts';
 
 /** The limits that the documents state for a new device's private messages, and for missed mentions. */

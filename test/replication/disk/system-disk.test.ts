@@ -4,11 +4,11 @@ import {open} from 'node:fs/promises';
 import {join} from 'node:path';
 import {promisify} from 'node:util';
 import {describe, expect, jest, test} from '@jest/globals';
-import {restoreBackup} from '../../../source/chat/backup/restore.ts';
-import {defaults} from '../../../source/chat/cluster.ts';
+import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {defaults} from '../../../source/chat/model/configuration/cluster.ts';
 import {writeAtomically} from '../../../source/replication/disk/disk.ts';
 import {systemDisk} from '../../../source/replication/disk/system-disk.ts';
-import {createSampleReplica, replicas} from '../../chat/log/sample-replica.ts';
+import {createSampleReplica, replicas} from '../../chat/storage/log/sample-replica.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 describe('systemDisk', () => {

@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import {chatValues} from '../../../source/chat/protocol/value-codec.ts';
+import {chatValues} from '../../../source/chat/model/protocol/value-codec.ts';
 import type {FileReader} from '../../../source/replication/disk/disk.ts';
 import {logStart, systemDisk} from '../../../source/replication/index.ts';
 import {createStorage} from '../../../source/replication/journal/create-storage.ts';

@@ -1,10 +1,10 @@
 import {createServer, type Server as HttpServer} from 'node:http';
 import type {AddressInfo, Socket as TcpSocket} from 'node:net';
-import {defaults} from '../../../source/chat/cluster.ts';
-import {protocolVersion} from '../../../source/chat/protocol/events.ts';
-import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
-import {chatCodecs} from '../../../source/chat/protocol/peer-codec.ts';
-import {firstLogVersion} from '../../../source/chat/state/log-version.ts';
+import {defaults} from '../../../source/chat/model/configuration/cluster.ts';
+import {protocolVersion} from '../../../source/chat/model/protocol/events.ts';
+import type {ChatPeerMessage} from '../../../source/chat/model/protocol/messages.ts';
+import {chatCodecs} from '../../../source/chat/model/protocol/peer-codec.ts';
+import {firstLogVersion} from '../../../source/chat/model/state/log-version.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {PeerTransport, type SideChannel} from '../../../source/replication/peers/peer-transport.ts';

@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ChatPeerMessage, LogTransfer} from '../../../source/chat/protocol/messages.ts';
-import {requestFunctions} from '../../../source/chat/state/requests.ts';
-import type {ChatLogEntries, ChatValue, Request} from '../../../source/chat/state/types.ts';
+import type {ChatPeerMessage, LogTransfer} from '../../../source/chat/model/protocol/messages.ts';
+import {requestFunctions} from '../../../source/chat/model/state/requests.ts';
+import type {ChatLogEntries, ChatValue, Request} from '../../../source/chat/model/state/types.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {FlowControl} from '../../../source/replication/peers/flow-control.ts';
 import type {LibraryMessage} from '../../../source/replication/wire/messages.ts';

@@ -1,5 +1,5 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import type {ChatPeerMessage} from '../../../source/chat/protocol/messages.ts';
+import type {ChatPeerMessage} from '../../../source/chat/model/protocol/messages.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {NetworkFaults} from '../../../source/replication/peers/network-faults.ts';
 import type {Transport} from '../../../source/replication/peers/transport.ts';

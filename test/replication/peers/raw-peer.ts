@@ -1,8 +1,8 @@
 import {once} from 'node:events';
 import type {AddressInfo} from 'node:net';
 import {WebSocket, WebSocketServer} from 'ws';
-import {type Challenge, paths, protocolVersion} from '../../../source/chat/protocol/events.ts';
-import {newNonce} from '../../../source/chat/protocol/nonce.ts';
+import {type Challenge, paths, protocolVersion} from '../../../source/chat/model/protocol/events.ts';
+import {newNonce} from '../../../source/chat/model/protocol/nonce.ts';
 import {type Handshake, proofOf} from '../../../source/replication/wire/authentication.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {identity, secret, storageClaimOf} from './fixtures.ts';

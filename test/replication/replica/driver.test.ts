@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
-import {requestFunctions} from '../../../source/chat/state/requests.ts';
-import type {Request} from '../../../source/chat/state/types.ts';
+import {requestFunctions} from '../../../source/chat/model/state/requests.ts';
+import type {Request} from '../../../source/chat/model/state/types.ts';
 import {
 	type Input,
 	InvariantError,

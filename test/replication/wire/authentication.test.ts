@@ -1,7 +1,7 @@
 import {createHmac} from 'node:crypto';
 import {describe, expect, test} from '@jest/globals';
-import {sessionIdPattern} from '../../../source/chat/protocol/limits.ts';
-import {newNonce, sessionIdOf} from '../../../source/chat/protocol/nonce.ts';
+import {sessionIdPattern} from '../../../source/chat/model/protocol/limits.ts';
+import {newNonce, sessionIdOf} from '../../../source/chat/model/protocol/nonce.ts';
 import {isRandomId} from '../../../source/common/checks.ts';
 import {type Handshake, isValidProof, proofOf} from '../../../source/replication/wire/authentication.ts';
 

@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {requestFunctions} from '../../../source/chat/state/requests.ts';
+import {requestFunctions} from '../../../source/chat/model/state/requests.ts';
 import {sizeOfChange} from '../../../source/node/requests.ts';
 
 const message = {type: 'message', client: 'c', session: 1, sequence: 1, nick: 'zoë'} as const;

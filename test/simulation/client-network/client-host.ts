@@ -1,5 +1,5 @@
 import type {ClientEnvironment} from '../../../source/chat/client/client-environment.ts';
-import {createIdentity, type Identity, newWord} from '../../../source/chat/protocol/identity.ts';
+import {createIdentity, type Identity, newWord} from '../../../source/chat/model/protocol/identity.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';

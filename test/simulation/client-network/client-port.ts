@@ -4,8 +4,8 @@ import type {
 	ClientSocket,
 	NetworkLimits,
 	SocketListener,
-} from '../../../source/chat/endpoint/client-network.ts';
-import {defaultEndpointLimits} from '../../../source/chat/endpoint/limits.ts';
+} from '../../../source/chat/server/endpoint/client-network.ts';
+import {defaultEndpointLimits} from '../../../source/chat/server/endpoint/limits.ts';
 import type {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
 import type {SimulatedConnection} from './simulated-connection.ts';
 import {SimulatedSocket} from './simulated-socket.ts';

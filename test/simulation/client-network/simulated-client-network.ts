@@ -1,12 +1,12 @@
-import {loadReadMarks} from '../../../source/chat/directory/read-marks-file.ts';
-import type {ReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
-import type {EndpointLimits} from '../../../source/chat/endpoint/limits.ts';
 import {ChatClients} from '../../../source/chat/server/chat-clients.ts';
 import {
 	type ChatReplica,
 	type ChatReplicaOptions,
 	startChatReplica,
 } from '../../../source/chat/server/chat-replica.ts';
+import type {EndpointLimits} from '../../../source/chat/server/endpoint/limits.ts';
+import {loadReadMarks} from '../../../source/chat/storage/directory/read-marks-file.ts';
+import type {ReplicaDirectory} from '../../../source/chat/storage/directory/replica-directory.ts';
 import {AccessLog} from '../../../source/common/access-log.ts';
 import type {Logger} from '../../../source/common/logger.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';

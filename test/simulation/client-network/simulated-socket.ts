@@ -1,5 +1,5 @@
 import type {DialQuery} from '../../../source/chat/client/client-environment.ts';
-import type {ClientSocket, SocketListener} from '../../../source/chat/endpoint/client-network.ts';
+import type {ClientSocket, SocketListener} from '../../../source/chat/server/endpoint/client-network.ts';
 import type {ClientPort} from './client-port.ts';
 import type {SimulatedConnection} from './simulated-connection.ts';
 

@@ -1,7 +1,7 @@
 import {isUnloaded} from '../../../source/chat/client/message-history.ts';
-import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
-import {loadRoom} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ReadRequest} from '../../../source/chat/model/protocol/events.ts';
+import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {scheduleFault} from '../fault-schedule.ts';

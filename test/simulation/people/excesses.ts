@@ -1,6 +1,6 @@
-import {invitationHashOf} from '../../../source/chat/protocol/identity.ts';
-import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import {maxDevices, maxRenames} from '../../../source/chat/state/authorize.ts';
+import {invitationHashOf} from '../../../source/chat/model/protocol/identity.ts';
+import {maxEditsPerMessage} from '../../../source/chat/model/state/amendments.ts';
+import {maxDevices, maxRenames} from '../../../source/chat/model/state/authorize.ts';
 import type {Community} from './community.ts';
 import {connectStranger} from './strangers.ts';
 import type {Seat} from './terminal.ts';

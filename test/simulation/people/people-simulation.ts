@@ -1,7 +1,7 @@
-import type {EndpointLimits} from '../../../source/chat/endpoint/limits.ts';
-import type {ApplyResult} from '../../../source/chat/state/replicated-state.ts';
-import {loadRoom} from '../../../source/chat/state/rooms.ts';
-import type {ChatValue} from '../../../source/chat/state/types.ts';
+import type {ApplyResult} from '../../../source/chat/model/state/replicated-state.ts';
+import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatValue} from '../../../source/chat/model/state/types.ts';
+import type {EndpointLimits} from '../../../source/chat/server/endpoint/limits.ts';
 import type {ReplicaId, Slot} from '../../../source/consensus/index.ts';
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import type {Random} from '../../../source/simulation/random.ts';

@@ -1,6 +1,6 @@
-import type {Credentials} from '../../../source/chat/client/credentials.ts';
 import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
-import {deviceIdOf} from '../../../source/chat/protocol/identity.ts';
+import type {Credentials} from '../../../source/chat/model/people/credentials.ts';
+import {deviceIdOf} from '../../../source/chat/model/protocol/identity.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 
 /** A human being, as the simulation knows them. Nothing in here is read from the replicated state. */

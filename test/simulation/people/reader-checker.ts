@@ -1,7 +1,7 @@
 import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
-import type {ReadRequest} from '../../../source/chat/protocol/events.ts';
-import {loadRoom} from '../../../source/chat/state/rooms.ts';
-import type {ChatMessage} from '../../../source/chat/state/types.ts';
+import type {ReadRequest} from '../../../source/chat/model/protocol/events.ts';
+import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {type Device, isAttachedAt} from './people.ts';
 import {

@@ -1,7 +1,7 @@
 import {Client} from '../../../source/chat/client/client.ts';
 import {ReplicaConnection} from '../../../source/chat/client/connection.ts';
-import {helloOf} from '../../../source/chat/client/credentials.ts';
-import {protocolVersion} from '../../../source/chat/protocol/events.ts';
+import {helloOf} from '../../../source/chat/model/people/credentials.ts';
+import {protocolVersion} from '../../../source/chat/model/protocol/events.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {clusterSecret} from '../founding.ts';
 import {InvariantViolation} from '../invariant-checker.ts';

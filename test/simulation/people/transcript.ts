@@ -1,6 +1,11 @@
 import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
-import {maxEditsPerMessage} from '../../../source/chat/state/amendments.ts';
-import type {ChatMessage, EmojiName, SessionlessRequest, Target} from '../../../source/chat/state/types.ts';
+import {maxEditsPerMessage} from '../../../source/chat/model/state/amendments.ts';
+import type {
+	ChatMessage,
+	EmojiName,
+	SessionlessRequest,
+	Target,
+} from '../../../source/chat/model/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
 import {InvariantViolation} from '../invariant-checker.ts';
 import {type Device, isAttachedAt, type Person} from './people.ts';

@@ -1,16 +1,21 @@
 import {Client} from '../../../source/chat/client/client.ts';
-import type {Credentials} from '../../../source/chat/client/credentials.ts';
-import {addressOf, type ClusterConfig, defaults, withReplicas} from '../../../source/chat/cluster.ts';
-import {openReplicaDirectory} from '../../../source/chat/directory/replica-directory.ts';
-import type {ChatReplica} from '../../../source/chat/server/chat-replica.ts';
+import {
+	addressOf,
+	type ClusterConfig,
+	defaults,
+	withReplicas,
+} from '../../../source/chat/model/configuration/cluster.ts';
+import type {Credentials} from '../../../source/chat/model/people/credentials.ts';
 import {
 	cancelChange,
 	isChangePending,
 	noChange,
 	type ReplicaListState,
-} from '../../../source/chat/state/replica-list.ts';
-import {loadRoom} from '../../../source/chat/state/rooms.ts';
-import type {ReplicaPlace} from '../../../source/chat/state/types.ts';
+} from '../../../source/chat/model/state/replica-list.ts';
+import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
+import type {ReplicaPlace} from '../../../source/chat/model/state/types.ts';
+import type {ChatReplica} from '../../../source/chat/server/chat-replica.ts';
+import {openReplicaDirectory} from '../../../source/chat/storage/directory/replica-directory.ts';
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError} from '../../../source/replication/index.ts';
 import type {ClientHost} from '../client-network/client-host.ts';

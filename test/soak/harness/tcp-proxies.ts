@@ -1,6 +1,6 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer, type Server, type Socket} from 'node:net';
-import type {ReplicaAddress} from '../../../source/chat/cluster.ts';
+import type {ReplicaAddress} from '../../../source/chat/model/configuration/cluster.ts';
 import {monotonicMs} from '../../../source/common/monotonic.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {Proxies} from '../../../source/demo/harness/cluster-files.ts';

@@ -1,4 +1,4 @@
-import type {ReportedEvent} from '../../protocol/events.ts';
+import type {ReportedEvent} from '../../model/protocol/events.ts';
 
 /** Maximum number of events of one type reported per second. The rest are only counted. */
 const maxPerSecond = 50;

@@ -1,7 +1,7 @@
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
 import type {Clock} from '../../../replication/index.ts';
-import type {CommandResult, FaultEvent, FaultRequest} from '../../protocol/events.ts';
+import type {CommandResult, FaultEvent, FaultRequest} from '../../model/protocol/events.ts';
 import type {RunningChat} from '../chat-replica.ts';
 
 type FaultTarget = Pick<RunningChat, 'core' | 'skip' | 'isolate' | 'heal'> & {

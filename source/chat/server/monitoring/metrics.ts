@@ -3,11 +3,11 @@ import type {IncomingMessage} from 'node:http';
 import {isLoopback} from '../../../common/local-address.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {Durations, ReplicaLatency} from '../../../replication/index.ts';
-import type {PlainAnswer} from '../../endpoint/sockets/http-server.ts';
-import {isMetricsToken} from '../../protocol/authentication.ts';
-import type {Diagnosis} from '../../protocol/diagnosis.ts';
-import {describeOutage, describeWarning} from '../../protocol/diagnosis-text.ts';
-import type {Status} from '../../protocol/events.ts';
+import {isMetricsToken} from '../../model/protocol/authentication.ts';
+import type {Diagnosis} from '../../model/protocol/diagnosis.ts';
+import {describeOutage, describeWarning} from '../../model/protocol/diagnosis-text.ts';
+import type {Status} from '../../model/protocol/events.ts';
+import type {PlainAnswer} from '../endpoint/sockets/http-server.ts';
 
 /** The input for metrics and health checks. It contains no user names or message texts. */
 export type HealthSnapshot = {

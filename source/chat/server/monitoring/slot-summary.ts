@@ -1,5 +1,5 @@
 import type {Replica, Slot, Value} from '../../../consensus/index.ts';
-import type {SlotStates} from '../../protocol/events.ts';
+import type {SlotStates} from '../../model/protocol/events.ts';
 
 /** Number of slots in a summary. */
 const reportedSlots = 128;

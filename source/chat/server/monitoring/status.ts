@@ -3,12 +3,18 @@ import type {Logger} from '../../../common/logger.ts';
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
 import type {Clock} from '../../../replication/index.ts';
-import type {ClusterConfig} from '../../cluster.ts';
-import {type Diagnosis, diagnose, type ReplicaFacts} from '../../protocol/diagnosis.ts';
-import {describeOutage} from '../../protocol/diagnosis-text.ts';
-import {describeEvent, levelOf} from '../../protocol/event-text.ts';
-import type {HashResponse, ReplicaEvent, ReportedEvent, ServiceState, Status} from '../../protocol/events.ts';
-import {latestLogVersion} from '../../state/log-version.ts';
+import type {ClusterConfig} from '../../model/configuration/cluster.ts';
+import {type Diagnosis, diagnose, type ReplicaFacts} from '../../model/protocol/diagnosis.ts';
+import {describeOutage} from '../../model/protocol/diagnosis-text.ts';
+import {describeEvent, levelOf} from '../../model/protocol/event-text.ts';
+import type {
+	HashResponse,
+	ReplicaEvent,
+	ReportedEvent,
+	ServiceState,
+	Status,
+} from '../../model/protocol/events.ts';
+import {latestLogVersion} from '../../model/state/log-version.ts';
 import type {ChatReplica} from '../chat-replica.ts';
 import {EventThrottle} from './event-throttle.ts';
 import {isNoOp, slotSummaryOf} from './slot-summary.ts';

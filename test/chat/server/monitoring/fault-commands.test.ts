@@ -1,9 +1,9 @@
 /** @stall-free-clock */
 import {beforeEach, expect, test} from '@jest/globals';
+import {AdminClient} from '../../../../source/chat/admin/monitor/admin-client.ts';
 import {Client} from '../../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../../source/chat/client/client-options.ts';
-import {readSecret} from '../../../../source/chat/directory/cluster-secret.ts';
-import {AdminClient} from '../../../../source/chat/monitor/admin-client.ts';
+import {readSecret} from '../../../../source/chat/model/configuration/cluster-secret.ts';
 import {startLoad} from '../../../../source/load/load-generator.ts';
 import {closeAfterTest} from '../../../support/cleanup.ts';
 import {InProcessCluster, until} from '../test-cluster.ts';

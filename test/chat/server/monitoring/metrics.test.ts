@@ -5,9 +5,9 @@ import {get, type IncomingMessage} from 'node:http';
 import {text} from 'node:stream/consumers';
 import {setTimeout as pause} from 'node:timers/promises';
 import {beforeAll, describe, expect, test} from '@jest/globals';
-import {metricsTokenOf} from '../../../../source/chat/protocol/authentication.ts';
-import {diagnose} from '../../../../source/chat/protocol/diagnosis.ts';
-import type {Status} from '../../../../source/chat/protocol/events.ts';
+import {metricsTokenOf} from '../../../../source/chat/model/protocol/authentication.ts';
+import {diagnose} from '../../../../source/chat/model/protocol/diagnosis.ts';
+import type {Status} from '../../../../source/chat/model/protocol/events.ts';
 import {
 	answerMonitoringRequest,
 	type HealthSnapshot,

@@ -1,7 +1,7 @@
 import {expect, test} from '@jest/globals';
-import {serverDecoders} from '../../../../source/chat/protocol/client-codec.ts';
+import {serverDecoders} from '../../../../source/chat/model/protocol/client-codec.ts';
+import type {ChatJournalEntry} from '../../../../source/chat/model/state/types.ts';
 import {slotSummaryOf} from '../../../../source/chat/server/monitoring/slot-summary.ts';
-import type {ChatJournalEntry} from '../../../../source/chat/state/types.ts';
 import {noOp, type Slot} from '../../../../source/consensus/index.ts';
 import {value as batchOf, CoreHarness, request} from '../../../consensus/core-harness.ts';
 import {statusOf} from '../../client/fake-replica.ts';

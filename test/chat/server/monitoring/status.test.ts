@@ -1,9 +1,9 @@
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
-import {defaults} from '../../../../source/chat/cluster.ts';
-import type {ReplicaEvent, Status} from '../../../../source/chat/protocol/events.ts';
+import {defaults} from '../../../../source/chat/model/configuration/cluster.ts';
+import type {ReplicaEvent, Status} from '../../../../source/chat/model/protocol/events.ts';
+import type {Request} from '../../../../source/chat/model/state/types.ts';
 import type {ChatReplica} from '../../../../source/chat/server/chat-replica.ts';
 import {StatusReporter} from '../../../../source/chat/server/monitoring/status.ts';
-import type {Request} from '../../../../source/chat/state/types.ts';
 import type {Heartbeat} from '../../../../source/consensus/index.ts';
 import {systemHost} from '../../../../source/replication/index.ts';
 import type {ReplicaObserver} from '../../../../source/replication/replica/running-replica.ts';

@@ -1,0 +1,73 @@
+/**
+ * The files in the user's folder that let the link of `paxos-chat web` survive a restart. The link is derived from a
+ * key that only this account can read, and from the link's terms, so changing either file only ends the link.
+ */
+import {rmSync} from 'node:fs';
+import {join} from 'node:path';
+import * as v from 'valibot';
+import {readBounded} from '../../source/chat/model/configuration/config.ts';
+import {deriveWord} from '../../source/chat/model/people/invitation.ts';
+import {ensureAccountKey, readAccountKey} from '../../source/common/account-key.ts';
+import {attempt} from '../../source/common/system-errors.ts';
+import {writeUserFile} from '../../source/common/user-file.ts';
+import type {Context} from './context.ts';
+
+/** The name under which the link is invited and revoked. */
+export const viewersName = 'web';
+
+const termsSchema = v.object({
+	/** For how many days the link is valid, and until when in Unix milliseconds; null if it does not expire. */
+	days: v.nullable(v.number()),
+	expiresAt: v.nullable(v.number()),
+	/** The expiry by the cluster's clock, which identifies the invitation in its list; null if there is none. */
+	listedExpiry: v.nullable(v.number()),
+	/** The id of the cluster, if its secret was at hand. A later chat may have the same addresses, and so this folder. */
+	cluster: v.nullable(v.string()),
+});
+export type LinkTerms = v.InferOutput<typeof termsSchema>;
+/** `word` is the secret behind the link, which viewers never see. */
+export type WebLink = LinkTerms & {readonly word: string};
+
+type Place = Pick<Context, 'folder'>;
+const keyPath = ({folder}: Place): string => join(folder.path, 'web-key');
+const termsPath = ({folder}: Place): string => join(folder.path, 'web-link.json');
+const portPath = ({folder}: Place): string => join(folder.path, 'web-port');
+
+const linkOf = (key: Buffer, terms: LinkTerms): WebLink => ({
+	...terms,
+	word: deriveWord('web link', key.toString('hex'), String(terms.expiresAt)),
+});
+
+export const hasExpired = ({expiresAt}: LinkTerms): boolean => expiresAt !== null && Date.now() >= expiresAt;
+
+/** Returns the stored link, or undefined if it is missing or damaged, or if others may have read its key. */
+export const readLink = (place: Place): WebLink | undefined =>
+	attempt(() =>
+		linkOf(readAccountKey(keyPath(place)), v.parse(termsSchema, JSON.parse(readBounded(termsPath(place))))),
+	);
+
+/** Replaces the stored link with one that has a new key. Throws the system's error. */
+export function createLink(place: Place, terms: LinkTerms): WebLink {
+	removeLink(place);
+	const link = linkOf(ensureAccountKey(keyPath(place)), terms);
+	saveTerms(place, terms);
+	return link;
+}
+
+export function saveTerms(place: Place, {days, expiresAt, listedExpiry, cluster}: LinkTerms): void {
+	writeUserFile(termsPath(place), `${JSON.stringify({days, expiresAt, listedExpiry, cluster})}\n`);
+}
+
+/** Ends the stored link for good. Throws the system's error. */
+export function removeLink(place: Place): void {
+	// Unlike the removal, this write is flushed, so a power failure cannot bring the link back.
+	writeUserFile(termsPath(place), '');
+	rmSync(keyPath(place), {force: true});
+}
+
+/** Returns the port that the system last chose for the server, or 0. */
+export const readPort = (place: Place): number => attempt(() => Number(readBounded(portPath(place)))) || 0;
+
+/** Stores the port if possible. Without it, the next server takes another. */
+export const savePort = (place: Place, port: number): void =>
+	attempt(() => writeUserFile(portPath(place), `${port}\n`));

@@ -1,0 +1,110 @@
+/** Makes room for another cluster in a data directory, without deleting anything. */
+
+import {readdir, rename} from 'node:fs/promises';
+import {basename, join} from 'node:path';
+import {countOf} from '../../../common/count-of.ts';
+import {localTime} from '../../../common/local-time.ts';
+import {shellQuote} from '../../../common/platform.ts';
+import {isPresent} from '../../../common/regular-file.ts';
+import type {ReplicaId} from '../../../consensus/index.ts';
+import {
+	createPrivateDirectory,
+	readMountedFile,
+	systemDisk,
+	writeAtomically,
+} from '../../../replication/index.ts';
+import {type SecretLocation, secretPath} from '../../model/configuration/cluster-secret.ts';
+import {knownReplicasPath} from '../../model/configuration/known-replicas.ts';
+import {findChatLog, replicaIds, replicaPath} from '../../storage/directory/paths.ts';
+import {type MessageStamp, messagesNear} from '../../storage/log/log-ends.ts';
+import {type Origin, originPath} from './origin.ts';
+
+/** The directory that collects the files. It gets its dated name when it is complete. */
+const collectorPath = (data: string): string => join(data, 'former.unfinished');
+
+/** Whether a call of `setAside` was interrupted, so that it must be repeated even if no storage is left. */
+export const isSettingAside = (data: string): boolean => isPresent(collectorPath(data));
+
+/**
+ * Moves a stopped cluster's files into a new directory `former-DATE` inside the data directory, which may be a mount
+ * point, and resolves with its path. That directory also gets copies of the secret and of the file `config`, so it can
+ * be restored like a backup. The caller holds the data directory's lock, and replaces the two originals afterwards.
+ *
+ * With `ids`, only the storage of these replicas is moved. After a crash, another call continues in the same directory.
+ */
+export async function setAside(
+	location: SecretLocation,
+	config: string,
+	ids?: readonly ReplicaId[],
+): Promise<string> {
+	const {data} = location;
+	const collector = collectorPath(data);
+	const names = await listFiles(data, ids);
+	// A replica that was started after an interruption has made new files, which must not replace the collected ones.
+	if (names.some(name => isPresent(join(collector, name)))) await complete(data);
+	if (!(await systemDisk.isPrivateDirectory(collector))) await createPrivateDirectory(collector);
+	await systemDisk.syncDirectory(data);
+	await copyOnce(secretPath(location), secretPath({data: collector}));
+	await copyOnce(config, join(collector, 'cluster.json'));
+	for (const name of names) await rename(join(data, name), join(collector, name));
+	return complete(data);
+}
+
+/** Resolves with the paths of the directories into which `setAside` has moved storage, the latest last. */
+export async function listFormer(data: string): Promise<readonly string[]> {
+	const names = (await readdir(data).catch(() => [])).filter(name => /^former-\d/.test(name));
+	const paths = names.sort().map(name => join(data, name));
+	const ids = await Promise.all(paths.map(path => replicaIds(systemDisk, path).catch(() => [])));
+	return paths.filter((_, index) => ids[index]!.length > 0);
+}
+
+/**
+ * Counts the messages in a stopped chat's directory that came after the last one of a restore's source. After an earlier
+ * restore, the same position may hold another message, so their times count as well.
+ */
+export async function countLater(directory: string, last: MessageStamp, ids?: readonly ReplicaId[]) {
+	let count = 0;
+	for (const id of ids ?? (await replicaIds(systemDisk, directory))) {
+		const tail = await findChatLog(replicaPath(directory, id))
+			.then(path => messagesNear('last', path))
+			.catch(() => []);
+		const end = tail.at(-1)?.position ?? 0;
+		count = Math.max(count, end - last.position, tail.filter(({at}) => at > last.at).length);
+	}
+
+	return count;
+}
+
+/** Tells the user where `setAside` has put the files, and either what only they have, or how to get rid of them. */
+export async function describeFormer(former: string, {last}: Origin): Promise<string> {
+	const later = last ? await countLater(former, last) : 0;
+	return later > 0
+		? `the former chat is in ${former}, with ${countOf(later, 'later message')} that the restored chat lacks, at the end of its chat.jsonl`
+		: `the former chat is in ${former}, with any texts that were since erased or dropped; once the new chat works, delete it: rm -r ${shellQuote(former)}`;
+}
+
+/** Lists the files to move. A replica's directory precedes its marker, which keeps it from starting in between. */
+async function listFiles(data: string, ids: readonly ReplicaId[] | undefined): Promise<readonly string[]> {
+	const shared = ids ? [] : [knownReplicasPath(data), originPath(data)].map(path => basename(path));
+	const belongs = (name: string) => {
+		const id = /^replica-(\d+)(?:\.|$)/.exec(name)?.[1];
+		return id === undefined ? shared.includes(name) : (ids?.includes(Number(id)) ?? true);
+	};
+	return (await readdir(data)).filter(belongs).sort();
+}
+
+async function copyOnce(from: string, to: string): Promise<void> {
+	const text = isPresent(to) ? undefined : await readMountedFile(from);
+	if (text !== undefined) await writeAtomically(to, text, systemDisk);
+}
+
+/** Gives the collected files their final name, with the local date and time. */
+async function complete(data: string): Promise<string> {
+	const base = join(data, `former-${localTime(Date.now()).replace('T', '-').replaceAll(':', '')}`);
+	let former = base;
+	for (let number = 2; isPresent(former); number++) former = `${base}-${number}`;
+	await systemDisk.syncDirectory(collectorPath(data));
+	await rename(collectorPath(data), former);
+	await systemDisk.syncDirectory(data);
+	return former;
+}

@@ -1,0 +1,164 @@
+import {networksOf} from '../../../common/local-address.ts';
+import type {ResultRow} from '../../model/protocol/events.ts';
+import {Receipts} from '../../model/protocol/slow-links.ts';
+import {chooseVersion} from '../../model/protocol/versions.ts';
+import {areGroup} from '../../model/state/group-names.ts';
+import {groupsLogVersion} from '../../model/state/log-version.ts';
+import type {Members} from '../../model/state/members.ts';
+import type {ChatMessage} from '../../model/state/types.ts';
+import type {Admission, Visitor} from './admission.ts';
+import {AnnouncedPeople} from './announced-people.ts';
+import type {ClientSocket, ConnectionUsage} from './client-network.ts';
+
+/** Answers questions about a connection's additional people from the current replicated state. */
+type People = Pick<Members, 'devicesOf'> & Pick<Admission, 'hasAccess'>;
+
+/** Estimated memory used by one attached client. */
+const clientBytes = 600;
+
+/** The state of a connection from a client, monitor or administrator. */
+export class ClientConnection implements ConnectionUsage {
+	/** The authenticated visitor; null until the hello is accepted. */
+	visitor: Visitor | null = null;
+	readonly nonce: string;
+	/** The negotiated protocol version. */
+	readonly version: number;
+	readonly address: string;
+	/** The networks that contain the remote address, widest first. */
+	readonly networks: readonly string[];
+	/** Additional people on this connection, keyed by device id. */
+	readonly others = new Map<string, Visitor>();
+	/** Owners of the sessions that do not belong to the visitor, keyed by session id. */
+	readonly #owners = new Map<string, Visitor>();
+	/** Age of the connection, as accumulated by `advanceTime`. */
+	ageMs = 0;
+	hasSentHello = false;
+	protocolErrors = 0;
+	sharePath: readonly string[];
+	isGateway = false;
+	/** Cancels this connection's pending linearizable read, if any. */
+	cancelConfirm = () => {};
+	/** Two-way mapping between the ids of attached clients and their indexes on the wire. */
+	readonly sessionIds = new Map<number, string>();
+	readonly sessionIndexes = new Map<string, number>();
+	/** Total number of attachments so far, and thus the next session index. Indexes are never reused. */
+	attachmentCount = 0;
+	/** Number of requests that are still waiting for a result. */
+	pendingRequestCount = 0;
+	readonly announced = new AnnouncedPeople();
+	/** Estimated memory used by this connection's presence list. */
+	presenceBytes = 0;
+	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
+	readonly signatures = new Set<string>();
+	/** Results collected for the next `results` event. */
+	queuedResults: ResultRow[] = [];
+	/** Whether an administrative command from this connection is in progress. */
+	isExecutingCommand = false;
+	pausedUntil = 0;
+	readonly receipts = new Receipts();
+
+	readonly socket: ClientSocket;
+	readonly #onRefused: (reason: string) => void;
+	readonly #people: People;
+
+	constructor(socket: ClientSocket, nonce: string, onRefused: (reason: string) => void, people: People) {
+		this.#people = people;
+		this.#onRefused = onRefused;
+		this.socket = socket;
+		this.nonce = nonce;
+		this.version = chooseVersion(socket.query.version);
+		this.address = socket.address;
+		this.networks = networksOf(this.address);
+		this.sharePath = this.networks;
+	}
+
+	/** Whether the connection is closed or closing. Incoming events are then ignored. */
+	get isClosed(): boolean {
+		return this.socket.isClosed;
+	}
+
+	get isTrusted(): boolean {
+		return this.visitor?.isTrusted === true;
+	}
+
+	get stateBytes(): number {
+		return this.presenceBytes + 2 * this.announced.characters + clientBytes * this.sessionIds.size;
+	}
+
+	get network(): string {
+		return this.networks[0]!;
+	}
+
+	get role(): Visitor['role'] | null {
+		return this.visitor?.role ?? null;
+	}
+
+	/** Returns the person who owns this client's session. */
+	visitorOf(client: string): Visitor {
+		return this.#owners.get(client) ?? this.visitor!;
+	}
+
+	/** Records the owner of a client's session. Null means the connection's own visitor. */
+	setOwner(client: string, owner: Visitor | null): void {
+		if (owner) this.#owners.set(client, owner);
+		else this.#owners.delete(client);
+	}
+
+	/** Removes the additional people who no longer own a session on this connection. */
+	forgetAbsentPeople(): void {
+		const present = new Set(Array.from(this.#owners.values(), ({device}) => device));
+		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
+	}
+
+	/** Finds a person who uses this connection, either as its visitor or as an additional user with access. */
+	findPerson(person: string): Visitor | undefined {
+		if (person !== '' && person === this.visitor!.person) return this.visitor!;
+		if (this.others.size === 0) return undefined;
+		const {devicesOf, hasAccess} = this.#people;
+		return devicesOf(person)
+			.map(({id}) => this.others.get(id))
+			.find(other => other && hasAccess(other));
+	}
+
+	/**
+	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
+	 */
+	mayRead({target}: ChatMessage): boolean {
+		return target?.readers === undefined || this.isAmong(target.readers);
+	}
+
+	/** Whether a private message with these readers is for one of this connection's people, in a form that it accepts. */
+	isAmong(readers: readonly string[]): boolean {
+		return (
+			(this.version >= groupsLogVersion || !areGroup(readers)) &&
+			readers.some(person => this.findPerson(person))
+		);
+	}
+
+	/** Whether the send queue exceeds a soft limit. */
+	get isSlow(): boolean {
+		return this.socket.isSlow;
+	}
+
+	/** Calls `callback` once, when the send queue next drains. A later call replaces the callback. */
+	whenDrained(callback: () => void): void {
+		this.socket.whenDrained(callback);
+	}
+
+	/** Sends the reason in a `refused` event, then closes the connection. */
+	refuse(reason: string): void {
+		if (this.isClosed) return;
+		this.#onRefused(reason);
+		this.socket.emit('refused', reason);
+		this.socket.close();
+	}
+
+	/**
+	 * Advances the connection's timers. The caller passes a fixed interval rather than reading a clock, so
+	 * connections do not time out just because this process was suspended.
+	 */
+	advanceTime(elapsedMs: number): void {
+		this.ageMs += elapsedMs;
+		this.socket.advanceTime(elapsedMs);
+	}
+}

@@ -1,0 +1,124 @@
+import type {Slot} from '../../../consensus/index.ts';
+import type {Profile, Roster} from '../../model/protocol/events.ts';
+import type {Members} from '../../model/state/members.ts';
+import type {Visitor} from './admission.ts';
+import {ChangeSender} from './change-sender.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {ClientNetwork} from './client-network.ts';
+import type {EndpointLimits} from './limits.ts';
+
+/** The longest pause between rosters that only spares clients the work of rebuilding theirs. */
+const maxRebuildPauseMs = 200;
+
+type ProfilePublisherOptions = {
+	readonly limits: Pick<EndpointLimits, 'listCharactersPerMs'>;
+	readonly network: Pick<ClientNetwork, 'publish'>;
+	/** Returns the current replicated state. Do not cache the result: a state transfer replaces the object. */
+	readonly chat: () => {readonly members: Members};
+	readonly appliedSlot: () => Slot;
+};
+
+/** Tells each client which person its devices act as, and all clients who owns a nick or has a new one. */
+export class ProfilePublisher {
+	readonly #options: ProfilePublisherOptions;
+	/** The profile that was last sent for each visitor. `text` is its JSON, without the slot. */
+	readonly #sent = new WeakMap<Visitor, {readonly text: string; readonly renameToken: object | undefined}>();
+	/** The oldest roster that a client may have; undefined until the first client is greeted. */
+	#rosterVersion: MembersVersion | undefined;
+	#latest: (MembersVersion & {readonly roster: Roster}) | undefined;
+	readonly #rosterSender: ChangeSender<'roster'>;
+	#profilesVersion: MembersVersion | undefined;
+	#pausedUntil = 0;
+
+	constructor(options: ProfilePublisherOptions) {
+		this.#options = options;
+		this.#rosterSender = new ChangeSender('roster', options.network);
+	}
+
+	/** Returns a visitor's profile, or undefined if it has not changed since the last call. */
+	changedProfileOf(visitor: Visitor): Profile | undefined {
+		const {appliedSlot, chat} = this.#options;
+		const {members} = chat();
+		const {device, person} = visitor;
+		const profile = {
+			...members.namesOf(person),
+			device,
+			devices: members.devicesOf(person),
+			isChatOpen: visitor.isChatOpen === true,
+		};
+		const text = JSON.stringify(profile);
+		// A rename that was undone leaves the same text, but the client that requested it has taken the new nick.
+		const renameToken = members.renameTokenOf(person);
+		const sent = this.#sent.get(visitor);
+		if (text === sent?.text && renameToken === sent.renameToken) return undefined;
+		this.#sent.set(visitor, {text, renameToken});
+		return {...profile, slot: appliedSlot()};
+	}
+
+	/** Sends the profile of a visitor on this connection if it has changed. */
+	send({socket}: ClientConnection, visitor: Visitor): void {
+		const profile = this.changedProfileOf(visitor);
+		if (profile) socket.emit('profile', profile);
+	}
+
+	/** Sends the roster to a client that has just completed the handshake. */
+	greet(connection: ClientConnection): void {
+		const {members} = this.#options.chat();
+		this.#rosterVersion ??= {members, version: members.rosterVersion};
+		this.#rosterSender.greet(connection, this.#roster());
+	}
+
+	/**
+	 * Sends the roster to the clients if it has changed. Returns false if it is held back in order to limit the
+	 * traffic. `now` is in milliseconds on a monotonic clock.
+	 */
+	publishRoster(connections: Iterable<ClientConnection>, now: number): boolean {
+		const {chat, limits} = this.#options;
+		const {members} = chat();
+		// Compare versions rather than contents: a client may have been greeted between a change and its reversal.
+		const current = {members, version: members.rosterVersion};
+		if (!this.#rosterVersion || isSame(this.#rosterVersion, current)) return true;
+		if (now < this.#pausedUntil) return false;
+		const roster = this.#roster();
+		const clients = [...connections].filter(({role}) => role === 'client');
+		const sendMs = this.#rosterSender.send(clients, roster) / limits.listCharactersPerMs;
+		const rebuildMs = (JSON.stringify(roster).length * clients.length) / limits.listCharactersPerMs;
+		this.#pausedUntil = now + Math.max(sendMs, Math.min(rebuildMs, maxRebuildPauseMs));
+		this.#rosterVersion = current;
+		return true;
+	}
+
+	/** Returns the same roster until it changes, so that all clients can be sent the same changes. */
+	#roster(): Roster {
+		const {appliedSlot, chat} = this.#options;
+		const {members} = chat();
+		const current = {members, version: members.rosterVersion};
+		if (this.#latest && isSame(this.#latest, current)) return this.#latest.roster;
+		const roster = {
+			people: members.renamedPeople(),
+			members: members.memberNicks(),
+			guests: members.guestNicks(),
+			slot: appliedSlot(),
+		};
+		this.#latest = {...current, roster};
+		return roster;
+	}
+
+	/** Sends the profiles that have changed. Call periodically, and before publishing messages. */
+	publishProfiles(connections: Iterable<ClientConnection>): void {
+		const {members} = this.#options.chat();
+		const current = {members, version: members.version};
+		if (isSame(this.#profilesVersion, current)) return;
+		this.#profilesVersion = current;
+		for (const connection of connections) {
+			if (connection.role !== 'client') continue;
+			for (const visitor of [connection.visitor!, ...connection.others.values()])
+				this.send(connection, visitor);
+		}
+	}
+}
+
+type MembersVersion = {readonly members: Members; readonly version: number};
+
+const isSame = (known: MembersVersion | undefined, {members, version}: MembersVersion): boolean =>
+	known?.members === members && known.version === version;

@@ -1,0 +1,143 @@
+import {isDeepStrictEqual} from 'node:util';
+import type {DeviceReadMarks, ReadMarks} from '../../model/protocol/events.ts';
+import {maxReadMarks} from '../../model/protocol/limits.ts';
+import type {Members} from '../../model/state/members.ts';
+import type {Visitor} from './admission.ts';
+import type {ClientConnection} from './client-connection.ts';
+import type {EndpointLimits} from './limits.ts';
+
+const publishIntervalMs = 3000;
+/** How far one update may raise a room's count of joins and leaves, so that nobody can exhaust the count. */
+const maxNewChanges = 1000;
+
+type Reader = Pick<Visitor, 'device' | 'person'>;
+
+type ReadMarkExchangeOptions = {
+	readonly limits: Pick<EndpointLimits, 'readers'>;
+	/** Sends the changed read marks to the other replicas. */
+	readonly sendToPeers: (event: 'readMarks', marks: DeviceReadMarks) => void;
+	/** Persists all read marks. Never called again before the previous promise has resolved. */
+	readonly saveReadMarks: (marks: DeviceReadMarks) => Promise<void>;
+	readonly chat: () => {readonly members: Members};
+	/** Returns the position of the last message in the log. */
+	readonly lastPosition: () => number;
+};
+
+/**
+ * Synchronizes each person's read marks and joined rooms across devices and replicas. Marks only increase, so
+ * merging is commutative and idempotent and does not need the replicated log. They are kept by device and
+ * merged when they are sent to a client, so the marks that a stolen device has set end with its removal. Their
+ * key is `Members.ownPersonOf`, so a revocation also takes a device's own marks from it.
+ */
+export class ReadMarkExchange {
+	readonly #options: ReadMarkExchangeOptions;
+	readonly #marks = new Map<string, ReadMarks>();
+	readonly #changed = new Set<string>();
+	#publishedAt = Number.NEGATIVE_INFINITY;
+	#isPublishing = false;
+	/** The devices' read marks that were most recently merged and sent to each connection. */
+	readonly #sent = new WeakMap<ClientConnection, readonly ReadMarks[]>();
+
+	constructor(options: ReadMarkExchangeOptions) {
+		this.#options = options;
+	}
+
+	get all(): DeviceReadMarks {
+		return [...this.#marks];
+	}
+
+	/** Merges a client's read marks, after limiting them to values that later marks can exceed. */
+	addFromClient(reader: Reader, marks: ReadMarks): void {
+		// A removed device has no person.
+		if (reader.person === '') return;
+		const lastPosition = this.#options.lastPosition();
+		const known = new Map(merge(...this.#marksOf(reader)).map(([room, , changes]) => [room, changes]));
+		const limited = marks.map(([room, position, changes = 0]) => {
+			const limit = (known.get(room) ?? 0) + maxNewChanges;
+			// Keep the parity, which tells whether the person is in the room.
+			const count = changes <= limit ? changes : limit - ((changes - limit) % 2);
+			return [room, Math.min(position, lastPosition), count] as const;
+		});
+		this.add([[this.#options.chat().members.ownPersonOf(reader.device), limited]]);
+	}
+
+	/**
+	 * Merges read marks from a peer or the saved file. New marks are forwarded whatever their source,
+	 * because not every pair of replicas may be connected.
+	 */
+	add(devices: DeviceReadMarks): void {
+		for (const [device, marks] of devices) {
+			const before = this.#marks.get(device) ?? [];
+			const merged = merge(before, marks);
+			if (isDeepStrictEqual(merged, before)) continue;
+			this.#marks.set(device, merged);
+			this.#changed.add(device);
+			if (this.#marks.size > this.#options.limits.readers) this.#evictReaders();
+		}
+	}
+
+	/** Sends and saves changed read marks. Call periodically; `now` is in milliseconds on a monotonic clock. */
+	publish(connections: Iterable<ClientConnection>, now: number): void {
+		for (const connection of connections) if (connection.role === 'client') this.send(connection);
+		if (this.#changed.size === 0 || this.#isPublishing || now - this.#publishedAt < publishIntervalMs) return;
+		this.#publishedAt = now;
+		const marks = this.all.filter(([device]) => this.#changed.has(device));
+		this.#changed.clear();
+		this.#options.sendToPeers('readMarks', marks);
+		this.#isPublishing = true;
+		void this.#options.saveReadMarks(this.all).finally(() => {
+			this.#isPublishing = false;
+		});
+	}
+
+	send(connection: ClientConnection): void {
+		const marks = this.#marksOf(connection.visitor!);
+		const sent = this.#sent.get(connection) ?? [];
+		if (marks.every(each => sent.includes(each))) return;
+		this.#sent.set(connection, marks);
+		connection.socket.emit('readMarks', merge(...marks));
+	}
+
+	/** Returns the marks of each current device of a reader's person. */
+	#marksOf({device, person}: Reader): readonly ReadMarks[] {
+		const {members} = this.#options.chat();
+		const linked = members.devicesOf(person).map(({id}) => id);
+		return Array.from(new Set([device, ...linked]), id => this.#marks.get(members.ownPersonOf(id))).filter(
+			marks => marks !== undefined,
+		);
+	}
+
+	/**
+	 * Evicts a tenth of the devices: non-regulars first, since their identities are free to create, then those
+	 * with the oldest marks. The order is deterministic; otherwise replicas would endlessly resend each other
+	 * the entries they have just evicted.
+	 */
+	#evictReaders(): void {
+		const {members} = this.#options.chat();
+		const devices = Array.from(this.#marks, ([device, [latest]]) => ({
+			device,
+			position: latest![1],
+			regular: Number(members.isRegular(members.personOf(device))),
+		}));
+		devices.sort(
+			(one, other) =>
+				one.regular - other.regular || one.position - other.position || (one.device < other.device ? -1 : 1),
+		);
+		const count = Math.ceil(this.#options.limits.readers / 10);
+		for (const {device} of devices.slice(0, count)) this.#marks.delete(device);
+	}
+}
+
+/** Merges sets of read marks, highest position first, so that truncation drops the least active rooms. */
+function merge(...sets: readonly ReadMarks[]): ReadMarks {
+	return Array.from(
+		Map.groupBy(sets.flat(), ([room]) => room),
+		([room, marks]): ReadMarks[number] => {
+			const position = Math.max(...marks.map(mark => mark[1]));
+			const changes = Math.max(...marks.map(mark => mark[2] ?? 0));
+			return changes === 0 ? [room, position] : [room, position, changes];
+		},
+	)
+		.sort(([a, first], [b, second]) => second - first || (a < b ? -1 : 1))
+		.slice(0, maxReadMarks);
+}

@@ -1,0 +1,101 @@
+import type {Clock} from '../../../replication/index.ts';
+import {FairQueue} from './fair-queue.ts';
+import {isNewcomerShare} from './fair-share.ts';
+
+/** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
+const workMs = 5;
+/**
+ * How much client work may run before throttling starts. It covers a thousand clients failing over at once,
+ * but not a sustained attack.
+ */
+const defaultBurstMs = 1000;
+
+type Work = {
+	readonly run: () => unknown;
+	/** Estimated CPU time that the work uses asynchronously, after `run` has returned. */
+	readonly deferredMs: number;
+};
+
+/**
+ * Schedules CPU-bound work for clients through a fair queue. Sustained client work gets at most half of the
+ * CPU time, which leaves the rest for consensus and storage.
+ */
+export class WorkScheduler {
+	readonly #clock: Clock;
+	readonly #dispatched: () => Promise<void>;
+	readonly #waiting = new FairQueue<Work>();
+	readonly #broadcasts: Work[] = [];
+	/** CPU time owed to queued client work before the next broadcast may run. */
+	#owedMs = 0;
+	#count = 0;
+	#isScheduled = false;
+	#pausedUntil = 0;
+	readonly #burstMs: number;
+	/** CPU time that client work has used in excess of its 50% allowance. */
+	#excessMs = 0;
+	#changedAt = 0;
+
+	/** For `dispatched`, see `ClientNetwork`. */
+	constructor(clock: Clock, dispatched: () => Promise<void>, burstMs = defaultBurstMs) {
+		this.#clock = clock;
+		this.#dispatched = dispatched;
+		this.#burstMs = burstMs;
+	}
+
+	/**
+	 * Queues `run` under a fair-share path (see `shareOf`). If it returns a promise, no other work starts until
+	 * that resolves. All newcomers together get as many turns as everyone else together, however many networks
+	 * they use.
+	 */
+	add(path: readonly string[], run: Work['run'], deferredMs = 0): void {
+		const group = isNewcomerShare(path[0] ?? '') ? 'strangers' : 'people';
+		this.#waiting.add([group, ...path], `${this.#count++}`, {run, deferredMs});
+		this.#schedule();
+	}
+
+	/**
+	 * Queues work that sends to many clients. After each broadcast, other work gets an equal amount of time
+	 * rather than a single turn; otherwise a large crowd's heartbeat replies would queue up until the
+	 * connections time out.
+	 */
+	addBroadcast(run: Work['run']): void {
+		this.#broadcasts.push({run, deferredMs: 0});
+		this.#schedule();
+	}
+
+	#schedule(): void {
+		if (this.#isScheduled || this.#waiting.size + this.#broadcasts.length === 0) return;
+		this.#isScheduled = true;
+		const pauseMs = this.#pausedUntil - this.#clock.now();
+		const work = () => void this.#work();
+		if (pauseMs < 1) this.#clock.defer(work);
+		else this.#clock.schedule(work, pauseMs);
+	}
+
+	async #work(): Promise<void> {
+		const start = this.#clock.now();
+		this.#excessMs = Math.max(0, this.#excessMs - (start - this.#changedAt));
+		let deferredMs = 0;
+		let workedMs = 0;
+		while (workedMs < workMs) {
+			const broadcast = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#broadcasts.shift() : undefined;
+			const next = broadcast ?? this.#waiting.take();
+			if (!next) break;
+			await next.run();
+			// Charge this turn for handling the events that it has parsed.
+			await this.#dispatched();
+			deferredMs += next.deferredMs;
+			const turnMs = this.#clock.now() - start + deferredMs - workedMs;
+			this.#owedMs = broadcast ? turnMs : this.#owedMs - turnMs;
+			workedMs += turnMs;
+		}
+
+		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
+		const pauseMs = deferredMs + Math.min(workedMs, workMs);
+		this.#excessMs += pauseMs;
+		this.#changedAt = this.#clock.now();
+		this.#pausedUntil = this.#excessMs > this.#burstMs ? this.#changedAt + pauseMs : 0;
+		this.#isScheduled = false;
+		this.#schedule();
+	}
+}

@@ -1,0 +1,44 @@
+import type {Disk, LogPoint} from '../../../replication/index.ts';
+import {checksummedChunks, decodeChecksummed, writeAtomically} from '../../../replication/index.ts';
+import {noReferences} from '../../model/state/references.ts';
+import type {StateSnapshot} from '../../model/state/replicated-state.ts';
+import {decodeState, encodeState} from '../../model/state/state-codec.ts';
+
+/** The state after a slot, with the chat log's index marks up to that slot (see `ChatLog`). */
+export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
+
+const format = 7;
+
+/**
+ * Caches a state, so that the next start does not have to replay the whole chat log. The file is optional:
+ * the state can always be rebuilt from the log.
+ */
+export async function writeStateCache(
+	path: string,
+	{state: {end, ...content}, marks}: StateCache,
+	disk: Disk,
+): Promise<void> {
+	const chunks = checksummedChunks({format, end, marks: marks.map(toRow), state: encodeState(content)});
+	await writeAtomically(path, chunks, disk);
+}
+
+/** Reads the state cache. Returns undefined if it is missing, damaged or in a different format. */
+export async function readStateCache(path: string, disk: Disk): Promise<StateCache | undefined> {
+	const {format: written, ...data} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
+	if (written !== format) return undefined;
+	// The checksum matched, so the data was written by a replica and can be trusted.
+	const {end, marks, state: encoded} = data as Content;
+	// The references need no conversion, and the schema's copy of them can take 50 MB.
+	const state = decodeState({...encoded, references: noReferences});
+	return state && {state: {...state, references: encoded.references, end}, marks: marks.map(fromRow)};
+}
+
+type Content = {
+	readonly end: LogPoint;
+	readonly marks: readonly Row[];
+	readonly state: ReturnType<typeof encodeState>;
+};
+
+type Row = readonly [slot: number, position: number, bytes: number, hash: string];
+const toRow = ({slot, position, bytes, hash: chain}: LogPoint): Row => [slot, position, bytes, chain];
+const fromRow = ([slot, position, bytes, chain]: Row): LogPoint => ({slot, position, bytes, hash: chain});
