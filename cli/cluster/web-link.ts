@@ -7,7 +7,7 @@ import {join} from 'node:path';
 import * as v from 'valibot';
 import {readBounded} from '../../source/chat/model/configuration/config.ts';
 import {deriveWord} from '../../source/chat/model/people/invitation.ts';
-import {ensureAccountKey, readAccountKey} from '../../source/common/account-key.ts';
+import {ensureAccountKey, readAccountKey} from '../../source/common/key-file.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Context} from './context.ts';

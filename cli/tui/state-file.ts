@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import {keepAside, readDeviceFile, refuseNewerFormat} from '../../source/chat/device/device-file.ts';
-import {FileTooLongError} from '../../source/common/bounded-file.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
+import {FileTooLongError} from '../../source/common/small-file.ts';
 import {attempt, codeOf} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 

@@ -1,7 +1,7 @@
 import {createHash, createHmac, X509Certificate} from 'node:crypto';
 import {join} from 'node:path';
-import {ensureAccountKey} from '../common/account-key.ts';
 import {messageOf} from '../common/errors.ts';
+import {ensureAccountKey} from '../common/key-file.ts';
 import {createCertificate, deriveKey, pemOf} from '../common/sockets/self-signed.ts';
 import {userDirectory} from '../common/user-directory.ts';
 import {refusal} from './node-errors.ts';

@@ -1,4 +1,4 @@
-import {buildExecutable} from '../../cli/executable/build.ts';
+import {buildExecutable} from '../../cli/build/executable.ts';
 import {logError} from '../../cli/output.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {parseCommandLine} from './command-line.ts';

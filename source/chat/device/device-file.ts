@@ -1,8 +1,8 @@
 /** Keeps a device's files, such as its drafts, from being misread or overwritten by a release that cannot read them. */
 import {createHash} from 'node:crypto';
 import {join, parse} from 'node:path';
-import {readBoundedFileSync} from '../../common/bounded-file.ts';
 import {TooNewError} from '../../common/errors.ts';
+import {readBoundedFileSync} from '../../common/small-file.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 
 /** The format of all these files. It has no marker, but every later one must begin with `{"format":N`. */

@@ -1,7 +1,7 @@
 import {dirname} from 'node:path';
-import {maxSettingsBytes} from '../../common/bounded-file.ts';
 import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
+import {maxSettingsBytes} from '../../common/small-file.ts';
 
 /** The file system interface through which a replica accesses its storage. Failures are system errors. */
 export type Disk = FileOperations &

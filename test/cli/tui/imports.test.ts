@@ -28,7 +28,7 @@ test('finds the packages that application.ts imports', () => {
 test('loads only the part of es-toolkit that Ink uses', () => {
 	const script = `
 		import module from 'node:module';
-		import {withLeanInk} from './cli/tui/terminal/lean-ink.ts';
+		import {withLeanInk} from './cli/build/lean-ink.ts';
 		const loaded = [];
 		module.registerHooks({
 			load(url, context, next) {

@@ -8,7 +8,7 @@ import {createElement} from 'react';
 function render(loader: string): {readonly frames: readonly string[]; readonly segmented: number} {
 	const script = String.raw`
 		import {createElement as h} from 'react';
-		import {withLeanInk} from './cli/tui/terminal/lean-ink.ts';
+		import {withLeanInk} from './cli/build/lean-ink.ts';
 		const {Box, Text, renderToString} = await (${loader})(() => import('ink'));
 		const texts = ['zażółć ψυχρό', '漢字かな 가나 漢字漢字漢字漢字漢字漢字', '👩🏽‍💻 🇵🇱🇩🇪 ❤️ 1️⃣', '\u0301e\u0301 क्षि น้ำ', '🏽x\u200by',
 			'\u001b]8;id=chat;https://example.org/\u0007漢 a link that is too long for its row\u001b]8;;\u0007', 'a\u001b[2Jb\u0007'];

@@ -1,7 +1,6 @@
 import {X509Certificate} from 'node:crypto';
 import {isIP} from 'node:net';
 import * as v from 'valibot';
-import {FileTooLongError, maxSettingsBytes, readBoundedFileSync} from '../../../common/bounded-file.ts';
 import {decodeText} from '../../../common/decode-text.ts';
 import {UsageError} from '../../../common/errors.ts';
 import {builtInConfigPath, readBundledFile} from '../../../common/installation.ts';
@@ -9,6 +8,7 @@ import {parseJsonc} from '../../../common/jsonc.ts';
 import {isLoopback} from '../../../common/local-address.ts';
 import type {Pattern} from '../../../common/name-characters.ts';
 import {programName} from '../../../common/program-name.ts';
+import {FileTooLongError, maxSettingsBytes, readBoundedFileSync} from '../../../common/small-file.ts';
 import {suggestion} from '../../../common/suggestion.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';

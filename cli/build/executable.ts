@@ -17,7 +17,7 @@ const root = resolve(import.meta.dirname, '../..');
 async function bundle(outfile: string): Promise<readonly string[]> {
 	const {metafile} = await build({
 		absWorkingDir: root,
-		entryPoints: ['cli/executable/program.ts'],
+		entryPoints: ['cli/build/program.ts'],
 		outfile,
 		bundle: true,
 		format: 'esm',
@@ -49,7 +49,7 @@ function inject(executable: string, program: string, directory: string): void {
 	const blob = join(directory, 'blob');
 	const config = join(directory, 'sea.json');
 	const settings = {
-		main: 'cli/executable/start.cjs',
+		main: 'cli/build/start.cjs',
 		output: blob,
 		assets: {program, ...Object.fromEntries(bundledFiles.map(name => [name, name]))},
 		execArgv: [...heapFlags, '--disable-sigusr1', '--disable-warning=ExperimentalWarning'],

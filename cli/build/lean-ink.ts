@@ -1,6 +1,6 @@
 import module from 'node:module';
 import {fileURLToPath} from 'node:url';
-import {pathExists} from '../../../source/common/regular-file.ts';
+import {pathExists} from '../../source/common/regular-file.ts';
 
 /** The global through which generated modules reach `inkCaches`. */
 const cachesKey = 'paxos-chat.inkCaches';
@@ -11,7 +11,7 @@ const cachesKey = 'paxos-chat.inkCaches';
  * as it is if a module has moved or Node lacks module hooks.
  */
 export async function withLeanInk<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
-	const {inkCaches} = await import('./ink-caches.ts');
+	const {inkCaches} = await import('../tui/terminal/ink-caches.ts');
 	Reflect.set(globalThis, Symbol.for(cachesKey), inkCaches);
 	const hooks = module.registerHooks?.({
 		resolve(name, context, nextResolve) {

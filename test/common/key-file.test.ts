@@ -2,7 +2,7 @@ import {execFileSync} from 'node:child_process';
 import {chmodSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {ensureAccountKey, readAccountKey} from '../../source/common/account-key.ts';
+import {ensureAccountKey, readAccountKey} from '../../source/common/key-file.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 describe('account key', () => {
