@@ -1,4 +1,5 @@
 import {exitCodes} from '../source/common/exit-codes.ts';
+import {restartWithHeapFlags} from '../source/program/installation.ts';
 import {commands} from './arguments/command-table.ts';
 import {helpOf, mainHelp} from './arguments/help.ts';
 import {parseArguments} from './arguments/parse-arguments.ts';
@@ -17,6 +18,7 @@ async function run(argv: readonly string[]): Promise<number> {
 			printLine(command.version);
 			return exitCodes.success;
 		case 'run':
+			if ('limitsHeap' in commands[command.name]) restartWithHeapFlags();
 			return commands[command.name].run(command.args, command.flags);
 	}
 }

@@ -4,78 +4,63 @@ import {codeOf, filesIn, importsOf, textOf} from './source-files.ts';
 const sources = filesIn('source', 'cli', 'web', 'bench', 'test').filter(path => /\.tsx?$/.test(path));
 const within = (...folders: readonly string[]) =>
 	sources.filter(path => folders.some(folder => path === folder || path.startsWith(`${folder}/`)));
-const program = within('source', 'cli').filter(
-	path => !/^cli\/executable\/(?:build|bundle-commands)\.ts$/.test(path),
-);
+const program = within('source', 'cli').filter(path => !/^cli\/build\/(?!program)/.test(path));
+
+const chat = (...layers: readonly string[]) => layers.map(layer => `chat/${layer}`);
+/** What every layer of the chat may import. Another test keeps them to the libraries' entry points. */
+const base = ['common', 'program', 'consensus', 'replication'];
 
 /** The layers of `source`, from the bottom up, each with the layers that it may import. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
 	'source/common': [],
+	'source/program': ['common'],
 	'source/consensus': [],
 	'source/replication': ['common', 'consensus'],
-	'source/node': ['common', 'consensus', 'replication/index.ts', 'replication/runtime.ts'],
-	'source/chat': ['common', 'consensus', 'replication/index.ts', 'replication/runtime.ts'],
-	'source/irc': [
-		'common',
-		'chat/client',
-		'chat/cluster.ts',
-		'chat/directory/certificate.ts',
-		'chat/directory/second-people.ts',
-		'chat/protocol',
-		'chat/state',
-		'chat/text',
-	],
-	'source/load': ['common', 'consensus', 'chat/state', 'chat/client', 'chat/cluster.ts'],
+	'source/node': ['common', 'consensus', 'replication'],
+	'source/chat/model': base,
+	'source/chat/storage': [...base, ...chat('model')],
+	'source/chat/server': [...base, ...chat('model', 'storage')],
+	'source/chat/device': [...base, ...chat('model')],
+	'source/chat/client': [...base, ...chat('model', 'device')],
+	'source/chat/admin': [...base, ...chat('model', 'storage', 'device', 'client')],
+	'source/chat/index.ts': [...base, ...chat('model', 'device', 'client')],
+	'source/irc': ['common', ...chat('model', 'device', 'client')],
+	'source/load': ['common', 'consensus', ...chat('model', 'client')],
 	// The screen is shared by the TUI and the browser.
 	'source/screen': [
 		'common',
+		'program',
 		'consensus',
-		'chat/argument-types.ts',
-		'chat/cluster.ts',
-		'chat/client',
-		'chat/monitor',
-		'chat/protocol',
-		'chat/state',
-		'chat/text',
+		...chat('model', 'client', 'admin'),
 		'load',
 		'demo/scenario-names.ts',
 	],
 	// The supervisor starts replicas as processes, and never loads their code.
-	'source/supervisor': ['common', 'consensus', 'chat/directory/paths.ts', 'chat/directory/process-file.ts'],
+	'source/supervisor': ['common', 'program', 'consensus', ...chat('storage')],
 	// The simulated environment, for the tests and the playground.
-	'source/simulation': ['replication/index.ts'],
+	'source/simulation': ['replication'],
 	// Scenarios see only what clients, monitors and administrators see.
-	'source/demo': [
-		'common',
-		'consensus',
-		'replication/index.ts',
-		'chat/state/rooms.ts',
-		'chat/protocol',
-		'chat/cluster.ts',
-		'chat/config.ts',
-		'chat/client',
-		'chat/monitor',
-		'chat/directory/founding.ts',
-		'load',
-		'supervisor',
-	],
+	'source/demo': [...base, ...chat('model', 'storage', 'client', 'admin'), 'load', 'supervisor'],
 };
 
 /** The parts of `cli`, from the bottom up, each with the other parts that it may import. */
 const allowedCliImports: Readonly<Record<string, readonly string[]>> = {
+	'cli/input': ['output.ts'],
+	'cli/listening': [],
 	'cli/cluster': ['arguments/flags.ts', 'output.ts', 'shutdown.ts'],
 	'cli/tui': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts'],
-	'cli/line-mode': [
-		'arguments/flags.ts',
-		'bell.ts',
+	'cli/line-mode': ['arguments/flags.ts', 'bell.ts', 'cluster', 'output.ts', 'shutdown.ts', 'tui'],
+	'cli/commands': [
+		'arguments',
 		'cluster',
+		'input',
+		'line-mode',
+		'listening',
+		'tui',
 		'output.ts',
 		'shutdown.ts',
-		'tui/ignored-file.ts',
-		'tui/outbox-file.ts',
-		'tui/terminal/input-decoder.ts',
+		'table.ts',
 	],
-	'cli/commands': ['arguments', 'cluster', 'line-mode', 'tui', 'output.ts', 'shutdown.ts'],
 };
 
 /** Lists the imports from `part` that match `candidates` and lead neither to `part` nor to `allowed`. */
@@ -103,6 +88,12 @@ describe('imports', () => {
 		expect(forbiddenImports(part, projectFile, ['source', ...places])).toEqual([]);
 	});
 
+	test('of a command never lead to another one', () => {
+		const commandOf = (path: string) => /^cli\/commands\/[^/]+/.exec(path)?.[0];
+		const parts = new Set(within('cli/commands').map(path => commandOf(path)!));
+		expect([...parts].flatMap(part => forbiddenImports(part, /^cli\/commands\//, []))).toEqual([]);
+	});
+
 	test('of the browser page come from source only', () => {
 		expect(forbiddenImports('web', projectFile, ['source'])).toEqual([]);
 	});
@@ -112,7 +103,7 @@ describe('imports', () => {
 			importsOf(path).filter(name => /^(?:test|bench|docs)\//.test(name)),
 		);
 		expect(others).toEqual([]);
-		const parts = new Set(within('source').map(path => path.split('/').slice(0, 2).join('/')));
+		const parts = new Set(within('source').map(path => /^source\/(?:chat\/)?[^/]+/.exec(path)![0]));
 		expect([...parts].sort()).toEqual(Object.keys(allowedImports).sort());
 	});
 
@@ -193,10 +184,10 @@ test('no name is exported twice', () => {
 
 test('replicas take time, randomness and files from their environment, so that the simulator can run them', () => {
 	const system = /\b(?:Date|Math\.random|performance|setTimeout|setInterval|setImmediate)\b/;
-	const chat = ['log', 'state', 'server/chat-replica.ts', 'server/chat-voters.ts'].map(
+	const ofChat = ['storage/log', 'model/state', 'server/chat-replica.ts', 'server/chat-voters.ts'].map(
 		name => `source/chat/${name}`,
 	);
-	const users = within('source/replication', 'source/node', ...chat).filter(
+	const users = within('source/replication', 'source/node', ...ofChat).filter(
 		path =>
 			system.test(codeOf(path)) || importsOf(path).some(name => /^node:(?:fs|net|http|timers)/.test(name)),
 	);
@@ -228,8 +219,9 @@ test('clients and endpoints reach the system only through adapters, so that the 
 		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!address|connect-steps|key-pin)/;
 	const parts = [
 		'client',
-		'endpoint',
-		'directory/read-marks-file.ts',
+		'model/people',
+		'server/endpoint',
+		'storage/directory/read-marks-file.ts',
 		'server/chat-clients.ts',
 		'server/monitoring',
 	];
@@ -334,6 +326,8 @@ describe('the screen', () => {
 		'source/chat/model/text/links.ts',
 		'source/chat/model/text/markdown.ts',
 		'source/chat/model/text/packages.cjs',
+		'source/chat/model/text/safe-nick.ts',
+		'source/chat/client/pending-messages.ts',
 		'source/chat/model/text/split-message.ts',
 		'source/chat/client/client-store.ts',
 		'source/chat/client/describe-devices.ts',
@@ -344,8 +338,8 @@ describe('the screen', () => {
 		'source/chat/admin/monitor/needed-voters.ts',
 		'source/common/count-of.ts',
 		'source/common/errors.ts',
-		'source/common/name-characters.ts',
-		'source/common/program-name.ts',
+		'source/chat/model/text/name-characters.ts',
+		'source/program/program-name.ts',
 		'source/common/join-with-and.ts',
 		'source/common/lazy.ts',
 		'source/common/remember-last.ts',
@@ -391,7 +385,7 @@ describe('the screen', () => {
 test('one module knows the operating system, and one knows how the program is installed', () => {
 	const users = (pattern: RegExp) => program.filter(path => pattern.test(textOf(path)));
 	expect(users(/process\.platform|['`]\/proc\//)).toEqual(['source/common/platform.ts']);
-	expect(users(/import\.meta\.|process\.execPath|'node:sea'/)).toEqual(['source/common/installation.ts']);
+	expect(users(/import\.meta\.|process\.execPath|'node:sea'/)).toEqual(['source/program/installation.ts']);
 });
 
 // existsSync takes a failing disk, or a volume that is not mounted, for a missing file.
@@ -400,7 +394,7 @@ test('the program asks `pathExists` whether a file exists', () => {
 });
 
 test('one module sends chat messages to clients', () => {
-	const senders = within('source/chat/server/endpoint', 'source/chat/server').filter(path =>
+	const senders = within('source/chat/server').filter(path =>
 		/encodeMessage(?:Page|Row)|\.(?:emit|publish)\([^;]*'(?:messages|read)'/.test(textOf(path)),
 	);
 	expect(senders).toEqual(['source/chat/server/endpoint/message-gate.ts']);

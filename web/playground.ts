@@ -258,7 +258,7 @@ export class Playground {
 					.then(found => this.#dispatch({type: 'slotFound', found}));
 				break;
 			case 'forget':
-				store.forget(effect.key);
+				store.pending.forget(effect.key);
 				break;
 			case 'redact':
 				this.#dispatch(outcome(false, 'this needs a real cluster'));

@@ -17,6 +17,8 @@ export type Command = {
 	readonly isStandalone?: true;
 	/** The arguments end in free text, which a shell or the parser may take for something else. */
 	readonly takesText?: true;
+	/** The command handles much data, or runs for long, so it gets a smaller heap than V8's default. */
+	readonly limitsHeap?: true;
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];

@@ -1,8 +1,8 @@
 import meow from 'meow';
 import {UsageError, type UserError} from '../../source/common/errors.ts';
-import {readBundledFile} from '../../source/common/installation.ts';
-import {programName} from '../../source/common/program-name.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
+import {readBundledFile} from '../../source/program/installation.ts';
+import {programName} from '../../source/program/program-name.ts';
 import {argumentsOf, type Command, flagsOf} from './command.ts';
 import {type CommandName, commands} from './command-table.ts';
 import {

@@ -3,39 +3,13 @@
  * https://nodejs.org/api/single-executable-applications.html.
  */
 import {execFileSync} from 'node:child_process';
-import {copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {copyFileSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
-import {build} from 'esbuild';
 import {UserError} from '../../source/common/errors.ts';
-import {bundledFiles} from '../../source/common/installation.ts';
-import {heapFlags} from '../../source/common/node-flags.ts';
-
-const root = resolve(import.meta.dirname, '../..');
-
-/** Bundles the program into one module. Resolves with the directories of the packages that it contains. */
-async function bundle(outfile: string): Promise<readonly string[]> {
-	const {metafile} = await build({
-		absWorkingDir: root,
-		entryPoints: ['cli/build/program.ts'],
-		outfile,
-		bundle: true,
-		format: 'esm',
-		platform: 'node',
-		minifyWhitespace: true,
-		minifySyntax: true,
-		metafile: true,
-		// Select React's production build. With DEV=true, Ink would load its developer tools from beside the
-		// executable, where another user may have put them, unless it fails to resolve their package.
-		define: {'process.env.NODE_ENV': '"production"', 'import.meta.resolve': 'undefined'},
-		// `ws` works without its native add-ons, and Ink without its developer tools.
-		external: ['bufferutil', 'utf-8-validate', '*/devtools.js'],
-		banner: {js: banner},
-	});
-	const inputs = Object.keys(Object.values(metafile.outputs)[0]!.inputs);
-	const packages = inputs.flatMap(path => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
-	return [...new Set(packages)].sort();
-}
+import {bundledFiles, heapFlags} from '../../source/program/installation.ts';
+import {bundle, joinLicenses, licenseOf, readInRoot, root} from './bundle.ts';
+import {leanInk} from './lean-ink.ts';
 
 /** CommonJS packages in the bundle can require Node's built-in modules, and nothing from the disk. */
 const banner = `const require = name => {
@@ -79,12 +53,6 @@ function inject(executable: string, program: string, directory: string): void {
 const run = (program: string, ...args: readonly string[]) =>
 	execFileSync(program, args, {cwd: root, stdio: 'pipe'});
 
-/** Returns the licences of this program, of Node, and of the bundled packages. */
-function licensesOf(packages: readonly string[]): string {
-	const sections = [licenseOf('.'), nodeLicense(), ...packages.map(licenseOf)];
-	return sections.join(`\n${'='.repeat(80)}\n`);
-}
-
 /**
  * Returns the licence of the running Node, which is the one that gets embedded. The archives of nodejs.org have it
  * beside `bin`, and the package `node` has it in the package that provides its binary.
@@ -92,7 +60,7 @@ function licensesOf(packages: readonly string[]): string {
 function nodeLicense(): string {
 	const prefix = resolve(process.execPath, '../..');
 	const text = globSync(['LICENSE', 'node_modules/node-*/LICENSE'], {cwd: prefix})
-		.map(path => read(join(prefix, path)))
+		.map(path => readInRoot(join(prefix, path)))
 		// A shared prefix, such as a home directory, may have the licence of another program.
 		.find(each => each.startsWith('Node.js is licensed'));
 	if (text === undefined)
@@ -101,17 +69,6 @@ function nodeLicense(): string {
 		);
 	return `Node.js ${process.versions.node}\n\n${text}`;
 }
-
-function licenseOf(directory: string): string {
-	const {name, version, license, author} = JSON.parse(read(`${directory}/package.json`));
-	const files = globSync(`${directory}/{[Ll][Ii][Cc][Ee][Nn][CcSs][Ee],NOTICE}*`, {cwd: root});
-	if (files.length === 0 && license === undefined) throw new Error(`${name} states no licence`);
-	// A few packages name their licence without including its text.
-	const texts = files.length > 0 ? files.map(read) : [`${license} licence; by ${author?.name ?? author}\n`];
-	return `${name} ${version}\n\n${texts.join('\n')}`;
-}
-
-const read = (path: string): string => readFileSync(resolve(root, path), 'utf8');
 
 /**
  * Builds the executable and its LICENSES.txt in the directory `destination`, and resolves with the executable's path.
@@ -124,7 +81,18 @@ export async function buildExecutable(destination: string): Promise<string> {
 	try {
 		mkdirSync(destination, {recursive: true});
 		const program = join(directory, 'program.mjs');
-		writeFileSync(join(destination, 'LICENSES.txt'), licensesOf(await bundle(program)));
+		const licenses = await bundle({
+			entryPoints: ['cli/build/program.ts'],
+			outfile: program,
+			minifyWhitespace: true,
+			minifySyntax: true,
+			plugins: [leanInk],
+			banner: {js: banner},
+		});
+		writeFileSync(
+			join(destination, 'LICENSES.txt'),
+			joinLicenses([licenseOf('.'), nodeLicense(), ...licenses]),
+		);
 		inject(executable, program, directory);
 		return executable;
 	} finally {

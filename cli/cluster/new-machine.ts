@@ -5,8 +5,8 @@ import {addressOf, type ClusterConfig} from '../../source/chat/model/configurati
 import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/model/configuration/known-replicas.ts';
 import {isVoter} from '../../source/chat/model/protocol/events.ts';
 import {UsageError} from '../../source/common/errors.ts';
-import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {programName} from '../../source/program/program-name.ts';
 import {log} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {withMonitor} from './cluster-access.ts';

@@ -5,9 +5,10 @@
 import {rmSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
-import {readBounded} from '../../source/chat/model/configuration/config.ts';
 import {deriveWord} from '../../source/chat/model/people/invitation.ts';
-import {ensureAccountKey, readAccountKey} from '../../source/common/key-file.ts';
+import {decodeText} from '../../source/common/decode-text.ts';
+import {ensureKeyFile, readKeyFile} from '../../source/common/key-file.ts';
+import {readSmallFile} from '../../source/common/small-file.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Context} from './context.ts';
@@ -43,13 +44,16 @@ export const hasExpired = ({expiresAt}: LinkTerms): boolean => expiresAt !== nul
 /** Returns the stored link, or undefined if it is missing or damaged, or if others may have read its key. */
 export const readLink = (place: Place): WebLink | undefined =>
 	attempt(() =>
-		linkOf(readAccountKey(keyPath(place)), v.parse(termsSchema, JSON.parse(readBounded(termsPath(place))))),
+		linkOf(
+			readKeyFile(keyPath(place)),
+			v.parse(termsSchema, JSON.parse(decodeText(readSmallFile(termsPath(place))))),
+		),
 	);
 
 /** Replaces the stored link with one that has a new key. Throws the system's error. */
 export function createLink(place: Place, terms: LinkTerms): WebLink {
 	removeLink(place);
-	const link = linkOf(ensureAccountKey(keyPath(place)), terms);
+	const link = linkOf(ensureKeyFile(keyPath(place)), terms);
 	saveTerms(place, terms);
 	return link;
 }
@@ -66,7 +70,8 @@ export function removeLink(place: Place): void {
 }
 
 /** Returns the port that the system last chose for the server, or 0. */
-export const readPort = (place: Place): number => attempt(() => Number(readBounded(portPath(place)))) || 0;
+export const readPort = (place: Place): number =>
+	attempt(() => Number(decodeText(readSmallFile(portPath(place))))) || 0;
 
 /** Stores the port if possible. Without it, the next server takes another. */
 export const savePort = (place: Place, port: number): void =>

@@ -7,8 +7,8 @@ import {
 import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {programName} from '../../source/common/program-name.ts';
 import {attempt} from '../../source/common/system-errors.ts';
+import {programName} from '../../source/program/program-name.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable} from '../table.ts';
 

@@ -6,8 +6,8 @@ import {readProcessFile, runningReplicas} from '../../source/chat/storage/direct
 import {refuseOtherVersion} from '../../source/chat/storage/directory/replica-directory.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {programName} from '../../source/program/program-name.ts';
 import {stoppedSignal} from '../../source/supervisor/stop-replicas.ts';
 import {Supervisor} from '../../source/supervisor/supervisor.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -15,6 +15,7 @@ import {clusterFlags} from '../cluster/cluster-flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {startReplicas} from '../cluster/local-cluster.ts';
 import {findOwnReplicas, refuseOtherCluster} from '../cluster/own-replicas.ts';
+import {applyReplicaCount} from '../cluster/replica-count.ts';
 import {isDebugLine, log, serviceLog} from '../output.ts';
 import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown} from '../shutdown.ts';
 
@@ -25,6 +26,7 @@ import {onSignal, quiesceTimeoutMs, runAsService, shutdownSignal, untilShutdown}
  */
 export async function cluster(idTexts: readonly string[], flags: Flags): Promise<number> {
 	runAsService(serviceLog);
+	await applyReplicaCount(flags);
 	const context = await loadContext(flags, {needsData: true});
 	const {cluster: config, ids} = await findOwnReplicas('cluster', idTexts, context);
 	await refuseOtherVersion(flags.data);

@@ -12,10 +12,10 @@ import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
+import {explainJoining, secondPeopleAdvice} from '../cluster/invitations.ts';
 import {selectPerson} from '../cluster/select-person.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from '../table.ts';
-import {explainJoining, secondPeopleAdvice} from './invite.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */
 export function link(_: readonly string[], flags: Flags): Promise<number> {

@@ -1,12 +1,10 @@
-import {AdminClient, type AdminCommandResult} from '../../source/chat/admin/monitor/admin-client.ts';
 import {parseValue, probability} from '../../source/chat/model/argument-types.ts';
 import type {FaultCommand} from '../../source/chat/model/protocol/events.ts';
-import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {type Context, loadContext, nickOf, timeoutMsOf} from '../cluster/context.ts';
-import {requireSecret} from '../cluster/credentials.ts';
+import {errorFromOutcome, openAdminClient} from '../cluster/administration.ts';
+import {loadContext} from '../cluster/context.ts';
 import {parseReplicaIds} from '../cluster/replica-ids.ts';
 import {log, printLine} from '../output.ts';
 
@@ -49,24 +47,3 @@ async function execute(
 	if (failed !== undefined) throw errorFromOutcome(failed);
 	return exitCodes.success;
 }
-
-/** Opens a client for admin and fault commands, authenticated with the cluster secret. */
-export async function openAdminClient(context: Context, what: string): Promise<AdminClient> {
-	const {cluster, flags} = context;
-	const secret = await requireSecret(context, what);
-	return new AdminClient({
-		cluster,
-		secret,
-		nick: () => nickOf(flags, cluster),
-		timeoutMs: timeoutMsOf(flags),
-	});
-}
-
-/**
- * Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1.
- */
-export const errorFromOutcome = (outcome: AdminCommandResult): UserError =>
-	new UserError(
-		outcome.ok ? '' : outcome.reason,
-		outcome.isReached ? exitCodes.failure : exitCodes.unreachable,
-	);

@@ -1,16 +1,16 @@
 import {describeDevice} from '../../source/chat/client/describe-devices.ts';
-import type {MemberList, OpenInvitation} from '../../source/chat/model/protocol/events.ts';
+import type {MemberList} from '../../source/chat/model/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {openAdminClient, requireLeader} from '../cluster/administration.ts';
 import {clusterError} from '../cluster/advice.ts';
 import {withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
+import {kindLabels} from '../cluster/invitations.ts';
 import {printJson, printLines} from '../output.ts';
 import {formatTable, formatUtc} from '../table.ts';
-import {openAdminClient} from './faults.ts';
-import {requireLeader} from './skip.ts';
 
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */
 export async function showMembers(flags: Flags): Promise<number> {
@@ -27,15 +27,6 @@ export async function showMembers(flags: Flags): Promise<number> {
 	else printLines(formatList(result.list));
 	return exitCodes.success;
 }
-
-export const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
-	write: 'person',
-	read: 'read-only',
-	gateway: 'gateway',
-	link: 'next device',
-	recovery: 'recovery',
-	unrecognized: 'other',
-};
 
 function formatList({members, invitations}: MemberList): readonly string[] {
 	const memberRows = members.map(({nick, isGateway, devices}) => [

@@ -2,8 +2,8 @@ import {spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {pathToFileURL} from 'node:url';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {unpack} from '../../source/common/installation.ts';
 import {fileOpener} from '../../source/common/platform.ts';
+import {unpack} from '../../source/program/installation.ts';
 import {isTerminal, log, printLine} from '../output.ts';
 
 /** `paxos-chat playground`: prints the page's URL and, on a terminal, opens it in the browser. */

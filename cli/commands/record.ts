@@ -1,4 +1,4 @@
-import {programName} from '../../source/common/program-name.ts';
+import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {credentialsOf} from '../cluster/credentials.ts';

@@ -8,9 +8,10 @@ import {
 import {replaceStorage} from '../../source/chat/storage/directory/replica-directory.ts';
 import {messageOf, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {programName} from '../../source/common/program-name.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
+import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {openAdminClient, requireLeader} from '../cluster/administration.ts';
 import {salvageAdvice} from '../cluster/advice.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {remoteClusterFlags} from '../cluster/cluster-flags.ts';
@@ -18,8 +19,6 @@ import {loadContext} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {parseReplicaId} from '../cluster/replica-ids.ts';
 import {log, printLine} from '../output.ts';
-import {openAdminClient} from './faults.ts';
-import {requireLeader} from './skip.ts';
 
 const pollMs = 500;
 

@@ -2,7 +2,7 @@ import {nick as nickType, parseValue} from '../../source/chat/model/argument-typ
 import {includesName} from '../../source/chat/model/people/names.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
-import {programName} from '../../source/common/program-name.ts';
+import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer} from '../cluster/cluster-access.ts';
 import {clusterFlags} from '../cluster/cluster-flags.ts';

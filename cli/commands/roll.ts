@@ -7,12 +7,12 @@ import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import type {LogVersion} from '../../source/replication/index.ts';
 import type {Flags} from '../arguments/flags.ts';
+import {openAdminClient} from '../cluster/administration.ts';
 import {monitorAdvice} from '../cluster/advice.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {log, printLine} from '../output.ts';
-import {openAdminClient} from './faults.ts';
 
 /**
  * `paxos-chat roll`: performs a rolling restart of this machine's replicas, leader last, waiting for each to

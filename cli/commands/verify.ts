@@ -15,7 +15,7 @@ import {formatTable} from '../table.ts';
 export async function verify(flags: Flags): Promise<number> {
 	const {cluster} = await loadContext(flags, {acceptsAnyKey: true});
 	const result = await verifyData(flags.data, cluster.sessions, flags.secretFile);
-	await makePrivate(flags.data, log);
+	makePrivate(flags.data, log);
 	if (flags.json) printJson(result);
 	else printLines(formatVerification(result));
 	if (result.diverged) return exitCodes.diverged;

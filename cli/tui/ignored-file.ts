@@ -12,7 +12,7 @@ const pollMs = 1000;
 
 /**
  * Persists the people whom a device ignores in one chat, for all of its windows. They are not in state.json, from which
- * a window of the previous release would drop them.
+ * a window of protocol 20 would drop them.
  */
 export class IgnoredFile {
 	readonly problem: Promise<string>;

@@ -1,6 +1,7 @@
 import {spawn} from 'node:child_process';
 import {isPrivate, roomOf} from '../../source/chat/model/state/rooms.ts';
-import {safeLine, safeNick, safeText} from '../../source/common/safe-text.ts';
+import {safeNick} from '../../source/chat/model/text/safe-nick.ts';
+import {safeLine, safeText} from '../../source/common/safe-text.ts';
 import type {NotifiedMessage} from '../../source/screen/state.ts';
 import {expandHome} from './side-actions.ts';
 

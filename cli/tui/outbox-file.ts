@@ -14,7 +14,8 @@ import {namesSeveral} from '../../source/chat/model/state/group-names.ts';
 import {clientTargetSchema} from '../../source/chat/model/state/request-schemas.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
-import {readRegularFile} from '../../source/common/regular-file.ts';
+import {openRegularSync} from '../../source/common/regular-file.ts';
+import {readSmallFile} from '../../source/common/small-file.ts';
 import {unlessMissing} from '../../source/common/system-errors.ts';
 import {createUserDirectory, writeUserFile} from '../../source/common/user-file.ts';
 import {lockDirectory, type Unlock, withLock} from '../../source/replication/index.ts';
@@ -107,7 +108,7 @@ async function claimFile(
 	}
 }
 
-/** Keeps messages to groups apart, because a window of the previous release would set their whole file aside as damaged. */
+/** Keeps messages to groups apart, because a window of protocol 20 would set their whole file aside as damaged. */
 const joinFiles = (main: OutboxFile, groups: OutboxFile): OutboxFile => ({
 	entries: [...main.entries, ...groups.entries],
 	write(entries) {
@@ -118,7 +119,10 @@ const joinFiles = (main: OutboxFile, groups: OutboxFile): OutboxFile => ({
 });
 
 async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
-	const bytes = (await unlessMissing(readRegularFile(path, maxDeviceFileBytes)))?.bytes ?? Buffer.from('[]');
+	const bytes =
+		(await unlessMissing(
+			Promise.resolve().then(() => readSmallFile(path, maxDeviceFileBytes, openRegularSync)),
+		)) ?? Buffer.from('[]');
 	const text = decodeText(bytes);
 	refuseNewerFormat(path, text);
 	const items = decodeList(text);

@@ -7,10 +7,10 @@ import {countOf} from '../../source/common/count-of.ts';
 import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {ownCommand} from '../../source/common/installation.ts';
 import {defaultEditor, hasJobControl, shellQuote} from '../../source/common/platform.ts';
-import {readBoundedFileSync} from '../../source/common/small-file.ts';
+import {readSmallFile} from '../../source/common/small-file.ts';
 import {createFile, flushParentOrRemove} from '../../source/common/user-file.ts';
+import {ownCommand} from '../../source/program/installation.ts';
 import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
 
 /** Replaces a leading `~/` with the user's home directory, as a shell would. */
@@ -46,7 +46,7 @@ export async function openInEditor({conversation, text}: Effect & {type: 'edit'}
 		const child = spawn(`${trap}${editor} ${shellQuote(path)}`, {shell: true, stdio: 'inherit'});
 		const [code] = await once(child, 'exit');
 		if (code !== 0) throw new Error(`exit code ${code}`);
-		const edited = decodeText(readBoundedFileSync(path, maxEditedBytes));
+		const edited = decodeText(readSmallFile(path, maxEditedBytes));
 		if (edited !== text) return {type: 'edited', conversation, text: edited};
 		return outcome(true, 'the draft is unchanged; an editor that is still open needs a flag like --wait');
 	} catch (error) {

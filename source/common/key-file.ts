@@ -1,36 +1,32 @@
-/**
- * The programs of one account recognize each other by a random key, in a file that only this account can read.
- * Without that proof, a client talks to a loopback replica only if it has the secret, a certificate, an invitation, or
- * `"open": true` in its own cluster.json.
- */
+/** Random keys in files that only this account can read, so that its programs can recognize each other by them. */
 
 import {createHmac, randomBytes} from 'node:crypto';
-import {closeSync, constants, fstatSync, openSync, readFileSync, type Stats} from 'node:fs';
+import {closeSync, constants, fstatSync, openSync, type Stats} from 'node:fs';
 import {hostname} from 'node:os';
 import {bootId, hasFileModes} from './platform.ts';
+import {maxSettingsBytes, readSmallFile} from './small-file.ts';
 import {isMissing} from './system-errors.ts';
 import {writeUserFile} from './user-file.ts';
 
 const keyPattern = /^paxos-chat account ([0-9a-f]{64})\n$/;
-const maxFileBytes = 100;
 
 /**
  * Reads a key. The path may be untrusted, so this throws unless it leads to a key file that belongs to this account,
  * and that no other can read.
  */
-export function readAccountKey(path: string): Buffer {
+export function readKeyFile(path: string): Buffer {
+	const hex = keyPattern.exec(readSmallFile(path, maxSettingsBytes, openPrivate).toString())?.[1];
+	if (!hex) throw new Error(`${path} is damaged`);
+	return Buffer.from(hex, 'hex');
+}
+
+function openPrivate(path: string): number {
 	if (!hasFileModes) throw new Error(`this system cannot tell who may read ${path}`);
 	const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
-	try {
-		const stats = fstatSync(file);
-		if (!stats.isFile() || !isPrivate(stats))
-			throw new Error(`${path} is not a private file of this account`);
-		const hex = stats.size <= maxFileBytes && keyPattern.exec(readFileSync(file, 'utf8'))?.[1];
-		if (!hex) throw new Error(`${path} is damaged`);
-		return Buffer.from(hex, 'hex');
-	} finally {
-		closeSync(file);
-	}
+	const stats = fstatSync(file);
+	if (stats.isFile() && isPrivate(stats)) return file;
+	closeSync(file);
+	throw new Error(`${path} is not a private file of this account`);
 }
 
 /** Under `sudo`, the files of the account that ran it count too. */
@@ -40,16 +36,16 @@ function isPrivate({mode, uid}: Stats): boolean {
 }
 
 /**
- * Like `readAccountKey`, but creates a missing key, and replaces one that is damaged or may have leaked. Processes that
+ * Like `readKeyFile`, but creates a missing key, and replaces one that is damaged or may have leaked. Processes that
  * find it missing at the same time get the same key.
  */
-export function ensureAccountKey(path: string): Buffer {
+export function ensureKeyFile(path: string): Buffer {
 	try {
-		return readAccountKey(path);
+		return readKeyFile(path);
 	} catch (error) {
 		const text = `paxos-chat account ${randomBytes(32).toString('hex')}\n`;
 		writeUserFile(path, text, {keepExisting: isMissing(error), replaceLink: true});
-		return readAccountKey(path);
+		return readKeyFile(path);
 	}
 }
 

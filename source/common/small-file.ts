@@ -1,5 +1,5 @@
 /** Reads whole files up to a limit, since a mistyped path may name a huge file, or an endless one such as a device. */
-import {closeSync, createReadStream, openSync, readSync} from 'node:fs';
+import {closeSync, openSync, readSync} from 'node:fs';
 import {UsageError} from './errors.ts';
 import {withPath} from './system-errors.ts';
 
@@ -18,17 +18,16 @@ export class FileTooLongError extends UsageError {
 	}
 }
 
-/** Reads a file of any type. Rejects with a FileTooLongError or the system's error. */
-export async function readBoundedFile(path: string, maxBytes: number): Promise<Buffer> {
-	// `end` is inclusive, so this reads one byte beyond the limit.
-	const bytes = Buffer.concat(await createReadStream(path, {end: maxBytes}).toArray());
-	if (bytes.length > maxBytes) throw new FileTooLongError(path, maxBytes);
-	return bytes;
-}
-
-/** The synchronous form of `readBoundedFile`. */
-export function readBoundedFileSync(path: string, maxBytes: number): Buffer {
-	const file = openSync(path, 'r');
+/**
+ * Reads a whole file. By default it may be of any type, such as a pipe or a link to a mounted secret; a stricter `open`
+ * returns its descriptor. Throws a FileTooLongError or the system's error.
+ */
+export function readSmallFile(
+	path: string,
+	maxBytes = maxSettingsBytes,
+	open = (name: string): number => openSync(name, 'r'),
+): Buffer {
+	const file = open(path);
 	const chunk = Buffer.allocUnsafe(chunkBytes);
 	const parts: Buffer[] = [];
 	try {

@@ -38,8 +38,8 @@ const homeOrRoot = (): string =>
 	ifAbsolute(attempt(homedir)) ?? ifAbsolute(attempt(() => userInfo().homedir)) ?? '/';
 
 /**
- * Throws a UserError if a relative XDG_DATA_HOME or HOME leads to one of these entries of a data directory. The
- * previous release follows such a path, so ignoring it silently would turn the user into another person, or select
+ * Throws a UserError if a relative XDG_DATA_HOME or HOME leads to one of these entries of a data directory. 5e70627a
+ * followed such a path, so ignoring it silently would turn the user into another person, or select
  * another chat.
  */
 export function refuseIgnoredData(...entries: readonly string[]): void {

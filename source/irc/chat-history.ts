@@ -1,7 +1,7 @@
 import {findFirst, type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
-import {privately, toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName, privately} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {UserError} from '../common/errors.ts';
 import type {Delivery} from './delivery.ts';
@@ -79,7 +79,7 @@ export async function answerChatHistory(
 				: await Promise.all(parameters.map(each => findReference(log, each, connection.tags.foundings)));
 		if (!spans.every(span => span !== undefined)) return invalid();
 		const isRoom = /^[#&]/.test(target);
-		const room = isRoom ? toRoomName(target) : privately;
+		const room = isRoom ? foldName(target) : privately;
 		if (isRoom && !roomPattern.test(room)) return fail('INVALID_TARGET', `${target} :there is no such room`);
 		const {linesOf, send} = delivery.beginHistory(isRoom ? room : target);
 		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);

@@ -1,11 +1,11 @@
 import type {Session} from '../chat/client/session.ts';
 import type {Renames} from '../chat/model/people/names.ts';
 import {groupKey, isGroup} from '../chat/model/state/group-names.ts';
-import {isPrivate, privately, roomOf, toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName, isPrivate, privately, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
+import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
-import {safeNick} from '../common/safe-text.ts';
 import {addClient, type Device, setRoom} from './devices.ts';
 import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
@@ -555,7 +555,7 @@ export class Delivery {
 		if (!this.#isWanted(privately, message)) return false;
 		if (target === null) return true;
 		const wanted = pseudoNickOf(nicksIn(target).map(nick => this.#host.renames.nickOf(nick)));
-		return toRoomName(this.bufferOf(message)) === toRoomName(wanted);
+		return foldName(this.bufferOf(message)) === foldName(wanted);
 	}
 
 	/** Returns the buffer in which a client displays a message: the room, or the query with the other readers. */

@@ -4,7 +4,7 @@ import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 import {groupKey, isGroup, maxPeople} from '../chat/model/state/group-names.ts';
 import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
-import {safeNick} from '../common/safe-text.ts';
+import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {excerptOf, ircText, maxLineBytes, splitText} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
 import {fitsQuery} from './pseudo-nicks.ts';

@@ -1,5 +1,5 @@
 import type {Presence} from '../chat/model/protocol/events.ts';
-import {toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName} from '../chat/model/state/rooms.ts';
 
 /** A change in a person's rooms, announced to the IRC clients in those rooms. */
 export type PeopleChange = {
@@ -37,30 +37,30 @@ export class People {
 	}
 
 	get(nick: string): Presence | undefined {
-		return this.#people.get(toRoomName(nick));
+		return this.#people.get(foldName(nick));
 	}
 
 	/** Returns the previous users of a nick, most recent first. */
 	earlier(nick: string): ReadonlyArray<Presence & {readonly leftAt: Date}> {
-		const key = toRoomName(nick);
-		return this.#earlier.filter(each => toRoomName(each.nick) === key).reverse();
+		const key = foldName(nick);
+		return this.#earlier.filter(each => foldName(each.nick) === key).reverse();
 	}
 
 	/** This gateway's users, as reported to the cluster. */
 	get own(): readonly Presence[] {
-		return this.in().filter(({nick}) => this.#own.get(toRoomName(nick)) === null);
+		return this.in().filter(({nick}) => this.#own.get(foldName(nick)) === null);
 	}
 
 	/** Adds or updates a user of this gateway. */
 	set(presence: Presence): void {
-		const key = toRoomName(presence.nick);
+		const key = foldName(presence.nick);
 		this.#own.set(key, null);
 		this.#people.set(key, presence);
 	}
 
 	/** Removes a user of this gateway who has left or changed their nick. */
 	remove(nick: string, now: number): void {
-		const key = toRoomName(nick);
+		const key = foldName(nick);
 		this.#own.set(key, now);
 		this.#forget(key);
 	}
@@ -74,7 +74,7 @@ export class People {
 			const after = {...before, nick: currentNickOf(before.nick)};
 			if (after.nick === before.nick || this.#own.has(key)) return [];
 			this.#forget(key);
-			if (!this.#own.has(toRoomName(after.nick))) this.#people.set(toRoomName(after.nick), after);
+			if (!this.#own.has(foldName(after.nick))) this.#people.set(foldName(after.nick), after);
 			return [{...after, formerNick: before.nick}];
 		});
 	}
@@ -83,7 +83,7 @@ export class People {
 	update(list: readonly Presence[], now: number): PeopleChange[] {
 		for (const [key, leftAt] of this.#own)
 			if (leftAt !== null && now - leftAt > leavingMs) this.#own.delete(key);
-		const others = new Map(list.map(each => [toRoomName(each.nick), each]));
+		const others = new Map(list.map(each => [foldName(each.nick), each]));
 		const changes: PeopleChange[] = [];
 		for (const key of new Set([...this.#people.keys(), ...others.keys()])) {
 			if (this.#own.has(key)) continue;

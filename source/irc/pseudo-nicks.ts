@@ -1,4 +1,4 @@
-import {toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName} from '../chat/model/state/rooms.ts';
 
 /**
  * The length in bytes above which a group is not shown as a query. A NICK line must have room for two pseudo-nicks
@@ -19,7 +19,7 @@ export const nicksIn = (target: string): readonly string[] => target.replace(/^\
  * a client may cut is in brackets, which no nick has, so that its remainder names nobody.
  */
 export function pseudoNickOf(nicks: readonly string[]): string {
-	const name = nicks.toSorted((one, other) => (toRoomName(one) < toRoomName(other) ? -1 : 1)).join('+');
+	const name = nicks.toSorted((one, other) => (foldName(one) < foldName(other) ? -1 : 1)).join('+');
 	return nicks.length > 1 && Buffer.byteLength(name) >= cutNickBytes.min ? `[${name}]` : name;
 }
 

@@ -1,7 +1,7 @@
 import {createHash, createHmac, X509Certificate} from 'node:crypto';
 import {join} from 'node:path';
 import {messageOf} from '../common/errors.ts';
-import {ensureAccountKey} from '../common/key-file.ts';
+import {ensureKeyFile} from '../common/key-file.ts';
 import {createCertificate, deriveKey, pemOf} from '../common/sockets/self-signed.ts';
 import {userDirectory} from '../common/user-directory.ts';
 import {refusal} from './node-errors.ts';
@@ -41,7 +41,7 @@ async function deriveTls(secret: Buffer): Promise<{readonly key: string; readonl
 
 function accountSecret(): string {
 	try {
-		return ensureAccountKey(join(userDirectory(), 'node-key')).toString('hex');
+		return ensureKeyFile(join(userDirectory(), 'node-key')).toString('hex');
 	} catch (error) {
 		throw refusal(
 			'MISCONFIGURED',

@@ -50,7 +50,9 @@ export function suitsBinary(data: unknown): boolean {
 
 		if (prototype === Array.prototype && Array.isArray(object)) {
 			const elements = Object.values(object);
-			return elements.length === object.length && visitProperties(object, elements);
+			// One hole and one other property would add up to the length as well.
+			const isDense = !object.includes(undefined) || Object.keys(object).at(-1) === `${object.length - 1}`;
+			return elements.length === object.length && isDense && visitProperties(object, elements);
 		}
 
 		if (prototype === Date.prototype) return isDate(object);

@@ -16,8 +16,9 @@ import {
 import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
 import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
+import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {rememberLast} from '../common/remember-last.ts';
-import {safeLine, safeNick} from '../common/safe-text.ts';
+import {safeLine} from '../common/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
 import {peopleIn} from './presence.ts';

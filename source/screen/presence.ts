@@ -3,7 +3,7 @@ import {includesName, labelOf} from '../chat/model/people/names.ts';
 import type {Presence} from '../chat/model/protocol/events.ts';
 import {peopleByRoom} from '../chat/model/protocol/presence-lists.ts';
 import {namesOf, namesSeveral} from '../chat/model/state/group-names.ts';
-import {mainRoom, toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName, mainRoom} from '../chat/model/state/rooms.ts';
 import {rememberLast} from '../common/remember-last.ts';
 
 /**
@@ -28,9 +28,9 @@ const byRoom = rememberLast(peopleByRoom);
 export function offlineMembersIn(conversation: string, client: ClientSnapshot): readonly string[] {
 	const isListed = conversation === mainRoom || namesSeveral(conversation);
 	if (!isListed || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];
-	const online = new Set(client.people!.map(({nick}) => toRoomName(nick)));
+	const online = new Set(client.people!.map(({nick}) => foldName(nick)));
 	const nicks = conversation === mainRoom ? client.members : namesOf(labelOf(conversation, client));
-	return nicks.filter(nick => !online.has(toRoomName(nick)));
+	return nicks.filter(nick => !online.has(foldName(nick)));
 }
 
 export const isIn =

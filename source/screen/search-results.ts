@@ -3,7 +3,7 @@ import type {ReadRequest} from '../chat/model/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/model/protocol/limits.ts';
 import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
 import {isInPeriod, type Period, toPeriod} from '../chat/model/state/period.ts';
-import {isLoad, loadRoom, privately, toRoomName} from '../chat/model/state/rooms.ts';
+import {foldName, isLoad, loadRoom, privately} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {foldCase, searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -44,7 +44,7 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 		words,
 		from,
 		period,
-		conversation: place.startsWith('@') ? privateRoom(typedNames(place)) : toRoomName(`#${place}`),
+		conversation: place.startsWith('@') ? privateRoom(typedNames(place)) : foldName(`#${place}`),
 	};
 }
 

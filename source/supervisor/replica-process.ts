@@ -3,9 +3,9 @@ import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {ownerVariable} from '../chat/storage/directory/process-file.ts';
-import {ownCommand} from '../common/installation.ts';
 import {openRegularSync} from '../common/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
+import {ownCommand} from '../program/installation.ts';
 
 /** An IPC message from a replica to its parent process. Each type is sent at most once. */
 export type ReplicaMessage =

@@ -1,5 +1,5 @@
-import {existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+import {existsSync, readFileSync, renameSync, rmSync, writeFileSync} from 'node:fs';
+import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
 import {connect} from '../../source/chat/index.ts';
@@ -112,18 +112,6 @@ describe('the chats of a device', () => {
 		await enter('sue', work, 'alarm', '--chat', 'alarm');
 		await run('sue', ['join', '--chat', 'local'], (await work.run(['invite', 'sue', '--recover'])).stdout);
 		await expectNick('sue', 'sue', '--config', join(work.path, 'cluster.json'));
-	});
-
-	test('a configuration in the place that unreleased versions used is refused, with a way out', async () => {
-		await enter('ann', work, 'ann', '--chat', 'original');
-		const unsupported = join(root, 'ann/.config/paxos-chat/cluster.json');
-		mkdirSync(dirname(unsupported), {recursive: true});
-		renameSync(pathOf('ann', 'chats/original/cluster.json'), unsupported);
-		const refusal = await run('ann', []);
-		expect(refusal).toEqual(failure(2, /is no longer read/));
-		renameSync(unsupported, join(/the folder (.*) and run/.exec(refusal.stderr)![1]!, 'cluster.json'));
-		await run('ann', ['chats', 'original']);
-		await expectNick('ann', 'ann');
 	});
 
 	test('joining again repairs a damaged configuration only if --chat names it', async () => {

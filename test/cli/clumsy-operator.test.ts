@@ -47,7 +47,8 @@ class Operator {
 		const options = random.pick(optionChoices.slice(0, -1));
 		const restore = (more: string) =>
 			`restore ${source} --replace --id ${hosts.indexOf(host)} ${more}`.trim();
-		if (slipped.includes('wrong year')) await this.#expectNoChange(host, restore(future), 2, /--force/);
+		if (slipped.includes('wrong year'))
+			await this.#expectNoChange(host, restore(future), 2, /would drop all/);
 		const kept = options === '--last 2' ? restored.slice(-2) : restored;
 		const laterOn = (name: string) => this.#texts(name).filter(text => !restored.includes(text)).length;
 		const expectCount = (output: string, later: number) =>

@@ -2,15 +2,15 @@ import {execFileSync} from 'node:child_process';
 import {chmodSync, readFileSync, statSync, symlinkSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {ensureAccountKey, readAccountKey} from '../../source/common/key-file.ts';
+import {ensureKeyFile, readKeyFile} from '../../source/common/key-file.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
 describe('account key', () => {
 	test('is created once, in a private file', () => {
 		const path = join(temporaryDirectory(), 'account-key');
-		expect(() => readAccountKey(path)).toThrow('ENOENT');
-		const key = ensureAccountKey(path);
-		expect([ensureAccountKey(path), readAccountKey(path)]).toEqual([key, key]);
+		expect(() => readKeyFile(path)).toThrow('ENOENT');
+		const key = ensureKeyFile(path);
+		expect([ensureKeyFile(path), readKeyFile(path)]).toEqual([key, key]);
 		expect(statSync(path).mode & 0o777).toBe(0o600);
 	});
 
@@ -19,22 +19,22 @@ describe('account key', () => {
 		['has other content', (path: string) => writeFileSync(path, `${'0'.repeat(64)}\n`), 'is damaged'],
 	])('is refused, and then replaced, in a file that %s', (_, spoil, problem) => {
 		const path = join(temporaryDirectory(), 'account-key');
-		const key = ensureAccountKey(path);
+		const key = ensureKeyFile(path);
 		spoil(path);
-		expect(() => readAccountKey(path)).toThrow(problem);
-		expect(ensureAccountKey(path)).not.toEqual(key);
+		expect(() => readKeyFile(path)).toThrow(problem);
+		expect(ensureKeyFile(path)).not.toEqual(key);
 	});
 
 	test('is never read or written through a link, or read from a pipe', () => {
 		const directory = temporaryDirectory();
 		const [target = '', link = '', pipe = ''] = ['target', 'link', 'pipe'].map(name => join(directory, name));
-		ensureAccountKey(target);
+		ensureKeyFile(target);
 		const text = readFileSync(target, 'utf8');
 		symlinkSync(target, link);
-		expect(() => readAccountKey(link)).toThrow('ELOOP');
-		ensureAccountKey(link);
+		expect(() => readKeyFile(link)).toThrow('ELOOP');
+		ensureKeyFile(link);
 		expect(readFileSync(target, 'utf8')).toBe(text);
 		execFileSync('mkfifo', ['-m', '600', pipe]);
-		expect(() => readAccountKey(pipe)).toThrow('is not a private file');
+		expect(() => readKeyFile(pipe)).toThrow('is not a private file');
 	});
 });

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {escapeUnprintable, safeLine, safeNick, safeText, toSafeJson} from '../../source/common/safe-text.ts';
+import {safeNick} from '../../source/chat/model/text/safe-nick.ts';
+import {escapeUnprintable, safeLine, safeText, toSafeJson} from '../../source/common/safe-text.ts';
 import {anyCharacter} from '../support/unicode.ts';
 import {hostile} from './hostile-text.ts';
 

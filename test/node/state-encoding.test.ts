@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import {decodeBinary, isBinary} from '../../source/node/binary-encoding.ts';
 import {serialize} from '../../source/node/serialization.ts';
 import {decodeSnapshotState, encodeSnapshotState} from '../../source/node/state-encoding.ts';
+import {suitsBinary} from '../../source/node/suits-binary.ts';
 
 const padding = Array.from({length: 5000}, () => 0);
 const encode = (state: unknown) => encodeSnapshotState(Buffer.alloc(0), state);
@@ -82,6 +83,13 @@ describe('encodeSnapshotState', () => {
 		['exponentially many paths', nest(100, inner => [inner, inner])],
 	])('keeps a large state with %s', (_name, value) => {
 		expect(textOf(decodeLarge(encodeLarge(value)))).toBe(textOf(value));
+	});
+
+	test('treats an array with one hole and one other property alike in a small and a large state', () => {
+		const array = Object.assign([1, 2, 3], {extra: 4});
+		delete array[1];
+		expect(suitsBinary([array, ...new Array(10_000).fill(0)])).toBe(false);
+		expect(suitsBinary([[1, undefined, 3], ...new Array(10_000).fill(0)])).toBe(true);
 	});
 
 	test.each([

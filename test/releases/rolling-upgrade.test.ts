@@ -33,7 +33,7 @@ function install(version: number): string {
 	const modules = join(program, 'node_modules');
 	if (!existsSync(modules)) symlinkSync(resolve('node_modules'), modules);
 	const declaration = `latestLogVersion = ${latestLogVersion};`;
-	for (const path of ['dist/source/chat/model/state/log-version.js', 'dist/cli/bundle/main.js']) {
+	for (const path of ['dist/cli/bundle/main.js']) {
 		const file = join(program, path);
 		const code = readFileSync(file, 'utf8');
 		expect(code).toContain(declaration);

@@ -101,7 +101,7 @@ export class ScreenInChat extends WindowInChat {
 		if (isUserAction(effect)) return this.#actions.perform(effect);
 		switch (effect.type) {
 			case 'forget':
-				return store.forget(effect.key);
+				return store.pending.forget(effect.key);
 			case 'edit':
 				this.editor = effect;
 				return;

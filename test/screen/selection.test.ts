@@ -1,6 +1,6 @@
 import {setImmediate} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
-import type {PendingMessage} from '../../source/chat/client/client-store.ts';
+import type {PendingMessage} from '../../source/chat/client/pending-messages.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {
 	current,

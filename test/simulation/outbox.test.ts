@@ -1,7 +1,7 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
-import type {PendingMessage} from '../../source/chat/client/client-store.ts';
 import {mergeOutboxes, type OutboxEntry, type OutboxFile} from '../../source/chat/client/outbox.ts';
+import type {PendingMessage} from '../../source/chat/client/pending-messages.ts';
 import {invitationHashOf} from '../../source/chat/model/protocol/identity.ts';
 import type {ChatMessage, Destination} from '../../source/chat/model/state/types.ts';
 import {testSeed} from '../support/seed.ts';
@@ -89,7 +89,7 @@ async function startChat(seed = 1, sessions = 100) {
 			resend() {
 				for (const {key, text, target, state, isUnknown} of pending()) {
 					if (state !== 'failed' || isUnknown) continue;
-					client.store.forget(key);
+					client.store.pending.forget(key);
 					void session.submit(text, target);
 				}
 			},
@@ -182,7 +182,7 @@ describe('the outbox', () => {
 				const wrong = accepted.filter(text => !isAccountedFor(text, log, offered));
 				expect({seed, wrong}).toEqual({seed, wrong: []});
 				expect(accepted.length).toBeGreaterThan(0);
-				for (const {key} of offered) last.client.store.forget(key);
+				for (const {key} of offered) last.client.store.pending.forget(key);
 				await simulation.settle();
 				expect(files).toEqual([[], []]);
 			}

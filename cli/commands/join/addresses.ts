@@ -6,9 +6,9 @@ import {readConfig, readConfigText} from '../../../source/chat/model/configurati
 import {inviteeConfig} from '../../../source/chat/model/people/invitation.ts';
 import type {ReplicaPlace} from '../../../source/chat/model/state/types.ts';
 import {withValues} from '../../../source/common/jsonc.ts';
-import {programName} from '../../../source/common/program-name.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {writeUserFile} from '../../../source/common/user-file.ts';
+import {programName} from '../../../source/program/program-name.ts';
 import {withCurrentReplicas} from '../../cluster/context.ts';
 import type {JoinPlan} from './plan.ts';
 import type {Redeemed} from './requests.ts';

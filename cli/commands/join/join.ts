@@ -13,9 +13,9 @@ import {type DecodedInvitation, decodeInvitation} from '../../../source/chat/mod
 import {isNickOf} from '../../../source/chat/model/people/names.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
-import {programName} from '../../../source/common/program-name.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import {flushParent} from '../../../source/common/user-file.ts';
+import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {readTokenText} from '../../input/token-input.ts';
 import {printLines} from '../../output.ts';

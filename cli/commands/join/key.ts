@@ -40,7 +40,7 @@ export async function keyToKeep(plan: JoinPlan): Promise<CheckedKey | undefined>
 	// A key may work through the secret alone, in which case the invitation would get it refused.
 	const key = await checkKey(invited, identity, await secretOf(context)).catch(async (error: unknown) => {
 		const denial = error instanceof DeniedError ? error.denial : undefined;
-		// A used invitation says nothing about this key, unless its successor is the one that has used it.
+		// If an interrupted `join` has used the invitation for a new key, that one replaces this key. Any other use is an error.
 		const isReplaced = denial === 'invitationUsed' && (await hasStagedKeyRedeemed(plan));
 		if (denial !== 'deviceRemoved' && !isReplaced) throw error;
 	});

@@ -17,10 +17,10 @@ import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import type {DecodedInvitation} from '../../../source/chat/model/people/invitation.ts';
 import {includesName} from '../../../source/chat/model/people/names.ts';
 import {UsageError} from '../../../source/common/errors.ts';
-import {programName} from '../../../source/common/program-name.ts';
 import {isPresent} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
+import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {type Context, secretOf, withCurrentReplicas} from '../../cluster/context.ts';
 

@@ -47,7 +47,8 @@ export async function restoreInPlace(
 	const knownIn = (directory: string) => readKnownReplicas(knownReplicasPath(directory))?.places ?? [];
 	const refuseLive = liveChatGuard([cluster, saved ?? cluster]);
 	await refuseLive([...cluster.replicas, ...knownIn(data)]);
-	const copyAdvice = `; for a second chat beside that of ${source}, restore into an empty directory instead`;
+	const copyAdvice =
+		'; but if that chat is to go on, and you want a copy, keep a cluster.json with other addresses, and restore into an empty --data without --replace';
 	return replaceCluster(flags, async dataDirectory => {
 		await refuseLive([...(saved?.replicas ?? []), ...knownIn(source)], copyAdvice);
 		return restoreBackup({
@@ -80,7 +81,9 @@ async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: str
 	if (isItself ? await hasRun(data) : origin.hash !== found.hash) return;
 	const hasOtherId = id !== undefined && !hasStorage(data, id);
 	if (origin.options === optionsOf(options) && !hasOtherId) throw new AlreadyRestored('');
-	const how = hasOtherId ? 'for another --id' : `with ${origin.options ?? 'no options'}`;
+	const how = hasOtherId
+		? 'for another --id'
+		: `with ${origin.options ?? (origin.last ? 'no options' : 'options that an earlier release has not recorded')}`;
 	const former = isItself ? (await listFormer(data)).at(-1) : undefined;
 	throw new UsageError(
 		isItself

@@ -1,8 +1,7 @@
 import {dirname} from 'node:path';
-import {readOrigin} from '../../../source/chat/admin/backup/origin.ts';
 import {makePrivate} from '../../../source/chat/admin/backup/private-source.ts';
 import {finishReplacement} from '../../../source/chat/admin/backup/replace-cluster.ts';
-import {type FoundChat, type RestoredChat, restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
+import {type RestoredChat, restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
 import {planConfig, type RestoreConfig} from '../../../source/chat/admin/backup/restore-config.ts';
 import {describeFormer, listFormer} from '../../../source/chat/admin/backup/set-aside.ts';
 import {addressOf, type ClusterConfig} from '../../../source/chat/model/configuration/cluster.ts';
@@ -11,21 +10,20 @@ import {writeConfig} from '../../../source/chat/model/configuration/write-config
 import type {ReplicaPlace} from '../../../source/chat/model/state/types.ts';
 import {listMembers} from '../../../source/chat/server/list-members.ts';
 import {countOf} from '../../../source/common/count-of.ts';
-import {UsageError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../../source/common/join-with-and.ts';
 import {isLoopback} from '../../../source/common/local-address.ts';
 import {localTime} from '../../../source/common/local-time.ts';
 import {shellQuote} from '../../../source/common/platform.ts';
-import {programName} from '../../../source/common/program-name.ts';
 import {pathExists} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
+import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {clusterFlags, enrollmentFlags} from '../../cluster/cluster-flags.ts';
 import {refuseJoined} from '../../cluster/context.ts';
+import {kindLabels} from '../../cluster/invitations.ts';
 import {log, printLine, printLines} from '../../output.ts';
-import {kindLabels} from '../members.ts';
 import {restoreInPlace} from './in-place.ts';
 
 /** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
@@ -48,13 +46,10 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		since,
 		asConfigured,
 		dropInvitations,
+		mayDropAll: flags.force,
 		log,
-		async onCopied({extent}: FoundChat) {
-			if (since !== undefined && extent.last && extent.last.at < since && !flags.force)
-				throw new UsageError(
-					`--since would drop all ${countOf(extent.count, 'message')} of ${source}, the last of which is from ${localTime(extent.last.at)}; nothing was changed: correct the date, or add --force`,
-				);
-			await makePrivate(source, log);
+		async onCopied() {
+			makePrivate(source, log);
 			if (newText === undefined) return;
 			const change = attempt(() => pathExists(config)) ? 'added the certificate' : `copied from ${source}`;
 			await writeConfig(config, newText);
@@ -64,7 +59,9 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	const restored = await (replace ? restoreInPlace(options, target) : restoreBackup(options));
 	if (!restored) {
 		printLine(
-			`${data} was already restored from ${source}, and stays as it is; --force restores it again, and loses all later messages`,
+			source === data
+				? `${data} was already restored, and has not run since, so it stays as it is; --force restores it again`
+				: `${data} was already restored from ${source}, and stays as it is; --force restores it again, and loses all later messages`,
 		);
 		await printFormer(data);
 		return exitCodes.success;
@@ -120,7 +117,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 
 async function printFormer(data: string): Promise<void> {
 	const former = (await listFormer(data)).at(-1);
-	if (former !== undefined) printLine(await describeFormer(former, await readOrigin(data)));
+	if (former !== undefined) printLine(await describeFormer(former));
 }
 
 /** Returns the file that the restored cluster runs with, which may not exist yet. */

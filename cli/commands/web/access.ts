@@ -3,11 +3,12 @@ import {deriveWord} from '../../../source/chat/model/people/invitation.ts';
 import {clusterIdOf} from '../../../source/chat/model/protocol/authentication.ts';
 import {newWord} from '../../../source/chat/model/protocol/identity.ts';
 import {messageOf} from '../../../source/common/errors.ts';
-import {programName} from '../../../source/common/program-name.ts';
+import {programName} from '../../../source/program/program-name.ts';
 import {administer} from '../../cluster/cluster-access.ts';
 import {clusterFlags} from '../../cluster/cluster-flags.ts';
 import {type Context, secretOf} from '../../cluster/context.ts';
 import {requireSecret} from '../../cluster/credentials.ts';
+import {dayMs, defaultDays, newInvitation} from '../../cluster/invitations.ts';
 import {findHolders, type NameHolders} from '../../cluster/name-holders.ts';
 import {
 	createLink,
@@ -18,7 +19,6 @@ import {
 	type WebLink,
 } from '../../cluster/web-link.ts';
 import {log} from '../../output.ts';
-import {dayMs, defaultDays, newInvitation} from '../invite.ts';
 
 /** How `paxos-chat web` reads a chat, and who may read it there. */
 export type WebAccess = {

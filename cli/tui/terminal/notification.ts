@@ -1,6 +1,7 @@
 import {isGroup} from '../../../source/chat/model/state/group-names.ts';
 import {isPrivate} from '../../../source/chat/model/state/rooms.ts';
-import {safeLine, safeNick} from '../../../source/common/safe-text.ts';
+import {safeNick} from '../../../source/chat/model/text/safe-nick.ts';
+import {safeLine} from '../../../source/common/safe-text.ts';
 import type {NotifiedMessage} from '../../../source/screen/state.ts';
 
 const maxCharacters = 200;

@@ -149,14 +149,14 @@ export class Outbox {
 
 	#offer(entry: OutboxEntry): void {
 		const {nick, text, target, sinceMs, delivery} = entry;
-		const key = this.#client.store.addPending('', nick, text, target, sinceMs);
+		const key = this.#client.store.pending.add('', nick, text, target, sinceMs);
 		this.#entries.set(key, entry);
 		if (delivery.state === 'sent') this.#show(key, checking);
 		else this.#show(key, delivery.state === 'queued' ? notSent : delivery);
 	}
 
 	#show(key: number, {state, reason}: Failure): void {
-		this.#client.store.complete(key, {state: 'failed', reason, isUnknown: state === 'unknown'});
+		this.#client.store.pending.complete(key, {state: 'failed', reason, isUnknown: state === 'unknown'});
 	}
 
 	async #settle(key: number, entry: OutboxEntry, attempt: Attempt): Promise<void> {
@@ -164,7 +164,7 @@ export class Outbox {
 			if (error instanceof ClientError) return maybeSent;
 			throw error;
 		});
-		if (outcome === 'applied') return this.#client.store.forget(key);
+		if (outcome === 'applied') return this.#client.store.pending.forget(key);
 		this.update(key, {delivery: outcome});
 		this.#show(key, outcome);
 	}

@@ -3,7 +3,8 @@
 import {isLoopback} from '../../common/local-address.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
 import type {Credentials} from '../model/people/credentials.ts';
-import {type Challenge, protocolVersion} from '../model/protocol/events.ts';
+import type {Challenge} from '../model/protocol/events.ts';
+import {accountProofVersion} from '../model/protocol/versions.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
 
 /** Whether a replica must prove that this account runs it, because the user has nothing else to go by. */
@@ -16,7 +17,7 @@ export const needsOwnAccount = (
 
 /** Returns the failure for the replica at `port`, which has not proved that this account runs it. */
 export function unprovenAccount({version}: Challenge, port: number): ConnectionFailure {
-	if (version < protocolVersion)
+	if (version < accountProofVersion)
 		return {
 			kind: 'otherVersion',
 			reason: `the chat on these ports runs an older version, which cannot prove whose it is: upgrade and restart its replicas, or use a cluster.json with other ports`,

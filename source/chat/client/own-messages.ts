@@ -1,4 +1,4 @@
-import {programName} from '../../common/program-name.ts';
+import {programName} from '../../program/program-name.ts';
 import type {MessageRange} from '../model/protocol/events.ts';
 import {namesOf, namesSeveral} from '../model/state/group-names.ts';
 import {isLoad} from '../model/state/rooms.ts';

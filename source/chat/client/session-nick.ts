@@ -1,5 +1,5 @@
-import {maxNickLength} from '../../common/name-characters.ts';
 import type {Slot} from '../../consensus/index.ts';
+import {maxNickLength} from '../model/text/name-characters.ts';
 
 /** The nick under which a session writes. It follows the log, which decides who owns a name. */
 export class SessionNick {

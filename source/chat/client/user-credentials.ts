@@ -1,5 +1,5 @@
 import {UsageError} from '../../common/errors.ts';
-import {programName} from '../../common/program-name.ts';
+import {programName} from '../../program/program-name.ts';
 import {type ChatContext, hasLostKey} from '../device/chat-folder.ts';
 import {identityPath, readIdentity} from '../device/identity-file.ts';
 import type {Credentials} from '../model/people/credentials.ts';

@@ -8,7 +8,7 @@ import {attempt, lookupError} from '../../common/system-errors.ts';
 import {refuseIgnoredData, userDirectory} from '../../common/user-directory.ts';
 import {createUserDirectory, followLinks} from '../../common/user-file.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
-import {certificateIn, parseConfig, readBounded} from '../model/configuration/config.ts';
+import {certificateIn, parseConfig, readConfigFile} from '../model/configuration/config.ts';
 import {writeKnownReplicas} from '../model/configuration/known-replicas.ts';
 import type {KnownReplicas} from '../model/protocol/events.ts';
 import {type ChatFolder, chatFolders, chatNamed} from './config-path.ts';
@@ -85,7 +85,7 @@ function findIdentityDirectory(folder: ChatFolder): string {
 	}
 }
 
-/** Whether a folder that `join --chat` made has no key. The account's key cannot stand in for it. */
+/** Whether a folder that `join --chat` made has no key. The default identity cannot stand in for it. */
 export const hasLostKey = ({folder, identityDirectory}: ChatContext): boolean =>
 	identityDirectory === folder.path && !hasIdentity(folder.path);
 
@@ -100,7 +100,7 @@ function findFolder(cluster: ClusterConfig, {config, hasSecret}: ConfigOrigin): 
 		matches.find(folder => config !== undefined && resolve(folder.config) === resolve(config)) ??
 		matches.find(({stored}) => word !== undefined && stored.invitation?.word === word);
 	if (named) return named;
-	// A folder that cannot be examined may be the right one. The secret and a personal chat admit the account's key anyway.
+	// A folder that cannot be examined may be the right one. The secret and a personal chat admit the default identity anyway.
 	const doubt = hasSecret || (cluster.isPersonal && word === undefined) ? undefined : failure;
 	// A file with an invitation is a copy from one particular folder, such as a bot's.
 	if (doubt && word !== undefined && config !== undefined) throw doubt;
@@ -157,7 +157,7 @@ export const foldersOf = (cluster: ClusterConfig): readonly JoinedFolder[] => se
 
 /** Returns the text of a folder's configuration, or '' if it has none. Throws if that cannot be read. */
 const readStoredText = ({path, config}: ChatFolder): string =>
-	isPresent(path) && pathExists(config) ? readBounded(config) : '';
+	isPresent(path) && pathExists(config) ? readConfigFile(config) : '';
 
 /** Returns a folder's configuration, or undefined if it is missing or damaged. Throws if it cannot be read. */
 export function readStoredConfig(folder: ChatFolder): ClusterConfig | undefined {

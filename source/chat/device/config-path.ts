@@ -2,13 +2,13 @@ import {readdirSync, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
 import {decodeText} from '../../common/decode-text.ts';
 import {UsageError} from '../../common/errors.ts';
-import {builtInConfigPath} from '../../common/installation.ts';
-import {programName} from '../../common/program-name.ts';
 import {isPresent, pathExists, refuseBrokenLinkAbove} from '../../common/regular-file.ts';
 import {attempt, lookupError, unlessInaccessible, withPath} from '../../common/system-errors.ts';
 import {refuseTilde} from '../../common/tilde.ts';
 import {refuseIgnoredData, userDirectory} from '../../common/user-directory.ts';
 import {writeUserFile} from '../../common/user-file.ts';
+import {builtInConfigPath} from '../../program/installation.ts';
+import {programName} from '../../program/program-name.ts';
 
 /** The paths of the folder that holds everything this device keeps about one chat, and of its configuration. */
 export type ChatFolder = {readonly name: string; readonly path: string; readonly config: string};
@@ -124,11 +124,6 @@ export function chooseConfig({chat, config} = wantedByEnvironment()): ConfigChoi
 	if (chat !== undefined) return {config: joinedChat(chat).config, chosenBy: 'chat'};
 	if (config !== undefined) return {config, chosenBy: 'config'};
 	if (hasOwnConfig()) return {config: 'cluster.json', chosenBy: 'directory'};
-	const unsupported = join(userDirectory('CONFIG'), 'cluster.json');
-	if (attempt(() => pathExists(unsupported)))
-		throw new UsageError(
-			`${unsupported} is no longer read: to keep that chat, move the file into the folder ${chatNamed('original').path} and run: ${programName} chats original`,
-		);
 	const folder = defaultChat();
 	return folder ? {config: folder.config, chosenBy: 'default'} : builtInChoice();
 }

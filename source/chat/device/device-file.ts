@@ -2,7 +2,7 @@
 import {createHash} from 'node:crypto';
 import {join, parse} from 'node:path';
 import {TooNewError} from '../../common/errors.ts';
-import {readBoundedFileSync} from '../../common/small-file.ts';
+import {readSmallFile} from '../../common/small-file.ts';
 import {writeUserFile} from '../../common/user-file.ts';
 
 /** The format of all these files. It has no marker, but every later one must begin with `{"format":N`. */
@@ -11,7 +11,7 @@ const latestFormat = 1;
 export const maxDeviceFileBytes = 64 * 1_048_576;
 
 /** Reads one of a device's files. Throws a FileTooLongError or the system's error. */
-export const readDeviceFile = (path: string): Buffer => readBoundedFileSync(path, maxDeviceFileBytes);
+export const readDeviceFile = (path: string): Buffer => readSmallFile(path, maxDeviceFileBytes);
 
 /** Throws a TooNewError if the text of the file at `path` is in the format of a newer release. */
 export function refuseNewerFormat(path: string, text: string): void {

@@ -5,7 +5,7 @@ import {writeUserFile} from '../../common/user-file.ts';
 import {identityOfNick} from '../model/people/invitation.ts';
 import type {Renames} from '../model/people/names.ts';
 import {deviceIdOf, type Identity} from '../model/protocol/identity.ts';
-import {toRoomName} from '../model/state/rooms.ts';
+import {foldName} from '../model/state/rooms.ts';
 import {shortHash} from './chat-folder.ts';
 import {identityPath, readIdentityIn} from './identity-file.ts';
 
@@ -14,8 +14,8 @@ export type SecondPerson = {readonly firstNick: string; readonly identity: Ident
 
 /**
  * The keys of the further people that an account has made in one chat, by --nick or through its own IRC gateway. A
- * person's key is derived from the account's at their first use, so that a copy of `identity` alone still finds it. It is
- * stored then, because their nick and the account's key can both change.
+ * person's key is derived from the default identity at their first use, so that a copy of `identity` alone still finds it. It is
+ * stored then, because their nick and the default identity can both change.
  */
 export class SecondPeople {
 	readonly #owner: Identity;
@@ -60,6 +60,6 @@ export class SecondPeople {
 
 	/** A nick can be a name that a file system reserves, or folds in its own way. */
 	#directoryOf(nick: string): string | undefined {
-		return this.#folder && join(this.#folder, 'people', shortHash(toRoomName(nick)));
+		return this.#folder && join(this.#folder, 'people', shortHash(foldName(nick)));
 	}
 }

@@ -5,9 +5,9 @@
 
 import type {StorageErrorKind} from '../../common/errors.ts';
 import {messageOf, StorageError} from '../../common/errors.ts';
-import {programName} from '../../common/program-name.ts';
 import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
 import {adviceFor, describeSystemError, isSystemError} from '../../common/system-errors.ts';
+import {programName} from '../../program/program-name.ts';
 import type {HandshakeError} from '../../replication/index.ts';
 
 const storageAdvice = (id: number | 'ID'): Readonly<Record<StorageErrorKind, string>> => ({

@@ -4,9 +4,9 @@ import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
 import {toError, UserError} from '../../common/errors.ts';
 import {isLoopback} from '../../common/local-address.ts';
-import {programName} from '../../common/program-name.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
+import {programName} from '../../program/program-name.ts';
 import {addressOf, allAddresses, type ClusterConfig} from '../model/configuration/cluster.ts';
 import type {ServerOptions} from './server-options.ts';
 

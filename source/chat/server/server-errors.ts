@@ -1,8 +1,8 @@
 import {UserError} from '../../common/errors.ts';
 import {exitCodes} from '../../common/exit-codes.ts';
 import {joinWithAnd} from '../../common/join-with-and.ts';
-import {programName} from '../../common/program-name.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
+import {programName} from '../../program/program-name.ts';
 import type {Divergence} from '../../replication/index.ts';
 import type {ReplicaDirectory} from '../storage/directory/replica-directory.ts';
 

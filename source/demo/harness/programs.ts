@@ -2,7 +2,7 @@ import {type ChildProcess, spawn} from 'node:child_process';
 import {once} from 'node:events';
 import {createInterface} from 'node:readline';
 import {testSettings} from '../../chat/model/configuration/config.ts';
-import {ownCommand} from '../../common/installation.ts';
+import {ownCommand} from '../../program/installation.ts';
 import type {ClusterFiles} from './cluster-files.ts';
 
 type ProgramOptions = {

@@ -1,7 +1,8 @@
 import type {MonitorSnapshot} from '../../chat/admin/monitor/monitor-store.ts';
 import {ClientError} from '../../chat/client/client-error.ts';
-import type {ClientStore, PendingMessage} from '../../chat/client/client-store.ts';
+import type {ClientStore} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
+import type {PendingMessage} from '../../chat/client/pending-messages.ts';
 import type {Session} from '../../chat/client/session.ts';
 import {isAmendment} from '../../chat/model/state/amendments.ts';
 import {isGroup} from '../../chat/model/state/group-names.ts';
@@ -204,7 +205,7 @@ export class LineScreen {
 		for (const line of output) print(line);
 		for (const effect of effects) {
 			onEffect(effect);
-			if (effect.type === 'forget') store.forget(effect.key);
+			if (effect.type === 'forget') store.pending.forget(effect.key);
 			else if (effect.type === 'rename' || effect.type === 'ignore')
 				this.#track(effect.type, performChatAction(effect, store, session, dispatch));
 			else if (effect.type === 'say' || effect.type === 'withdraw')

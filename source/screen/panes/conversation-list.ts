@@ -1,6 +1,7 @@
 import {namesOf} from '../../chat/model/state/group-names.ts';
 import {mainRoom} from '../../chat/model/state/rooms.ts';
-import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {safeNick} from '../../chat/model/text/safe-nick.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, spacedLabel} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';

@@ -1,5 +1,5 @@
 import {findOriginal} from '../../chat/client/message-history.ts';
-import {safeNick} from '../../common/safe-text.ts';
+import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {promptOf} from '../audience.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {glyphs} from '../glyphs.ts';

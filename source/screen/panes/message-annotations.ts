@@ -3,7 +3,8 @@ import {findOriginal} from '../../chat/client/message-history.ts';
 import {emojiByName, groupReactions} from '../../chat/model/state/amendments.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {linesWithoutFences} from '../../chat/model/text/markdown.ts';
-import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {safeNick} from '../../chat/model/text/safe-nick.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
 import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';
 

@@ -1,7 +1,8 @@
 import type {ChatMessage} from '../../chat/model/state/types.ts';
+import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {searchable} from '../../chat/model/text/searchable.ts';
 import {countOf} from '../../common/count-of.ts';
-import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {glyphs} from '../glyphs.ts';

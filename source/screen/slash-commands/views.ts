@@ -1,7 +1,7 @@
-import {programName} from '../../common/program-name.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {suggestion} from '../../common/suggestion.ts';
 import {scenarioNames} from '../../demo/scenario-names.ts';
+import {programName} from '../../program/program-name.ts';
 import {irregularSlots} from '../panes/log-grid.ts';
 import {type ScreenView, shownView, splitSize} from '../screen-size.ts';
 import {showConversation} from '../update/conversations.ts';

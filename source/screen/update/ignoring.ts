@@ -1,5 +1,6 @@
 import {includesName} from '../../chat/model/people/names.ts';
-import {safeLine, safeNick} from '../../common/safe-text.ts';
+import {safeNick} from '../../chat/model/text/safe-nick.ts';
+import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';
 import {showError, showNotice} from './results.ts';

@@ -104,7 +104,7 @@ export function withProfile(state: UiState, profile: Profile, input: ScreenInput
 export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	const {renames} = client;
 	if (renames === state.renames) return state;
-	const conversation = renames.conversationOf(current(state).address ?? state.conversation);
+	const conversation = renames.conversationOf(current(state).openedAs ?? state.conversation);
 	const renamed = state.conversations.flatMap(each => followRenames(each, renames));
 	const conversations = Array.from(
 		Map.groupBy(renamed, ({name}) => name),
@@ -124,24 +124,24 @@ export function withRenames(state: UiState, {client}: ScreenInput): UiState {
 	return withCurrent(next, {line, anchor, unreadCount: 0});
 }
 
-/** Renames a conversation. If its `address` turns out to mean somebody else, the draft moves to their conversation. */
+/** Renames a conversation. If its `openedAs` turns out to mean somebody else, the draft moves to their conversation. */
 function followRenames(conversation: Conversation, renames: Renames): readonly Conversation[] {
-	const {address = conversation.name, line} = conversation;
+	const {openedAs = conversation.name, line} = conversation;
 	const name = renames.conversationOf(conversation.name);
 	const meant = {
-		name: renames.conversationOf(address),
-		address: renames.isGuess(address) ? address : undefined,
+		name: renames.conversationOf(openedAs),
+		openedAs: renames.isGuess(openedAs) ? openedAs : undefined,
 	};
 	if (meant.name === name) return [{...conversation, ...meant}];
 	return [
-		{...conversation, name, address: undefined, line: emptyLine},
+		{...conversation, name, openedAs: undefined, line: emptyLine},
 		{...newConversation(meant.name), ...meant, line},
 	];
 }
 
 const mergeConversations = (one: Conversation, other: Conversation): Conversation => ({
 	...one,
-	address: one.address ?? other.address,
+	openedAs: one.openedAs ?? other.openedAs,
 	line: one.line.text === '' ? other.line : one.line,
 	inputHistory: [one, other].flatMap(({inputHistory, line}) => inputHistory.concat(line.text || [])),
 	unreadCount: one.unreadCount + other.unreadCount,

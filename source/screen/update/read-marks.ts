@@ -64,7 +64,7 @@ export function withReadElsewhere(before: UiState, input: ScreenInput): UiState 
 	const state = withRoomsOf(readMarks, before);
 	const marks = readPositionsOf(state, input);
 	const conversations = state.conversations.map(each => {
-		const position = marks.get(each.key ?? each.name) ?? 0;
+		const position = marks.get(each.markName ?? each.name) ?? 0;
 		const mentions = each.mentions.filter(({since}) => since > position);
 		if (each.name === state.conversation || each.firstUnread === null || each.firstUnread > position)
 			return {...each, mentions};

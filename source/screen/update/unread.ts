@@ -67,7 +67,7 @@ export function withUnread(state: UiState, {messages, edited = []}: Arrivals, in
 			? {
 					...known,
 					label: labelFrom(message, known.label, input.client),
-					...(isGroup(message) && {key: markNameOf(message, state)!}),
+					...(isGroup(message) && {markName: markNameOf(message, state)!}),
 				}
 			: known;
 		let counted: Conversation | undefined = labeled;

@@ -720,7 +720,7 @@ describe('Client', () => {
 			retries: 1,
 			position: 1,
 		});
-		client.store.forget(pending!.key);
+		client.store.pending.forget(pending!.key);
 		await Promise.resolve();
 		expect(client.store.getSnapshot().pending).toEqual([]);
 	});

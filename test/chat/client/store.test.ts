@@ -48,9 +48,9 @@ describe('Store', () => {
 		let callCount = 0;
 		store.subscribe(() => callCount++);
 		store.append(rangeOf(messagesFrom(1, 1)));
-		const key = store.addPending('a'.repeat(32), 'alice', 'hi');
-		store.markSent(key, {client: 'a'.repeat(32), sequence: 1}, 0);
-		store.complete(key, {state: 'decided', position: 1, slot: 1});
+		const key = store.pending.add('a'.repeat(32), 'alice', 'hi');
+		store.pending.markSent(key, {client: 'a'.repeat(32), sequence: 1}, 0);
+		store.pending.complete(key, {state: 'decided', position: 1, slot: 1});
 		expect(callCount).toBe(0);
 		jest.runAllTicks();
 		expect(callCount).toBe(1);
@@ -227,30 +227,36 @@ describe('ClientStore', () => {
 
 	test('keeps all unresolved messages, and the last 200 each of decided and failed ones', () => {
 		const store = new ClientStore();
-		const waiting = store.addPending('a'.repeat(32), 'alice', 'waits');
+		const waiting = store.pending.add('a'.repeat(32), 'alice', 'waits');
 		for (let count = 0; count < 500; count++) {
-			const key = store.addPending('a'.repeat(32), 'alice', `m${count}`);
-			store.complete(key, {state: 'failed', reason: 'x'});
+			const key = store.pending.add('a'.repeat(32), 'alice', `m${count}`);
+			store.pending.complete(key, {state: 'failed', reason: 'x'});
 		}
 
 		const {pending} = store.getSnapshot();
 		expect(pending).toHaveLength(201);
 		expect(pending[0]!.key).toBe(waiting);
 		expect(pending[1]!.text).toBe('m300');
-		store.forget(waiting);
+		store.pending.forget(waiting);
 		expect(store.getSnapshot().pending).toHaveLength(201);
 		for (let count = 0; count < 300; count++)
-			store.complete(store.addPending('a'.repeat(32), 'alice', 'later'), {state: 'decided', position: count});
+			store.pending.complete(store.pending.add('a'.repeat(32), 'alice', 'later'), {
+				state: 'decided',
+				position: count,
+			});
 		expect(store.getSnapshot().pending).toHaveLength(401);
 		expect(store.getSnapshot().pending[1]!.text).toBe('m300');
 	});
 
 	test('shows the result of a message that has waited for 200 later ones', () => {
 		const store = new ClientStore();
-		const waiting = store.addPending('a'.repeat(32), 'alice', 'waits');
+		const waiting = store.pending.add('a'.repeat(32), 'alice', 'waits');
 		for (let count = 0; count < 200; count++)
-			store.complete(store.addPending('b'.repeat(32), 'bob', 'later'), {state: 'failed', reason: 'x'});
-		store.complete(waiting, {state: 'failed', reason: 'x'});
+			store.pending.complete(store.pending.add('b'.repeat(32), 'bob', 'later'), {
+				state: 'failed',
+				reason: 'x',
+			});
+		store.pending.complete(waiting, {state: 'failed', reason: 'x'});
 		const {pending} = store.getSnapshot();
 		expect(pending).toHaveLength(200);
 		expect(pending[0]).toMatchObject({key: waiting, state: 'failed'});
@@ -259,10 +265,10 @@ describe('ClientStore', () => {
 	test('shows the results of several such messages that fail in one step', () => {
 		const store = new ClientStore();
 		const failed = {state: 'failed', reason: 'x'} as const;
-		const waiting = ['one', 'two'].map(text => store.addPending('a'.repeat(32), 'alice', text));
+		const waiting = ['one', 'two'].map(text => store.pending.add('a'.repeat(32), 'alice', text));
 		for (let count = 0; count < 200; count++)
-			store.complete(store.addPending('b'.repeat(32), 'bob', 'later'), failed);
-		for (const key of waiting) store.complete(key, failed);
+			store.pending.complete(store.pending.add('b'.repeat(32), 'bob', 'later'), failed);
+		for (const key of waiting) store.pending.complete(key, failed);
 		const {pending} = store.getSnapshot();
 		expect(pending).toHaveLength(200);
 		expect(pending.slice(0, 2)).toMatchObject(waiting.map(key => ({key, state: 'failed'})));

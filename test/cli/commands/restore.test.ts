@@ -56,6 +56,8 @@ describe('restore --replace', () => {
 			['january', 'july'],
 		]);
 		expect(await succeed(`restore ${former} --replace`)).toContain(`rm -r ${formers().at(-1)}\n`);
+		expect(await succeed(`restore ${formers()[1]} --replace`)).toContain('with 1 later message');
+		await succeed(`restore ${former} --replace`);
 		expect(textsIn('data')).toEqual(['january', 'june']);
 	});
 
@@ -104,7 +106,7 @@ test('restore --replace creates the folder of a secret file', async () => {
 test.each(['verify --data monday', 'restore monday --data new'])(
 	'%s makes an open backup private',
 	async line => {
-		chmodSync(pathOf('monday'), 0o755);
+		for (const path of ['monday', 'monday/replica-0']) chmodSync(pathOf(path), 0o755);
 		expect(await run(line)).toMatchObject({code: 0, stderr: expect.stringContaining('is now private')});
 		expect(statSync(pathOf('monday')).mode & 0o777).toBe(0o700);
 	},

@@ -2,7 +2,6 @@ import {type FileHandle, realpath, stat} from 'node:fs/promises';
 import {dirname, resolve} from 'node:path';
 import {countOf} from '../../../common/count-of.ts';
 import {messageOf, StorageError, UsageError} from '../../../common/errors.ts';
-import {programName} from '../../../common/program-name.ts';
 import {
 	isPresent,
 	isSymbolicLink,
@@ -12,6 +11,7 @@ import {
 } from '../../../common/regular-file.ts';
 import {isSystemError, unlessMissing} from '../../../common/system-errors.ts';
 import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../../consensus/index.ts';
+import {programName} from '../../../program/program-name.ts';
 import type {LogPoint, ReplicaIdentity} from '../../../replication/index.ts';
 import {
 	JournalLengths,

@@ -3,7 +3,7 @@ import {logStart} from '../../../replication/index.ts';
 import type {LogLine} from '../../model/state/log-lines.ts';
 import type {NameTableState} from '../../model/state/name-table.ts';
 import {ReplicatedState, type StateSnapshot} from '../../model/state/replicated-state.ts';
-import {toRoomName} from '../../model/state/rooms.ts';
+import {foldName} from '../../model/state/rooms.ts';
 import {linesOf, readSlots} from '../../storage/log/log-file.ts';
 
 /**
@@ -29,7 +29,7 @@ export async function findGivenUp(path: string, {end}: StateSnapshot, sessions: 
 
 /** Returns the names that may have been given up in lines which an earlier restore has dropped. */
 const traced = ({retired, formerOwners = [], droppedContacts = []}: NameTableState): readonly string[] => [
-	...retired.flatMap(({key, nick}) => [key, toRoomName(nick)]),
+	...retired.flatMap(({key, nick}) => [key, foldName(nick)]),
 	...formerOwners.map(([spelling]) => spelling),
 	...droppedContacts.map(([, name]) => name),
 ];

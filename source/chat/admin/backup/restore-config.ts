@@ -1,10 +1,10 @@
 import {generateKeyPairSync, type KeyObject, X509Certificate} from 'node:crypto';
 import {join} from 'node:path';
 import {UsageError} from '../../../common/errors.ts';
-import {builtInConfigPath} from '../../../common/installation.ts';
 import {isPresent, refuseSpecialFile} from '../../../common/regular-file.ts';
 import {pemOf} from '../../../common/sockets/self-signed.ts';
 import {attempt} from '../../../common/system-errors.ts';
+import {builtInConfigPath} from '../../../program/installation.ts';
 import type {ConfigChoice} from '../../device/config-path.ts';
 import {intactKey, isKeyOf, withCertificate} from '../../model/configuration/certificate.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';

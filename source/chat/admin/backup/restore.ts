@@ -1,8 +1,10 @@
 import {constants} from 'node:fs';
 import {copyFile, rename} from 'node:fs/promises';
 import {resolve} from 'node:path';
+import {countOf} from '../../../common/count-of.ts';
 import {UsageError, UserError} from '../../../common/errors.ts';
 import {isLoopback} from '../../../common/local-address.ts';
+import {localTime} from '../../../common/local-time.ts';
 import {withRegularFile} from '../../../common/regular-file.ts';
 import {formatAddress} from '../../../common/sockets/address.ts';
 import {detailsOf, isDiskError, toUserError} from '../../../common/system-errors.ts';
@@ -75,6 +77,8 @@ export type RestoreOptions = {
 	readonly last?: number | undefined;
 	/** The time in milliseconds before which messages are dropped. */
 	readonly since?: number | undefined;
+	/** Whether `since` may be later than every message. */
+	readonly mayDropAll?: boolean;
 	/** The data directory that the new cluster will take over, and whether it may get another replica than it has. */
 	readonly replaced?: {readonly data: string; readonly mayChangeId: boolean};
 	readonly log: (line: string) => void;
@@ -155,6 +159,10 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {end} = state;
 	const [extent, loggedReplicas] = [await extentOf(to), state.replicas.places];
 	const found = {...rest, messages: end.position, hash: end.hash, extent, loggedReplicas};
+	if (extent.last && extent.last.at < since && !options.mayDropAll)
+		throw new UsageError(
+			`--since would drop all ${countOf(extent.count, 'message')} of ${source}, the last of which is from ${localTime(extent.last.at)}; nothing was changed: correct the date, or add --force`,
+		);
 	await options.onCopied?.(found, data);
 	if (!options.isBackup) await writeOrigin(data, found, options);
 	const known = state.members.names.givenUp;

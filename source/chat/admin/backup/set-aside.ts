@@ -1,7 +1,7 @@
 /** Makes room for another cluster in a data directory, without deleting anything. */
 
 import {readdir, rename} from 'node:fs/promises';
-import {basename, join} from 'node:path';
+import {basename, dirname, join} from 'node:path';
 import {countOf} from '../../../common/count-of.ts';
 import {localTime} from '../../../common/local-time.ts';
 import {shellQuote} from '../../../common/platform.ts';
@@ -16,8 +16,8 @@ import {
 import {type SecretLocation, secretPath} from '../../model/configuration/cluster-secret.ts';
 import {knownReplicasPath} from '../../model/configuration/known-replicas.ts';
 import {findChatLog, replicaIds, replicaPath} from '../../storage/directory/paths.ts';
-import {type MessageStamp, messagesNear} from '../../storage/log/log-ends.ts';
-import {type Origin, originPath} from './origin.ts';
+import {extentOf, type MessageStamp, messagesNear} from '../../storage/log/log-ends.ts';
+import {originPath, readOrigin} from './origin.ts';
 
 /** The directory that collects the files. It gets its dated name when it is complete. */
 const collectorPath = (data: string): string => join(data, 'former.unfinished');
@@ -58,26 +58,45 @@ export async function listFormer(data: string): Promise<readonly string[]> {
 	return paths.filter((_, index) => ids[index]!.length > 0);
 }
 
-/**
- * Counts the messages in a stopped chat's directory that came after the last one of a restore's source. After an earlier
- * restore, the same position may hold another message, so their times count as well.
- */
-export async function countLater(directory: string, last: MessageStamp, ids?: readonly ReplicaId[]) {
-	let count = 0;
-	for (const id of ids ?? (await replicaIds(systemDisk, directory))) {
-		const tail = await findChatLog(replicaPath(directory, id))
-			.then(path => messagesNear('last', path))
-			.catch(() => []);
-		const end = tail.at(-1)?.position ?? 0;
-		count = Math.max(count, end - last.position, tail.filter(({at}) => at > last.at).length);
-	}
+/** Resolves with the last messages in the longest log of these replicas, and with the number of all its messages. */
+async function tailOf(data: string, ids?: readonly ReplicaId[]) {
+	let longest = {tail: [] as readonly MessageStamp[], end: 0, count: 0};
+	for (const id of ids ?? (await replicaIds(systemDisk, data)))
+		try {
+			const path = await findChatLog(replicaPath(data, id));
+			const {last, count} = await extentOf(path);
+			if (last && last.position > longest.end)
+				longest = {tail: await messagesNear('last', path), end: last.position, count};
+		} catch {
+			// A log that cannot be read has nothing to count.
+		}
 
-	return count;
+	return longest;
+}
+
+/** Resolves with the position of the last message that one of these stopped replicas has, or with 0. */
+export const lastPositionIn = async (data: string, ids: readonly ReplicaId[]): Promise<number> =>
+	(await tailOf(data, ids)).end;
+
+/** Counts the messages of a former chat that the restored chat in `data` has neither kept nor dropped. */
+async function countLater(former: string, data: string): Promise<number> {
+	const [{tail, end, count}, restored, origin] = await Promise.all([
+		tailOf(former),
+		tailOf(data),
+		readOrigin(data),
+	]);
+	const last = origin.last ??
+		restored.tail.at(-1) ?? {position: origin.lastPosition ?? Infinity, at: Infinity};
+	// After an earlier restore, the same position may hold another message, which its time gives away.
+	const times = new Map(restored.tail.map(({position, at}) => [position, at]));
+	const isLater = ({position, at}: MessageStamp) =>
+		times.has(position) ? times.get(position) !== at : at > last.at;
+	return Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
 }
 
 /** Tells the user where `setAside` has put the files, and either what only they have, or how to get rid of them. */
-export async function describeFormer(former: string, {last}: Origin): Promise<string> {
-	const later = last ? await countLater(former, last) : 0;
+export async function describeFormer(former: string): Promise<string> {
+	const later = await countLater(former, dirname(former));
 	return later > 0
 		? `the former chat is in ${former}, with ${countOf(later, 'later message')} that the restored chat lacks, at the end of its chat.jsonl`
 		: `the former chat is in ${former}, with any texts that were since erased or dropped; once the new chat works, delete it: rm -r ${shellQuote(former)}`;

@@ -3,8 +3,8 @@
 import {deflateSync, inflateSync} from 'node:zlib';
 import * as v from 'valibot';
 import {UsageError} from '../../../common/errors.ts';
-import {programName} from '../../../common/program-name.ts';
 import {attempt} from '../../../common/system-errors.ts';
+import {programName} from '../../../program/program-name.ts';
 import {readMountedFile} from '../../../replication/index.ts';
 import {
 	readSecretFile,

@@ -1,6 +1,6 @@
 import {join} from 'node:path';
 import {UsageError} from '../../../common/errors.ts';
-import {programName} from '../../../common/program-name.ts';
+import {programName} from '../../../program/program-name.ts';
 import type {Disk, Host} from '../../../replication/index.ts';
 import {readKey, readMountedFile, systemDisk, writeAtomically} from '../../../replication/index.ts';
 

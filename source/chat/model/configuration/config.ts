@@ -3,17 +3,17 @@ import {isIP} from 'node:net';
 import * as v from 'valibot';
 import {decodeText} from '../../../common/decode-text.ts';
 import {UsageError} from '../../../common/errors.ts';
-import {builtInConfigPath, readBundledFile} from '../../../common/installation.ts';
 import {parseJsonc} from '../../../common/jsonc.ts';
 import {isLoopback} from '../../../common/local-address.ts';
-import type {Pattern} from '../../../common/name-characters.ts';
-import {programName} from '../../../common/program-name.ts';
-import {FileTooLongError, maxSettingsBytes, readBoundedFileSync} from '../../../common/small-file.ts';
+import {FileTooLongError, maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
 import {suggestion} from '../../../common/suggestion.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
+import {builtInConfigPath, readBundledFile} from '../../../program/installation.ts';
+import {programName} from '../../../program/program-name.ts';
 import {maxReplicaId, nickPattern, nickRule} from '../protocol/limits.ts';
 import {isWord} from '../protocol/nonce.ts';
+import type {Pattern} from '../text/name-characters.ts';
 import {
 	type ClusterConfig,
 	type Constants,
@@ -57,7 +57,7 @@ export function readConfig(path: string): ClusterConfig {
 /** Reads cluster.json without parsing it. Throws a UserError with exit code 2. */
 export function readConfigText(path: string): string {
 	try {
-		return readBounded(path);
+		return readConfigFile(path);
 	} catch (error) {
 		throw new UsageError(`${path}: ${readErrorReason(error)}; specify the file with --config FILE`);
 	}
@@ -195,12 +195,6 @@ const invitationSchema = strictObjectSchema({
 		`is damaged: run \`${programName} join --chat NAME\` with the name of this file's folder, and paste your invitation again`,
 	),
 	nick: v.exactOptional(textSchema(nickPattern, nickRule())),
-	// Dropping this key would silently change the user's identity.
-	isUsedInIrc: v.exactOptional(
-		v.never(
-			'is from an earlier version: move this file aside, and join with a line from `paxos-chat invite NAME --recover`',
-		),
-	),
 	isLink: markSchema,
 });
 
@@ -258,9 +252,9 @@ function issuePath(issue: v.BaseIssue<unknown>): string {
 }
 
 /** Reads cluster.json without parsing it. Throws the system's error, or a FileTooLongError. */
-export function readBounded(path: string): string {
+export function readConfigFile(path: string): string {
 	if (path === builtInConfigPath()) return readBundledFile('cluster.json');
-	return decodeText(readBoundedFileSync(path, maxSettingsBytes));
+	return decodeText(readSmallFile(path, maxSettingsBytes));
 }
 
 function readErrorReason(error: unknown): string {

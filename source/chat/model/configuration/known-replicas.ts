@@ -1,6 +1,8 @@
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
-import {ignoreUnlessSpecial, openRegularSync, readAndClose} from '../../../common/regular-file.ts';
+import {decodeText} from '../../../common/decode-text.ts';
+import {ignoreUnlessSpecial, openRegularSync} from '../../../common/regular-file.ts';
+import {maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
 import {attempt, isMissingPath, isSystemError, lookupError, withPath} from '../../../common/system-errors.ts';
 import {writeUserFile} from '../../../common/user-file.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
@@ -38,7 +40,7 @@ export function writeKnownReplicas(path: string, replicas: KnownReplicas): void 
  */
 export function requireKnownReplicas(path: string): KnownReplicas | undefined {
 	try {
-		const text = readAndClose(openRegularSync(path));
+		const text = decodeText(readSmallFile(path, maxSettingsBytes, openRegularSync));
 		return attempt(() => serverDecoders.replicas(JSON.parse(text)));
 	} catch (error) {
 		if (isMissingPath(error)) return undefined;

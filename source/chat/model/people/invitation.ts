@@ -5,7 +5,7 @@ import {attempt} from '../../../common/system-errors.ts';
 import type {ClusterConfig, Invitation} from '../configuration/cluster.ts';
 import {parseConfig} from '../configuration/config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
-import {toRoomName} from '../state/rooms.ts';
+import {foldName} from '../state/rooms.ts';
 import {candidatesIn, findToken} from '../text/pasted-token.ts';
 
 /** Derives a secret by hashing `parts`, so it cannot be computed without knowing all of them. */
@@ -18,7 +18,7 @@ export const identityOfInvitation = (word: string): Identity =>
 
 /** Derives the identity of a second person who shares the account whose identity has the secret `word`. */
 export const identityOfNick = (word: string, nick: string): Identity =>
-	createIdentity(deriveWord('nick', word, toRoomName(nick)));
+	createIdentity(deriveWord('nick', word, foldName(nick)));
 
 /** Identifies a string as an invitation, and gives its format version. */
 const prefix = 'paxos-chat-1-';

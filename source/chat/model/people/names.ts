@@ -1,18 +1,18 @@
-import {safeNick} from '../../../common/safe-text.ts';
 import type {Presence, RenamedPeople} from '../protocol/events.ts';
 import {byNick, mergePresence} from '../protocol/presence-lists.ts';
 import {namesOf, privateRoom} from '../state/group-names.ts';
 import type {PersonNames} from '../state/members.ts';
-import {toRoomName} from '../state/rooms.ts';
+import {foldName} from '../state/rooms.ts';
 import type {Target} from '../state/types.ts';
+import {safeNick} from '../text/safe-nick.ts';
 
 /** Whether `name` is among `names`, in any case. */
 export const includesName = (names: readonly string[], name: string): boolean =>
-	names.some(each => toRoomName(each) === toRoomName(name));
+	names.some(each => foldName(each) === foldName(name));
 
 /** Normalizes a name such as `#Ops`, `@Bob` or `@bob,Ann`. The result is also the address of the conversation. */
 export const toConversationName = (name: string): string =>
-	name.startsWith('@') ? privateRoom(namesOf(name)) : toRoomName(name);
+	name.startsWith('@') ? privateRoom(namesOf(name)) : foldName(name);
 
 /** The parts of a client's snapshot that tell how people spell their nicks. */
 type KnownNames = {
@@ -27,13 +27,13 @@ type KnownNames = {
  * as given. The address must not be shown, since folding can make a nick look like another: `Νika` becomes `νika`.
  */
 export function labelOf(name: string, known: KnownNames): string {
-	if (!name.startsWith('@')) return toRoomName(name);
+	if (!name.startsWith('@')) return foldName(name);
 	return `@${[...new Set(namesOf(name).map(nick => spellingOf(nick, known)))].join(',')}`;
 }
 
 function spellingOf(name: string, {members, messages, people, renames}: KnownNames): string {
-	const folded = toRoomName(name);
-	const isMeant = (nick: string) => toRoomName(nick) === folded;
+	const folded = foldName(name);
+	const isMeant = (nick: string) => foldName(nick) === folded;
 	const known =
 		members.find(isMeant) ??
 		people?.find(({nick}) => isMeant(nick))?.nick ??
@@ -80,7 +80,7 @@ export class Renames {
 		this.#wasNickOf = wasNickOf;
 		this.slot = slot;
 		this.#byPerson = new Map(people.map(names => [names.person, names]));
-		this.#byName = new Map(people.flatMap(names => nicksOf(names).map(nick => [toRoomName(nick), names])));
+		this.#byName = new Map(people.flatMap(names => nicksOf(names).map(nick => [foldName(nick), names])));
 	}
 
 	/** Returns a copy in which each conversation stays with the person whom `personOf` returns for its folded name. */
@@ -106,24 +106,24 @@ export class Renames {
 	 */
 	nickOf(name: string, person?: string): string {
 		if (this.#byPerson.size === 0) return name;
-		const names = person === undefined ? this.#byName.get(toRoomName(name)) : this.#byPerson.get(person);
+		const names = person === undefined ? this.#byName.get(foldName(name)) : this.#byPerson.get(person);
 		return names?.nick && this.#wasNickOf(names, name) ? names.nick : name;
 	}
 
 	/** Returns all current and former nicks of the person who has or had the nick `name`. */
 	nicksOf(name: string): readonly string[] {
-		const names = this.#byName.get(toRoomName(name));
+		const names = this.#byName.get(foldName(name));
 		return names ? nicksOf(names) : [name];
 	}
 
 	/** Returns the id of the person who owns `name`, if they have ever changed their nick. */
 	ownerOf(name: string): string | undefined {
-		return this.#byName.get(toRoomName(name))?.person;
+		return this.#byName.get(foldName(name))?.person;
 	}
 
 	/** Whether `name` is the current or a former nick of somebody who has changed theirs. */
 	isKnown(name: string): boolean {
-		return this.#byName.has(toRoomName(name));
+		return this.#byName.has(foldName(name));
 	}
 
 	/** Returns the current nick of a message's author. */
@@ -145,17 +145,17 @@ export class Renames {
 	 * Returns the name of the conversation with `person`, who has used `name`: the latest of their nicks by which the
 	 * user knows nobody else. Without a person, it goes by the one whom the user knows by the name, or else by its owner.
 	 */
-	partnerOf(name: string, person = this.#correspondents.get(toRoomName(name))): string {
+	partnerOf(name: string, person = this.#correspondents.get(foldName(name))): string {
 		const nick = this.nickOf(name, person);
 		if (this.#contested.size === 0 || (person && person !== this.ownerOf(nick))) return nick;
-		return this.nicksOf(nick).findLast(each => !this.#contested.has(toRoomName(each))) ?? nick;
+		return this.nicksOf(nick).findLast(each => !this.#contested.has(foldName(each))) ?? nick;
 	}
 
 	/** Returns the current name of a conversation: `@robert` for `@bob` after bob's rename. Rooms keep theirs. */
 	conversationOf(name: string): string {
 		return name.startsWith('@')
 			? privateRoom(namesOf(name).map(nick => this.partnerOf(nick)))
-			: toRoomName(name);
+			: foldName(name);
 	}
 
 	/** Whether `conversationOf` follows a former nick to its owner, although unread history may show that it means another. */
@@ -164,7 +164,7 @@ export class Renames {
 		const hasMoved = (name: string) => !includesName([name], this.partnerOf(name));
 		return (
 			conversation.startsWith('@') &&
-			namesOf(conversation).some(name => isOpen(toRoomName(name)) && hasMoved(name))
+			namesOf(conversation).some(name => isOpen(foldName(name)) && hasMoved(name))
 		);
 	}
 

@@ -1,7 +1,6 @@
 import {countOf} from '../../../common/count-of.ts';
 import {joinWithAnd} from '../../../common/join-with-and.ts';
 import type {LogLevel} from '../../../common/logger.ts';
-import {safeNick} from '../../../common/safe-text.ts';
 import type {
 	PendingWork,
 	ReplicaId,
@@ -15,6 +14,7 @@ import {maxEditsPerMessage, maxReactionsPerMessage} from '../state/amendments.ts
 import {maxDevices, maxRenames} from '../state/authorize.ts';
 import {maxPeople} from '../state/group-names.ts';
 import type {Denial} from '../state/types.ts';
+import {safeNick} from '../text/safe-nick.ts';
 import type {ClientLimitedEvent, ReportedEvent} from './events.ts';
 
 /**

@@ -1,9 +1,9 @@
-import {maxNickLength, namePattern, nameRule} from '../../../common/name-characters.ts';
 import {namesOf, namesSeveral} from '../state/group-names.ts';
+import {maxNickLength, namePattern, nameRule} from '../text/name-characters.ts';
 
 /** The maximum length of a message text, in UTF-8 bytes. */
 export const maxTextBytes = 4096;
-export {nickPattern} from '../../../common/name-characters.ts';
+export {nickPattern} from '../text/name-characters.ts';
 /** Describes `nickPattern` for the error message about a nick. */
 export const nickRule = (nick = ''): string => nameRule(maxNickLength, nick);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */

@@ -11,7 +11,7 @@ import {type MessageRow, reactionSchema} from '../state/message-codec.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 import type {EncodedRequest} from '../state/request-codec.ts';
 import {deviceNamePattern} from '../state/request-schemas.ts';
-import {privately, toRoomName} from '../state/rooms.ts';
+import {foldName, privately} from '../state/rooms.ts';
 import {replicasSchema} from '../state/state-codec.ts';
 import type {Denial} from '../state/types.ts';
 import {
@@ -128,7 +128,7 @@ const presence = {
 };
 /** A presence list. The length limit exceeds what a `PresenceTable` can hold. */
 const people = changingList(object(presence), 50_000);
-const isRoomName = (room: string) => roomPattern.test(room) && room === toRoomName(room);
+const isRoomName = (room: string) => roomPattern.test(room) && room === foldName(room);
 /** A client's presence list. Invalid nicks and excess rooms are dropped, so that they cannot hide other users. */
 const clientPeople: typeof people = v.pipe(
 	list(object({...presence, rooms: v.array(checkedName)}), maxPeoplePerClient),

@@ -1,17 +1,17 @@
 import {isCount} from '../../../common/checks.ts';
-import {maxNickLength} from '../../../common/name-characters.ts';
 import {rememberLast} from '../../../common/remember-last.ts';
 import {safeLine} from '../../../common/safe-text.ts';
 import {maxPeople, namesOf, recipientPattern} from '../state/group-names.ts';
-import {mainRoom, toRoomName} from '../state/rooms.ts';
+import {foldName, mainRoom} from '../state/rooms.ts';
 import {emojiNames, type Target} from '../state/types.ts';
+import {maxNickLength} from '../text/name-characters.ts';
 import {describeDenial} from './event-text.ts';
 import {maxTopicBytes, nickPattern, nickRule, roomPattern, roomRule} from './limits.ts';
 
 export const emojiRule = `a reaction is one of: ${emojiNames.join(' ')}`;
 
 const isRoomName = rememberLast(
-	(room: string) => roomPattern.test(room) && room === toRoomName(room) && room !== mainRoom,
+	(room: string) => roomPattern.test(room) && room === foldName(room) && room !== mainRoom,
 );
 
 /** Returns the reason why a message's target or topic is invalid, or undefined if it is valid. */
@@ -46,5 +46,5 @@ export function validateTarget(
 	}
 
 	if (isRoomName(room)) return undefined;
-	return `a room name is # followed by ${roomRule(room)}${room === toRoomName(room) ? '' : ', in lowercase'}`;
+	return `a room name is # followed by ${roomRule(room)}${room === foldName(room) ? '' : ', in lowercase'}`;
 }

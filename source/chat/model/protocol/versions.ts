@@ -9,3 +9,9 @@ export const {chooseVersion, isSupported, describeMismatch} = negotiateVersions(
 	protocolVersion,
 	oldestProtocolVersion,
 );
+
+// The code for a side below a named version is obsolete once `oldestProtocolVersion` reaches it. A test then fails.
+/** From this protocol on, a replica and the programs of its account prove that to each other. */
+export const accountProofVersion = 21;
+/** From this protocol on, a client can ask for a linearizable read. */
+export const confirmationVersion = 21;

@@ -1,7 +1,7 @@
 /** What private messages show about whom people know by a name. See "Reading and searching" in docs/chat-protocol.md. */
 
 import {recipientsIn} from './group-names.ts';
-import {toRoomName} from './rooms.ts';
+import {foldName} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
 
 /** How many contacts a client or a restore remembers. Further ones go by name alone, so that a flood evicts nothing. */
@@ -25,10 +25,10 @@ export function contactsIn({author, nick, position, target, text}: ChatMessage):
 	const recipients = recipientsIn(target);
 	const isChosen = choosesNewOwner(text) && !target.reference && recipients.length === 1;
 	return recipients.flatMap(({name, person}): Contact[] => [
-		[author, toRoomName(name), person, isChosen ? position : -position],
-		[person, toRoomName(nick), author, -position],
+		[author, foldName(name), person, isChosen ? position : -position],
+		[person, foldName(nick), author, -position],
 		...recipients
 			.filter(other => other.person !== person)
-			.map((other): Contact => [other.person, toRoomName(name), person, -position]),
+			.map((other): Contact => [other.person, foldName(name), person, -position]),
 	]);
 }

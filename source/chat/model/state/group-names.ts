@@ -1,7 +1,7 @@
 /** The names of private conversations, such as `@bob` and `@ann,bob`. See "Rooms and private messages" in docs/chat-protocol.md. */
 
-import {nickPattern} from '../../../common/name-characters.ts';
-import {toRoomName} from './rooms.ts';
+import {nickPattern} from '../text/name-characters.ts';
+import {foldName} from './rooms.ts';
 import type {Target} from './types.ts';
 
 /** How many people may read a private message, including its author. */
@@ -28,9 +28,9 @@ export const privateRoom = (names: readonly string[]): string =>
  * under a name from before marks were valid.
  */
 function toAddress(nick: string): string {
-	const folded = toRoomName(nick);
+	const folded = foldName(nick);
 	const gainsMark = /\p{M}/u.test(folded) && !/\p{M}/u.test(nick);
-	return nickPattern.test(folded) && !gainsMark ? folded : nick.replaceAll(/[A-Z]/g, toRoomName);
+	return nickPattern.test(folded) && !gainsMark ? folded : nick.replaceAll(/[A-Z]/g, foldName);
 }
 
 /** Whether these readers are too many for a pair. Only connections that have opted in see their messages. */

@@ -1,5 +1,5 @@
 import type {Name} from './name-table.ts';
-import {toRoomName} from './rooms.ts';
+import {foldName} from './rooms.ts';
 import type {Access, Denial} from './types.ts';
 
 /** How long a link that a person makes for their own next device stays valid. */
@@ -66,11 +66,10 @@ export class InvitationTable {
 
 	/** Like `NameTable.spelledLike`, for the names of the unused invitations for new members. */
 	spelledLike(nick: string): readonly Name[] {
-		const spelling = toRoomName(nick);
+		const spelling = foldName(nick);
 		return [...this.#named.values()]
 			.filter(
-				({access, name, usedBy}) =>
-					usedBy === null && access !== 'read' && toRoomName(name.nick) === spelling,
+				({access, name, usedBy}) => usedBy === null && access !== 'read' && foldName(name.nick) === spelling,
 			)
 			.map(({name}) => name);
 	}

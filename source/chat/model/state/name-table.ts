@@ -1,5 +1,5 @@
 import type {Contact} from './contacts.ts';
-import {toRoomName} from './rooms.ts';
+import {foldName} from './rooms.ts';
 
 /**
  * A name as it is written, with the key by which it is compared; see `nameKeyOf`. Keys come from the log,
@@ -9,7 +9,7 @@ export type Name = {
 	readonly key: string;
 	readonly nick: string;
 	/**
-	 * `toRoomName(nick)`, by which clients compare names. It depends on the version of Unicode, so the receiving
+	 * `foldName(nick)`, by which clients compare names. It depends on the version of Unicode, so the receiving
 	 * replica stamps it on the claim. Absent in logs from before `spellingLogVersion`.
 	 */
 	readonly spelling?: string;
@@ -19,7 +19,7 @@ export type Name = {
 export const areTwins = (one: Name, other: Name): boolean =>
 	one.spelling !== undefined && one.spelling === other.spelling && one.key !== other.key;
 
-const spellingOf = ({nick, spelling}: Name): string => spelling ?? toRoomName(nick);
+const spellingOf = ({nick, spelling}: Name): string => spelling ?? foldName(nick);
 
 /** How many keys and spellings `NameTableState.givenUp` holds. */
 const maxGivenUp = 10_000;
@@ -32,11 +32,11 @@ export type NameTableState = {
 	readonly retired: readonly Name[];
 	/**
 	 * The keys and spellings that somebody has used and no longer owns. Absent if they are unknown, because there were
-	 * too many, or because the previous release has restored the chat. They never affect how a slot is applied.
+	 * too many, or because 5e70627a has restored the chat. They never affect how a slot is applied.
 	 */
 	readonly givenUp?: readonly string[];
 	/**
-	 * The spellings that revoked people have owned. Absent if there are none, or if the previous release has dropped
+	 * The spellings that revoked people have owned. Absent if there are none, or if 5e70627a has dropped
 	 * them. They never affect how a slot is applied either.
 	 */
 	readonly formerOwners?: ReadonlyArray<readonly [spelling: string, person: string]>;
@@ -89,7 +89,7 @@ export class NameTable {
 
 	/** Returns the owned and the retired names that differ from `nick` at most in case and Unicode form. */
 	spelledLike(nick: string): readonly Name[] {
-		return this.#bySpelling.get(toRoomName(nick)) ?? [];
+		return this.#bySpelling.get(foldName(nick)) ?? [];
 	}
 
 	/** Whether a twin of this name is owned or retired; see `areTwins`. */
@@ -109,14 +109,14 @@ export class NameTable {
 
 	/** Returns the ids of the revoked people who have owned a nick, in any case and Unicode form. */
 	formerOwnersOf(nick: string): readonly string[] {
-		const wanted = toRoomName(nick);
+		const wanted = foldName(nick);
 		return this.#formerOwners.flatMap(([spelling, person]) => (spelling === wanted ? person : []));
 	}
 
 	/** Returns everybody's dropped contacts with a nick, with the other nicks of its owner, and with its former owners. */
 	droppedContactsOf(nick: string): readonly Contact[] {
 		const owned = this.spelledLike(nick).flatMap(({key}) => this.namesOf(this.ownerOf(key) ?? ''));
-		const names = new Set([toRoomName(nick), ...owned.map(spellingOf)]);
+		const names = new Set([foldName(nick), ...owned.map(spellingOf)]);
 		const people = new Set(this.formerOwnersOf(nick));
 		return this.#droppedContacts.filter(([, name, person]) => names.has(name) || people.has(person));
 	}

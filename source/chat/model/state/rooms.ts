@@ -11,8 +11,8 @@ export const loadRoom = '#load';
 /** The name after an `@` that addresses a whole room, folded by `foldCase`. Nobody can claim it as a nick. */
 export const everybody = 'all';
 
-/** Normalizes a room name to lowercase NFKC, so that each room has one spelling. */
-export const toRoomName = (name: string): string =>
+/** Folds the name of a room or a person to lowercase NFKC, so that it has one spelling. */
+export const foldName = (name: string): string =>
 	usualName.test(name) ? name : name.normalize('NFKC').toLowerCase();
 const usualName = /^[#@a-z\d_-]*$/;
 

@@ -1,8 +1,8 @@
 import {lazy} from '../../../common/lazy.ts';
-import {maxNickLength, nameCharacter} from '../../../common/name-characters.ts';
 import {everybody, isPrivate, loadRoom} from '../state/rooms.ts';
 import type {ChatMessage} from '../state/types.ts';
 import {proseOf} from './markdown.ts';
+import {maxNickLength, nameCharacter} from './name-characters.ts';
 import {foldCase} from './searchable.ts';
 
 /** The scripts in which no space separates a name from the next word or from a suffix, as in `@bobさん`. */

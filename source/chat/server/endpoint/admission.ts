@@ -5,8 +5,9 @@ import {isValidProof, proofOf} from '../../../replication/index.ts';
 import {challengeHandshake} from '../../model/protocol/authentication.ts';
 import type {EndpointHello, OtherHello} from '../../model/protocol/client-codec.ts';
 import type {SignedPerson} from '../../model/protocol/events.ts';
-import {paths, protocolVersion, secretDiffers} from '../../model/protocol/events.ts';
+import {paths, secretDiffers} from '../../model/protocol/events.ts';
 import {deviceIdOf, invitationHashOf, isValidSignature} from '../../model/protocol/identity.ts';
+import {accountProofVersion} from '../../model/protocol/versions.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../../model/state/types.ts';
@@ -128,8 +129,8 @@ export class Admission {
 		// A denial would stop the client from retrying.
 		if (this.#cannotJudge(known)) return `replica ${id} is catching up, and cannot check invitations yet`;
 		const refusal = this.refusalOf(known);
-		// The previous release cannot prove an account. It does not know this code, and so tells its user to upgrade.
-		if (refusal === 'notMember' && this.#options.accountKey && version < protocolVersion)
+		// Protocol 20 cannot prove an account. It does not know this code, and so tells its user to upgrade.
+		if (refusal === 'notMember' && this.#options.accountKey && version < accountProofVersion)
 			return 'needsUpgrade';
 		return refusal ?? known;
 	}

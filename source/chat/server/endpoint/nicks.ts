@@ -45,7 +45,7 @@ function isNew({key, nick}: Name, members: Members, invitation: string | null): 
 }
 
 /**
- * Returns the key of the name that a client means by a nick. Clients compare names with `toRoomName`, which
+ * Returns the key of the name that a client means by a nick. Clients compare names with `foldName`, which
  * equates some that do not look alike and so have different keys, such as `sam` and `ſam`, or `Ν` and `ν`.
  */
 export function resolveNameKey({key, nick}: Name, members: Members): string {

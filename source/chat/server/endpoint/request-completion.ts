@@ -7,7 +7,7 @@ import {groupsLogVersion} from '../../model/state/log-version.ts';
 import {objectTo} from '../../model/state/private-targets.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import {createTarget, normalizeRequest} from '../../model/state/request-codec.ts';
-import {toRoomName} from '../../model/state/rooms.ts';
+import {foldName} from '../../model/state/rooms.ts';
 import type {
 	ClientMessage,
 	ClientRequest,
@@ -160,5 +160,5 @@ function nameToClaim(nick: string, {members}: Chat, invitation: string | null = 
 	// After `nameTaken`, clients would try the same nick with a number.
 	if (imitatesGroup({key: nameKey, nick}, members, invitation))
 		return 'a nick cannot have a letter that looks like a comma or a plus: choose another';
-	return {nameKey, spelling: toRoomName(nick)};
+	return {nameKey, spelling: foldName(nick)};
 }

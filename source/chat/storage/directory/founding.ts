@@ -2,9 +2,9 @@ import {readdir, rename, rm, writeFile} from 'node:fs/promises';
 import {join, resolve} from 'node:path';
 import {UsageError, UserError} from '../../../common/errors.ts';
 import {isLoopback} from '../../../common/local-address.ts';
-import {programName} from '../../../common/program-name.ts';
 import {isPresent, isSymbolicLink, pathExists} from '../../../common/regular-file.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
+import {programName} from '../../../program/program-name.ts';
 import {
 	createPrivateDirectory,
 	ensureDataDirectory,

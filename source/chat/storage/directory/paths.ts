@@ -4,9 +4,9 @@ import {unlessMissing} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {Disk} from '../../../replication/index.ts';
 import {journalPaths, systemDisk} from '../../../replication/index.ts';
+import {replicaPath} from '../../model/configuration/replica-path.ts';
 
-/** Returns the path of a replica's storage directory within the data directory. */
-export const replicaPath = (data: string, id: ReplicaId): string => join(data, `replica-${id}`);
+export {replicaPath};
 
 /** Lists, in ascending order, the replicas that have a directory or a `replica-ID<suffix>` file in `data`. */
 export async function replicaIds(disk: Disk, data: string, suffix = ''): Promise<readonly ReplicaId[]> {
@@ -23,10 +23,6 @@ export const markerPath = (data: string, id: ReplicaId): string => `${replicaPat
 
 /** Returns the path of the empty file that marks the replica directory of a backup that may not be the current chat. */
 export const unconfirmedMarkPath = (directory: string): string => join(directory, 'unconfirmed');
-
-/** Returns the path of the key by which a replica and the programs of its account recognize each other. */
-export const accountKeyPath = (data: string, id: ReplicaId): string =>
-	join(replicaPath(data, id), 'account-key');
 
 /** Returns the path of a replica's chat log. In a directory that no replica has opened, use `findChatLog`. */
 export const newChatLogPath = (directory: string): string => join(directory, 'chat.jsonl');

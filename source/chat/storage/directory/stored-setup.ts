@@ -6,14 +6,16 @@
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import * as v from 'valibot';
+import {decodeText} from '../../../common/decode-text.ts';
 import {UsageError} from '../../../common/errors.ts';
-import {builtInConfigPath} from '../../../common/installation.ts';
 import {shellQuote} from '../../../common/platform.ts';
-import {programName} from '../../../common/program-name.ts';
-import {openRegularSync, readAndClose} from '../../../common/regular-file.ts';
+import {openRegularSync} from '../../../common/regular-file.ts';
+import {maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import {writeUserFile} from '../../../common/user-file.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
+import {builtInConfigPath} from '../../../program/installation.ts';
+import {programName} from '../../../program/program-name.ts';
 import {systemDisk} from '../../../replication/index.ts';
 import {wrongConfigAdvice} from '../../model/advice.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';
@@ -38,7 +40,12 @@ const usesTls = ({replicas}: ClusterConfig): boolean => replicas[0]!.certificate
 
 /** Returns undefined if the file is missing or unusable. The replica then writes it again. */
 const readSetup = (directory: string): Setup | undefined =>
-	attempt(() => v.parse(setupSchema, JSON.parse(readAndClose(openRegularSync(setupPath(directory))))));
+	attempt(() =>
+		v.parse(
+			setupSchema,
+			JSON.parse(decodeText(readSmallFile(setupPath(directory), maxSettingsBytes, openRegularSync))),
+		),
+	);
 
 async function readSetups(data: string): Promise<readonly Setup[]> {
 	const ids = await replicaIds(systemDisk, data).catch(() => []);

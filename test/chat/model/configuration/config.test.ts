@@ -3,7 +3,6 @@ import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {defaults, rulesHash, tunables} from '../../../../source/chat/model/configuration/cluster.ts';
 import {parseConfig, readConfig} from '../../../../source/chat/model/configuration/config.ts';
-import {newWord} from '../../../../source/chat/model/protocol/identity.ts';
 import {UserError} from '../../../../source/common/errors.ts';
 import {temporaryDirectory} from '../../../support/temporary-directory.ts';
 
@@ -124,10 +123,6 @@ describe('parseConfig rejects an invalid file with a one-line error that locates
 		[withReplica(2, {id: 1}), 'replicas[2].id: 1 is also the id of replicas[1]'],
 		[withReplica(2, {id: -1}), 'replicas[2].id: must be a whole number from 0 to 1000, got -1'],
 		[withReplica(2, {port: 7100}), 'replicas[2]: 127.0.0.1:7100 is also the address of replicas[0]'],
-		[
-			{...validFile, invitation: {cluster: 'c'.repeat(32), word: newWord(), isUsedInIrc: true}},
-			'invitation.isUsedInIrc: is from an earlier version: move this file aside, and join with a line from `paxos-chat invite NAME --recover`',
-		],
 		[{...validFile, colour: 'red'}, 'colour: unknown key'],
 		[{...validFile, electionTimeout: 5}, 'electionTimeout: unknown key; did you mean electionTimeoutMs?'],
 		[{...validFile, 'a b': 5}, '"a b": unknown key'],

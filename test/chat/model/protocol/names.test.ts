@@ -10,7 +10,7 @@ import {Members} from '../../../../source/chat/model/state/members.ts';
 import {decodeRequest, normalizeRequest} from '../../../../source/chat/model/state/request-codec.ts';
 import {maxNameKeyLength} from '../../../../source/chat/model/state/request-schemas.ts';
 import {nicksAfterAt} from '../../../../source/chat/model/text/addressing.ts';
-import {safeNick} from '../../../../source/common/safe-text.ts';
+import {safeNick} from '../../../../source/chat/model/text/safe-nick.ts';
 
 test.each([
 	['Alice', 'ALICE', 'аlice', 'alіce', 'al1ce', 'aIice', 'ＡＬＩＣＥ', 'Αlice', 'ᴀlice', 'ᴀʟɪᴄᴇ', 'ꭺlice'],

@@ -5,12 +5,18 @@
 import {accessSync, constants, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
-import {messageOf, UserError} from './errors.ts';
-import {heapFlags} from './node-flags.ts';
-import {pathExists} from './regular-file.ts';
-import {toUserError} from './system-errors.ts';
-import {userDirectory} from './user-directory.ts';
-import {writeUserFile} from './user-file.ts';
+import {messageOf, UserError} from '../common/errors.ts';
+import {canReplaceProcess} from '../common/platform.ts';
+import {pathExists} from '../common/regular-file.ts';
+import {toUserError} from '../common/system-errors.ts';
+import {userDirectory} from '../common/user-directory.ts';
+import {writeUserFile} from '../common/user-file.ts';
+
+/**
+ * Node flags that limit the heap of replicas and other data-heavy processes. By default V8 reserves up to 128
+ * MiB for new objects, and lets the heap grow to four times its live size between collections.
+ */
+export const heapFlags: readonly string[] = ['--max-semi-space-size=8', '--heap-growing-percent=85'];
 
 /** The files that the program reads at run time, relative to the root of the package. */
 export const bundledFiles = ['cluster.json', 'dist/playground.html', 'package.json'] as const;
@@ -63,7 +69,14 @@ export function ownCommand(
 	return [process.execPath, [...(limitsHeap ? heapFlags : []), script ?? entryPoint(), ...args]];
 }
 
-const entryPoint = (): string => inPackage(isCompiled ? 'dist/cli/main.js' : 'cli/main.ts');
+/** Replaces this process with one that has `heapFlags`, which V8 reads only at startup. Returns if it has them, or cannot. */
+export function restartWithHeapFlags(): void {
+	const {argv, execArgv, execPath} = process;
+	if (canReplaceProcess && !isExecutable && !process.send && !execArgv.includes(heapFlags[0]!))
+		process.execve?.(execPath, [execPath, ...heapFlags, ...execArgv, ...argv.slice(1)]);
+}
+
+const entryPoint = (): string => inPackage(isCompiled ? 'dist/cli/bundle/main.js' : 'cli/main.ts');
 
 /** Throws a UserError if `ownCommand` can no longer be started, as after an upgrade has moved Node or this program. */
 export function refuseUnstartable(): void {

@@ -3,7 +3,7 @@
  * be written without them. Names are checked on receipt and never while a slot is applied, so these rules may grow.
  */
 
-import {lazy} from './lazy.ts';
+import {lazy} from '../../../common/lazy.ts';
 
 const scriptsWithMarks = [
 	'Bengali',

@@ -1,0 +1,40 @@
+/** The one recipe by which the program is bundled, for the package and for the executable. */
+import {globSync, readFileSync} from 'node:fs';
+import {resolve} from 'node:path';
+import {type BuildOptions, build} from 'esbuild';
+
+export const root = resolve(import.meta.dirname, '../..');
+
+/** Writes one module, and resolves with the licences of the packages that it contains. */
+export async function bundle({external = [], ...options}: BuildOptions): Promise<readonly string[]> {
+	const {metafile} = await build({
+		absWorkingDir: root,
+		bundle: true,
+		format: 'esm',
+		platform: 'node',
+		metafile: true,
+		// Select React's production build. With DEV=true, Ink would load its developer tools from beside the
+		// program, where another user may have put them, unless it fails to resolve their package.
+		define: {'process.env.NODE_ENV': '"production"', 'import.meta.resolve': 'undefined'},
+		// `ws` works without its native add-ons, and Ink without its developer tools.
+		external: ['bufferutil', 'utf-8-validate', '*/devtools.js', ...external],
+		...options,
+	});
+	const inputs = Object.keys(Object.values(metafile!.outputs)[0]!.inputs);
+	const packages = inputs.flatMap(path => /.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []);
+	return [...new Set(packages)].sort().map(licenseOf);
+}
+
+export function licenseOf(directory: string): string {
+	const {name, version, license, author} = JSON.parse(readInRoot(`${directory}/package.json`));
+	const files = globSync(`${directory}/{[Ll][Ii][Cc][Ee][Nn][CcSs][Ee],NOTICE}*`, {cwd: root});
+	if (files.length === 0 && license === undefined) throw new Error(`${name} states no licence`);
+	// A few packages name their licence without including its text.
+	const texts =
+		files.length > 0 ? files.map(readInRoot) : [`${license} licence; by ${author?.name ?? author}\n`];
+	return `${name} ${version}\n\n${texts.join('\n')}`;
+}
+
+export const joinLicenses = (licenses: readonly string[]): string => licenses.join(`\n${'='.repeat(80)}\n`);
+
+export const readInRoot = (path: string): string => readFileSync(resolve(root, path), 'utf8');
