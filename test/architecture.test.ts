@@ -149,6 +149,7 @@ describe('imports', () => {
 			'source/chat',
 			'source/irc',
 			'source/load',
+			'cli/cluster',
 			'cli/commands',
 			'cli/line-mode',
 			'cli/tui',
@@ -234,11 +235,11 @@ test('clients and endpoints reach the system only through adapters, so that the 
 				importsOf(path).some(name => modules.test(name)),
 		);
 	expect(users).toEqual([
-		// Only the nonce of an administrator's handshake comes from the system.
-		'source/chat/model/people/credentials.ts',
 		// These implement the real environment.
 		'source/chat/client/system-client-environment.ts',
 		'source/chat/client/system-clock.ts',
+		// Only the nonce of an administrator's handshake comes from the system.
+		'source/chat/model/people/credentials.ts',
 		// This file answers HTTP requests.
 		'source/chat/server/monitoring/metrics.ts',
 	]);

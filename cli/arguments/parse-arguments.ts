@@ -33,7 +33,8 @@ export type ParsedCommand =
  * Parses the command line, excluding the node executable and the script path. Throws a one-line UserError
  * with exit code 2 on invalid usage.
  */
-export function parseArguments(argv: readonly string[]): ParsedCommand {
+export function parseArguments(words: readonly string[]): ParsedCommand {
+	const argv = withProgramApart(words);
 	checkSpelling(argv);
 	const {input, flags, pkg} = meow({
 		importMeta: import.meta,
@@ -129,22 +130,31 @@ function checkSpelling(argv: readonly string[]): void {
 	}
 }
 
+/** Returns the indexes of the words before any `--` that are neither a flag nor its value. */
+function positionalsIn(argv: readonly string[]): readonly number[] {
+	const takesValue = (word = '') => flagTable[flagsBySpelling.get(word) ?? 'help'].type !== 'switch';
+	const isFlag = (word: string) => flagsBySpelling.has(word.split('=', 1)[0]!);
+	const words = argv.slice(0, argv.includes('--') ? argv.indexOf('--') : undefined);
+	return words.flatMap((word, index) => (isFlag(word) || takesValue(words[index - 1]) ? [] : index));
+}
+
+/** Puts `--` before the PROGRAM of `notify`, since all that follows is that program's. */
+function withProgramApart(argv: readonly string[]): readonly string[] {
+	const [command = -1, program = -1] = positionalsIn(argv);
+	return argv[command] === 'notify' && /^[^-]/.test(argv[program] ?? '')
+		? argv.toSpliced(program, 0, '--')
+		: argv;
+}
+
 /** Rejects a flag, or `--`, after the first word of TEXT: it may be a part of the text, which would lose it. */
 function refuseFlagsInText(argv: readonly string[]): void {
-	let positionals = 0;
-	let isValue = false;
-	for (const word of argv) {
-		const [spelling = ''] = word.split('=', 1);
-		const name = flagsBySpelling.get(spelling);
-		// TEXT follows the command and ROOM.
-		if (positionals > 2 && (name !== undefined || word === '--'))
-			throw new UsageError(
-				`${spelling} is within TEXT: put flags before TEXT, or -- before a text with such words`,
-			);
-		if (word === '--') return;
-		if (name === undefined && !isValue) positionals++;
-		isValue = name !== undefined && flagTable[name].type !== 'switch' && word === spelling;
-	}
+	// TEXT follows the command and ROOM.
+	const spellings = argv.slice(positionalsIn(argv)[2] ?? argv.length).map(word => word.split('=', 1)[0]!);
+	const flag = spellings.find(spelling => spelling === '--' || flagsBySpelling.has(spelling));
+	if (flag !== undefined)
+		throw new UsageError(
+			`${flag} is within TEXT: put flags before TEXT, or -- before a text with such words`,
+		);
 }
 
 function unknown(

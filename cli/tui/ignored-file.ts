@@ -31,7 +31,7 @@ export class IgnoredFile {
 	/** Passes the stored people to a screen, now and whenever the file changes. */
 	follow(dispatch: (event: UiEvent) => void): void {
 		this.#load = () => {
-			this.#own = this.#read();
+			this.#own = this.read();
 			dispatch({type: 'ignoredLoaded', ignored: this.#own});
 		};
 		// Unlike `watch`, this works before the folder exists, and on every file system.
@@ -44,7 +44,7 @@ export class IgnoredFile {
 		const before = this.#own;
 		if (ignored === before) return;
 		this.#own = ignored;
-		const kept = [...this.#read()].filter(([person]) => ignored.has(person) || !before.has(person));
+		const kept = [...this.read()].filter(([person]) => ignored.has(person) || !before.has(person));
 		const added = [...ignored].filter(([person]) => !before.has(person));
 		this.#write(new Map([...kept, ...added]));
 	}
@@ -54,7 +54,7 @@ export class IgnoredFile {
 	}
 
 	/** Replaces a damaged file with its valid entries, or it would be reported at every start. */
-	#read(): IgnoredPeople {
+	read(): IgnoredPeople {
 		const people = new Map(this.#file.read()?.people.map(({person, nick}) => [person, nick]));
 		if (this.#file.isDamaged) this.#write(people);
 		return people;

@@ -1,7 +1,6 @@
 import {spawn} from 'node:child_process';
-import {isPrivate, roomOf} from '../../source/chat/model/state/rooms.ts';
-import {safeNick} from '../../source/chat/model/text/safe-nick.ts';
-import {safeLine, safeText} from '../../source/common/safe-text.ts';
+import {safeText} from '../../source/common/safe-text.ts';
+import {announcementOf, type Notification} from '../../source/screen/notification-queue.ts';
 import type {NotifiedMessage} from '../../source/screen/state.ts';
 import {expandHome} from './side-actions.ts';
 
@@ -9,15 +8,13 @@ const minIntervalMs = 1000;
 /** A program that runs for longer is killed, so that processes cannot pile up. */
 const timeoutMs = 30_000;
 
-type Notification = {readonly program: string; readonly message: NotifiedMessage};
-
 /** Runs the program that `/set notifier` names, at most once a second. */
 export class NotifierRunner {
 	readonly #onFailure: (line: string) => void;
 	readonly #run: typeof runNotifier;
 	/** Set during the pause after a run. */
 	#timer: NodeJS.Timeout | undefined;
-	#waiting: Notification | undefined;
+	#waiting: {readonly program: string; readonly message: NotifiedMessage} | undefined;
 	#lastFailure: string | undefined;
 
 	/**
@@ -47,7 +44,7 @@ export class NotifierRunner {
 		this.#waiting = undefined;
 		this.#timer = waiting && setTimeout(() => this.#runWaiting(), minIntervalMs);
 		if (!waiting) return;
-		void this.#run(waiting.program, waiting.message).then(reason => {
+		void this.#run([waiting.program], announcementOf(waiting.message)).then(reason => {
 			const failure =
 				reason &&
 				`the notifier ${waiting.program} ${reason}; /set notifier takes the name or path of a program, without arguments, or off`;
@@ -58,18 +55,17 @@ export class NotifierRunner {
 }
 
 /**
- * Runs `program` without a shell. Its one argument starts with a fixed word, so that no nick can turn it into
- * an option, and the text goes to its standard input, where other users of the machine cannot see it.
- * Resolves with what went wrong, or with undefined.
+ * Runs a command without a shell. The sentence is its last argument, and the text goes to its standard input, where
+ * other users of the machine cannot see it. Resolves with what went wrong, or with undefined.
  */
-export function runNotifier(program: string, message: NotifiedMessage): Promise<string | undefined> {
-	const nick = safeNick(message.nick);
-	const sentence = isPrivate(message)
-		? `Private message from ${nick}`
-		: `Message from ${nick} in ${safeLine(roomOf(message))}`;
+export function runNotifier(
+	[program = '', ...args]: readonly string[],
+	{sentence, text}: Notification,
+	errors: 'ignore' | 'inherit' = 'ignore',
+): Promise<string | undefined> {
 	return new Promise<string | undefined>((resolve, reject) => {
-		const child = spawn(expandHome(program), [sentence], {
-			stdio: ['pipe', 'ignore', 'ignore'],
+		const child = spawn(expandHome(program), [...args, sentence], {
+			stdio: ['pipe', 'ignore', errors],
 			windowsHide: true,
 		});
 		const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs).unref();
@@ -78,9 +74,7 @@ export function runNotifier(program: string, message: NotifiedMessage): Promise<
 			resolve(code === 0 ? undefined : signal ? `was ended by ${signal}` : `exited with code ${code}`);
 		});
 		// The program need not read the text, and must not keep the TUI from exiting.
-		child.stdin
-			.on('error', () => {})
-			.end(`${safeText(message.text, {keepsTabs: true, keepsJoiners: true})}\n`);
+		child.stdin.on('error', () => {}).end(`${safeText(text, {keepsTabs: true, keepsJoiners: true})}\n`);
 		child.unref();
 	}).catch(({code}: NodeJS.ErrnoException) =>
 		code === 'ENOENT' ? 'was not found' : `cannot be run (${code})`,

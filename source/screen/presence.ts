@@ -2,9 +2,11 @@ import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {includesName, labelOf} from '../chat/model/people/names.ts';
 import type {Presence} from '../chat/model/protocol/events.ts';
 import {peopleByRoom} from '../chat/model/protocol/presence-lists.ts';
-import {namesOf, namesSeveral} from '../chat/model/state/group-names.ts';
+import {isGroup, namesOf, namesSeveral} from '../chat/model/state/group-names.ts';
 import {foldName, mainRoom} from '../chat/model/state/rooms.ts';
+import {joinWithAnd} from '../common/join-with-and.ts';
 import {rememberLast} from '../common/remember-last.ts';
+import {safeLine} from '../common/safe-text.ts';
 
 /**
  * Returns the people in a room, or the others in a private conversation; null if presence is unknown.
@@ -30,7 +32,29 @@ export function offlineMembersIn(conversation: string, client: ClientSnapshot): 
 	if (!isListed || !client.hasAllPeople || peopleIn(conversation, client) === null) return [];
 	const online = new Set(client.people!.map(({nick}) => foldName(nick)));
 	const nicks = conversation === mainRoom ? client.members : namesOf(labelOf(conversation, client));
-	return nicks.filter(nick => !online.has(foldName(nick)));
+	const departed = departedFrom(conversation, client);
+	return nicks.filter(nick => !online.has(foldName(nick)) && !departed.includes(nick));
+}
+
+/** Returns the names in a group that have had messages in it, and now belong to nobody. */
+export function departedFrom(conversation: string, client: ClientSnapshot): readonly string[] {
+	const {members, guests, people, messages, renames, hasAllNicks} = client;
+	if (!namesSeveral(conversation) || !hasAllNicks) return [];
+	const known = [...members, ...guests, ...(people ?? []).map(({nick}) => nick)];
+	const wasThere = (name: string) =>
+		messages.some(each => isGroup(each) && includesName([each.nick, ...namesOf(each.target!.room!)], name));
+	return namesOf(labelOf(conversation, client)).filter(
+		name => !includesName(known, renames.nickOf(name)) && wasThere(name),
+	);
+}
+
+/** Says who has left a group, which then takes no more messages, and how to go on without them. */
+export function adviceOnDeparted(conversation: string, client: ClientSnapshot): string | undefined {
+	const departed = departedFrom(conversation, client);
+	if (departed.length === 0) return undefined;
+	const others = namesOf(labelOf(conversation, client)).filter(name => !departed.includes(name));
+	const fact = `${joinWithAnd(departed)} ${departed.length === 1 ? 'has' : 'have'} left the chat`;
+	return safeLine(others.length === 0 ? fact : `${fact}; /msg ${others.join()} goes on without them`);
 }
 
 export const isIn =

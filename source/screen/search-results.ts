@@ -1,14 +1,20 @@
+import {findOriginal} from '../chat/client/message-history.ts';
 import {localDate} from '../chat/model/argument-types.ts';
 import type {ReadRequest} from '../chat/model/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/model/protocol/limits.ts';
+import {repliedPosition} from '../chat/model/state/amendments.ts';
 import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
 import {isInPeriod, type Period, toPeriod} from '../chat/model/state/period.ts';
-import {foldName, isLoad, loadRoom, privately} from '../chat/model/state/rooms.ts';
+import {foldName, isLoad, isPrivate, loadRoom, privately, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {foldCase, searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {conversationOf, typedNames, withoutUser} from './conversations.ts';
 import type {SearchState, UiState} from './state.ts';
+
+/** The number of messages requested at a time. */
+const pageResults = 50;
+const pageOfThread = 2000;
 
 /** The criteria of a search. */
 export type SearchQuery = {
@@ -20,6 +26,8 @@ export type SearchQuery = {
 	readonly conversation: string | undefined;
 	/** The times that `after:` and `before:` select, or null if one of them is not followed by a date. */
 	readonly period: Period | null;
+	/** The message after `thread:`, which selects that one and its direct and indirect answers. */
+	readonly thread?: number | undefined;
 };
 
 /**
@@ -31,19 +39,21 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	const valueAfter = (key: RegExp) => terms.findLast(term => key.test(term))?.replace(key, '') || undefined;
 	const from = valueAfter(/^from:@?/i);
 	const place = valueAfter(/^in:(?:#|@$)?/i);
+	const thread = Number(/(?:^|\s)thread:#?(\d+)(?!\S)/i.exec(text)?.[1]) || undefined;
 	const dates = [valueAfter(/^after:/i), valueAfter(/^before:/i)];
 	const times = dates.map(date => (date === undefined ? undefined : (localDate.parse(date) ?? Number.NaN)));
 	const period = times.includes(Number.NaN) ? null : toPeriod(times[0], times[1]);
 	const words = terms
-		.filter(term => !/^(?:from|in|after|before):/i.test(term))
+		.filter(term => !/^(?:from|in|after|before):|^thread:#?\d*$/i.test(term))
 		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
-	if (words.length === 0 && [from, place, ...dates].every(value => value === undefined)) return null;
+	if (words.length === 0 && [from, place, thread, ...dates].every(value => value === undefined)) return null;
 	if (place === undefined)
-		return {words, from, period, conversation: shown === loadRoom ? loadRoom : undefined};
+		return {words, from, period, thread, conversation: shown === loadRoom ? loadRoom : undefined};
 	return {
 		words,
 		from,
 		period,
+		thread,
 		conversation: place.startsWith('@') ? privateRoom(typedNames(place)) : foldName(`#${place}`),
 	};
 }
@@ -54,8 +64,11 @@ export function filterOf({
 	from,
 	conversation,
 	period,
+	thread,
 }: SearchQuery): (Pick<ReadRequest, 'from' | 'room' | 'text'> & Period) | null {
 	if (period === null || (conversation?.startsWith('#') && !roomPattern.test(conversation))) return null;
+	// An answer can depend on messages that match nothing else.
+	if (thread !== undefined) return {text: ''};
 	return {
 		...period,
 		text: shortened(words.join(' ')),
@@ -68,11 +81,11 @@ export function filterOf({
 const shortened = (text: string): string => text.slice(0, maxSearchLength).replace(/[\ud800-\udbff]$/, '');
 
 /**
- * Returns the results of a search, newest first: the matches that the replica has sent, and those among the
+ * Returns the results of a search, newest first, except in a thread: the matches that the replica has sent, and those among the
  * loaded messages, which need no connection.
  */
 export function resultsOf(
-	search: SearchState,
+	search: Pick<SearchState, 'query' | 'found'>,
 	state: UiState,
 	{client}: ScreenInput,
 ): readonly ChatMessage[] {
@@ -93,8 +106,28 @@ export function resultsOf(
 		const text = searchable(message.text);
 		return query.words.every(word => text.includes(word));
 	};
-	return [...candidates.values()].filter(matches).sort((one, other) => other.position - one.position);
+	const all = [...candidates.values()].sort((one, other) => one.position - other.position);
+	if (query.thread === undefined) return all.filter(matches).reverse();
+	const inThread = new Set([query.thread]);
+	for (const message of all) if (inThread.has(repliedPosition(message) ?? 0)) inThread.add(message.position);
+	return all.filter(
+		message =>
+			inThread.has(message.position) && matches(message) && (query.from === undefined || isByAuthor(message)),
+	);
 }
+
+/** Returns the read that finds a query's matches, newest first, or null if there can be none. */
+export function requestOf(query: SearchQuery, {client}: ScreenInput): ReadRequest | null {
+	const filter = filterOf(query);
+	if (query.thread === undefined) return filter && {...filter, after: 0, by: -1, limit: pageResults};
+	const root = findOriginal(client, query.thread);
+	const room = root && {room: isPrivate(root) ? privately : roomOf(root)};
+	return filter && {...filter, ...room, after: query.thread - 1, by: -1, limit: pageOfThread};
+}
+
+/** Whether a message that a replica has sent is worth keeping for a query. */
+export const mayMatch = (message: ChatMessage, {thread}: SearchQuery): boolean =>
+	thread === undefined || message.position === thread || (repliedPosition(message) ?? 0) >= thread;
 
 /** Tests for the person who last used `nick` in `messages`. Every message passes if there is no nick. */
 function createAuthorTest(nick: string | undefined, messages: readonly ChatMessage[]) {
@@ -108,6 +141,8 @@ function createAuthorTest(nick: string | undefined, messages: readonly ChatMessa
 
 /** Returns the index of the selected result. If that has gone, the next older one is selected. */
 export function selectedIndex({selected}: SearchState, results: readonly ChatMessage[]): number {
-	const index = results.findIndex(({position}) => selected === null || position <= selected);
+	const exact = results.findIndex(({position}) => position === selected);
+	const index =
+		exact >= 0 ? exact : results.findIndex(({position}) => selected === null || position <= selected);
 	return index === -1 ? results.length - 1 : index;
 }

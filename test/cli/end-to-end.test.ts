@@ -128,7 +128,7 @@ describe('paxos-chat cluster', () => {
 	});
 
 	test('exports a room as readable text', async () => {
-		const line = /^\d{4}-\d\d-\d\d \d\d:\d\d [+-]\d\d:\d\d alice: hello\n$/;
+		const line = /^\d{4}-\d\d-\d\d \d\d:\d\d [+-]\d\d:\d\d #\d+ alice: hello\n$/;
 		expect(await directory.run(['export'])).toMatchObject({code: 0, stdout: expect.stringMatching(line)});
 		expect(await directory.run(['export', 'ops'])).toMatchObject({code: 0, stdout: ''});
 		expect(await directory.run(['export', 'on call', '--timeout', '2'])).toEqual(

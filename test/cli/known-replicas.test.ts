@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import type {Flags} from '../../cli/arguments/flags.ts';
 import {loadContext} from '../../cli/cluster/context.ts';
 import {findOwnReplicas} from '../../cli/cluster/own-replicas.ts';
+import {applyReplicaCount} from '../../cli/cluster/replica-count.ts';
 import {rememberReplicas} from '../../source/chat/device/chat-folder.ts';
 import {
 	knownReplicasPath,
@@ -86,11 +87,13 @@ test('a member prefers a learned address to the listed one only after a restore'
 
 test('--replicas N creates a chat with N replicas, even with a local cluster.json', async () => {
 	const five = flagsFor('five');
-	expect(await idsOf({...five, replicas: '5'} as Flags)).toEqual([0, 1, 2, 3, 4]);
+	await applyReplicaCount({...five, replicas: '5'} as Flags);
 	expect(await idsOf(five)).toEqual([0, 1, 2, 3, 4]);
 	expect(readdirSync(five.data)).toContain('.gitignore');
 	const joined = flagsFor('joined', {invitation: {cluster: '1'.repeat(32), word: newWord()}});
-	await expect(idsOf({...joined, replicas: '5'} as Flags)).rejects.toThrow('lists other machines');
+	await expect(applyReplicaCount({...joined, replicas: '5'} as Flags)).rejects.toThrow(
+		'lists other machines',
+	);
 });
 
 test('the replica list in DATA is ignored only if its secret fails to match the certificate', async () => {

@@ -1,6 +1,7 @@
 import {expect, test} from '@jest/globals';
+import {identityOfNick} from '../../source/chat/model/people/invitation.ts';
 import {newWord} from '../../source/chat/model/protocol/identity.ts';
-import {credentialsOfNick, credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
+import {credentialsOfPassword, shortPasswordOf} from '../../source/irc/login.ts';
 
 test('a password that somebody has made up yields no key, since others could guess it', () => {
 	for (const password of ['', 'hunter2', 'invitation-', 'invitation-hunter2'])
@@ -9,12 +10,8 @@ test('a password that somebody has made up yields no key, since others could gue
 
 test("a client without a password gets a key that depends on both its nick and its gateway's secret", () => {
 	const [own, other] = [newWord(), newWord()];
-	const logins = [
-		credentialsOfNick(own, 'ann'),
-		credentialsOfNick(own, 'bob'),
-		credentialsOfNick(other, 'ann'),
-	];
-	expect(new Set(logins.map(({identity}) => identity.publicKey)).size).toBe(3);
+	const logins = [identityOfNick(own, 'ann'), identityOfNick(own, 'bob'), identityOfNick(other, 'ann')];
+	expect(new Set(logins.map(({publicKey}) => publicKey)).size).toBe(3);
 });
 
 test("each invitation's password yields a key of its own", () => {

@@ -127,7 +127,7 @@ describe('the sidebar', () => {
 		const wide = inputOf([], 120);
 		const hidden = press(withRooms('#ops'), "'/set sidebar off' enter", wide).state;
 		for (const text of [pictureOf(withRooms('#ops'), inputOf([])), pictureOf(hidden, wide)]) {
-			expect(text).toContain('╭─ [#main]  #ops 3 ');
+			expect(text).toContain('╭─ [#main]  2:#ops 3 ');
 			expect(text).not.toContain('Rooms');
 		}
 	});
@@ -152,7 +152,7 @@ describe('the sidebar', () => {
 			return pictureOf(state, inputOf([], columns)).split('\n')[1]!;
 		};
 		const mentions = [{position: 1, author: 'bob', since: 1}];
-		expect(titleOf({unreadCount: 3})).toContain('#room4 3  +7 unread ');
+		expect(titleOf({unreadCount: 3})).toContain('5:#room3 3  +8 unread ');
 		expect(titleOf({})).toMatch(/#room\d {2}… /);
 		for (let columns = 40; columns <= 90; columns++) {
 			const title = titleOf({unreadCount: 1, mentions}, columns);
@@ -230,10 +230,10 @@ test('the title hides read rooms to show the topic, but keeps unread ones', () =
 	const input = screenInputOf({info: {isMember: true}, client: {rooms}, columns: 80, rows: 24});
 	const titleOf = (state: UiState) => textOf(drawScreen(state, input).panes.chat!.title).trim();
 	expect(titleOf({...chat, conversations: ['#main', ...names].map(newConversation)})).toBe(
-		'[#main]  #design-reviews  #customer-support  …  topic: release on Friday',
+		'[#main]  2:#design-reviews  …  topic: release on Friday',
 	);
 	expect(titleOf(withRooms(...names.slice(0, 3)))).toBe(
-		'[#main]  #design-reviews 3  #customer-support 3  #infrastructure 3',
+		'[#main]  2:#design-reviews 3  3:#customer-support 3  4:#infrastructure 3',
 	);
 });
 

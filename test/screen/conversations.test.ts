@@ -1,4 +1,4 @@
-import {readFile, writeFile} from 'node:fs/promises';
+import {readFile, rm, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
@@ -83,14 +83,14 @@ describe('conversations', () => {
 		const messages = [main(1), ops(2), ops(3), main(4)];
 		const {state, effects} = receive(alice, messages);
 		expect(effects).toEqual([]);
-		expect(listOf(state)).toBe('[#main]  #ops 2');
+		expect(listOf(state)).toBe('[#main]  2:#ops 2');
 		const mentioned = receive(state, [...messages, ops(5, 'alice: look'), from('bob', 6)]);
 		expect(mentioned.effects).toMatchObject([{type: 'bell', message: {position: 5}}]);
-		expect(listOf(mentioned.state)).toBe('[#main]  #ops 3!  @bob 1!');
+		expect(listOf(mentioned.state)).toBe('[#main]  2:#ops 3!  3:@bob 1!');
 		expect(rowsOf(mentioned.state).at(-1)).toMatch(/^ Ctrl\+O unread .*\/help$/);
 		const input = inputOf([...messages, ops(5, 'alice: look'), from('bob', 6)]);
 		const shown = press(mentioned.state, 'ctrl+o', input).state;
-		expect(listOf(shown)).toBe('#main  [#ops]  @bob 1!');
+		expect(listOf(shown)).toBe('1:#main  [#ops]  3:@bob 1!');
 		expect(rowsOf(shown, input).join('\n')).toMatch(/unread [^\n]*\n[^\n]* ops 2 /);
 		expect(press(shown, 'ctrl+o', input).state.conversation).toBe('@bob');
 	});
@@ -130,7 +130,7 @@ describe('conversations', () => {
 		const messages = [main(1), ops(2), from('bob', 3)];
 		const own = {nick: 'alice', position: 4};
 		const {state} = receive(alice, [...messages, {...ops(4), ...own}]);
-		expect(listOf(state)).toBe('[#main]  #ops  @bob 1!');
+		expect(listOf(state)).toBe('[#main]  2:#ops  3:@bob 1!');
 	});
 
 	test("do not treat the user's own message from another client as a mention", () => {
@@ -153,15 +153,15 @@ describe('conversations', () => {
 		] as const;
 		const half = applyEvents(state, [news], inputOf(messages, {readMarks})).state;
 		// The mention is among the messages that were read.
-		expect(listOf(half)).toBe('[#main]  #ops 1');
+		expect(listOf(half)).toBe('[#main]  2:#ops 1');
 		expect(readMarksOf(half, inputOf(messages))).toEqual([
 			['#main', 5],
 			['#ops', 3, 1],
 		]);
 		const all = applyEvents(half, [news], inputOf(messages, {readMarks: [['#ops', 4]]})).state;
-		expect(listOf(all)).toBe('[#main]  #ops');
+		expect(listOf(all)).toBe('[#main]  2:#ops');
 		// Later messages are unread again.
-		expect(listOf(receive(all, [...messages, ops(6)]).state)).toBe('[#main]  #ops 1');
+		expect(listOf(receive(all, [...messages, ops(6)]).state)).toBe('[#main]  2:#ops 1');
 	});
 
 	test('are not marked read if there has been no input since the messages arrived', () => {
@@ -198,7 +198,7 @@ describe('conversations', () => {
 	test('hide private messages addressed to other nicks of the same identity', () => {
 		const messages = [main(1), from('bob', 2, 'carol'), from('carol', 3, 'dave')];
 		const {state, effects} = receive(alice, messages);
-		expect([listOf(state), effects]).toEqual(['[#main]  #ops', []]);
+		expect([listOf(state), effects]).toEqual(['[#main]  2:#ops', []]);
 		const jump = press(state, "'/goto 2' enter", inputOf(messages)).state;
 		expect(jump.toast?.text).toBe(
 			'#2 is not shown: it is an edit or a reaction, private, or no longer stored',
@@ -219,7 +219,7 @@ describe('conversations', () => {
 		const pending = [pendingOf({text: 'to ops', target, state: 'failed', reason: 'no'})];
 		const input = inputOf([main(1)], {pending});
 		expect(rowsOf(alice, input).join()).not.toContain('to ops');
-		expect(listOf(alice, input)).toBe('[#main]  #ops failed');
+		expect(listOf(alice, input)).toBe('[#main]  2:#ops failed');
 		expect(rowsOf(press(alice, 'alt+down', input).state, input).join()).toContain('to ops');
 		const left = press(alice, "alt+down '/part' enter", input).state;
 		expect([left.conversation, left.toast?.text]).toEqual([
@@ -261,7 +261,7 @@ describe('conversations', () => {
 		];
 		const input = screenInputOf({client: {people}, columns: 120, rows: 30});
 		const state = {...alice, conversation: '#ops'};
-		expect(paneText('rooms', state, input).trimEnd()).toBe('  #main\n▸ #ops');
+		expect(paneText('rooms', state, input).trimEnd()).toBe('1 #main\n▸ #ops');
 		expect(paneText('people', state, input).trimEnd()).toBe('  bob (away)');
 	});
 
@@ -271,7 +271,7 @@ describe('conversations', () => {
 		);
 		const input = screenInputOf({columns: 40, rows: 12});
 		const text = rowsOf({...alice, conversations}, input).find(row => row.includes('[#main]'));
-		expect(text).toMatch(/^╭─ \[#main\] {2}#random 12 {2}… ─+╮$/);
+		expect(text).toMatch(/^╭─ \[#main\] {2}4:#random 12 {2}… ─+╮$/);
 	});
 });
 
@@ -364,11 +364,11 @@ describe('after a restart', () => {
 	test('missed messages are unread, and counted once', () => {
 		const all = [ops(9), ops(11, 'alice?'), main(12), from('bob', 13)];
 		const state = restart(started, all);
-		expect(listOf(state)).toBe('[#main]  #ops 1!  @bob 1!');
+		expect(listOf(state)).toBe('[#main]  2:#ops 1!  3:@bob 1!');
 		expect([state.countedPosition, current(state).firstUnread]).toEqual([null, 12]);
 		// On the first start, existing messages in #main do not count as unread.
 		const first = restart(uiStateOf({view: 'chat'}), all);
-		expect([listOf(first), current(first).firstUnread]).toEqual(['[#main]  @bob 1!', null]);
+		expect([listOf(first), current(first).firstUnread]).toEqual(['[#main]  2:@bob 1!', null]);
 	});
 
 	test('messages in #main that were read on another device are not unread', () => {
@@ -383,14 +383,14 @@ describe('after a restart', () => {
 		const {state, effects} = applyEvents(started, [news], page);
 		expect(effects).toEqual([{type: 'readMissed', after: 10, through: 12}]);
 		const rest = receive(state, [ops(9), ops(11), from('bob', 12)]);
-		expect([listOf(rest.state), rest.effects]).toEqual(['[#main]  #ops', []]);
+		expect([listOf(rest.state), rest.effects]).toEqual(['[#main]  2:#ops', []]);
 		expect(rest.state.countedPosition).toBe(10);
 		const half = {type: 'missed', messages: [main(10), ops(11)], position: 11, isLast: false} as const;
 		const counted = applyEvents(rest.state, [half], page).state;
-		expect([listOf(counted), counted.countedPosition]).toEqual(['[#main]  #ops 1', 11]);
+		expect([listOf(counted), counted.countedPosition]).toEqual(['[#main]  2:#ops 1', 11]);
 		// Old messages in #main stay read even if the user switches rooms while they are being counted.
 		const inOps = press(rest.state, 'alt+down', page).state;
-		expect(listOf(applyEvents(inOps, [half], page).state)).toBe('#main  [#ops]');
+		expect(listOf(applyEvents(inOps, [half], page).state)).toBe('1:#main  [#ops]');
 		expect(receive(rest.state, [from('bob', 12), from('bob', 13)]).effects).toHaveLength(1);
 	});
 
@@ -400,7 +400,7 @@ describe('after a restart', () => {
 		const saved = initialUiState({...alice, ...before, conversations});
 		const restored = applyEvents(saved, [{type: 'restored'}], inputOf([])).state;
 		const state = restart(restored, [main(1), ops(2), main(12)]);
-		expect(listOf(state)).toBe('[#main]  #ops 1');
+		expect(listOf(state)).toBe('[#main]  2:#ops 1');
 		expect(state.conversations[1]!.line).toMatchObject({text: 'draft', reference: null});
 	});
 
@@ -442,13 +442,19 @@ describe('after a restart', () => {
 			{...newConversation('#team'), line},
 		];
 		expect(file.changeCluster('first')).toBe(false);
-		const saved = {conversations, devices: null, notifyLevels: new Map([['#left', 'never' as const]])};
+		const saved = {
+			conversations,
+			savedMentions: [7],
+			devices: null,
+			notifyLevels: new Map([['#left', 'never' as const]]),
+		};
 		file.write({...saved, countedPosition: null, renames: uiStateOf().renames, lastPosition: 12});
 		expect(fileOf('alice').read()).toEqual({...saved, countedPosition: 12});
 		expect(initialUiState({...alice, ...file.read()})).toMatchObject(saved);
 		const reopened = fileOf('alice');
 		reopened.read();
 		expect([reopened.changeCluster('second'), reopened.changeCluster('second')]).toEqual([true, false]);
+		await rm(`${directory}/groups.json`);
 		for (const text of ['{', '{"position":-1,"conversations":[]}']) {
 			await writeFile(`${directory}/alice`, text);
 			expect(file.read()).toBeUndefined();

@@ -93,7 +93,7 @@ export class LineModeInChat extends WindowInChat {
 			kept: {lines: this.#kept, save},
 			print: line => this.output.push(line),
 			printMessages: messages => this.#printedIn.push(...messages.map(({room}) => room)),
-			printHistory: async () => {},
+			printListing: async () => {},
 			onEffect: this.#onEffect,
 			onWaiting,
 		});
@@ -104,7 +104,7 @@ export class LineModeInChat extends WindowInChat {
 
 	#enter(line: TypedLine): void {
 		const [, command, nick] =
-			/^\/(msg (\w+(?:,\w+)*)(?!\S)|join|part|send)/.exec(line.hasStrayKey ? '' : line.text) ?? [];
+			/^\/(msg (\w+(?:,\w+)*)(?!\S)|join|part|send|invite)/.exec(line.hasStrayKey ? '' : line.text) ?? [];
 		if (command) this.#expected = nick ? `@${nick}` : '#anywhere';
 		this.screen.enter(line);
 		queueMicrotask(() => {

@@ -406,6 +406,11 @@ const move = weighted<string>(
 	[2, oneOf('msg bob', 'msg carol', 'join #ops', 'part').map(command => `'/${command}' enter`)],
 	[3, group.map(names => `'/msg ${names}' enter`)],
 	[1, position.map(number => `'/goto ${number}' enter`)],
+	[1, oneOf('bob', 'carol', 'dominique_dale').map(nick => `'/invite ${nick}' enter`)],
+	[
+		1,
+		fc.tuple(position, oneOf('enter', 'escape')).map(([number, key]) => `'/thread ${number}' enter ${key}`),
+	],
 );
 const anyKey = oneOf(...new Set(bindings.flatMap(({keys}) => keys))).map(key => (key === ' ' ? "' '" : key));
 const interruptions = fc.array(weighted<Step>([4, incoming], [1, move], [1, anyKey]), {maxLength: 2});

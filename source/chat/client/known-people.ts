@@ -15,6 +15,7 @@ export class KnownPeople {
 	hasAllPeople = false;
 	members: readonly string[] = [];
 	guests: readonly string[] = [];
+	hasAllNicks = false;
 	profile: Profile | null = null;
 	renames = new Renames();
 	/** The renamed people of the latest roster, and the user's profile if it has changed their nick. */
@@ -52,6 +53,7 @@ export class KnownPeople {
 		if (roster.slot < this.renames.slot) return;
 		this.#renamed = roster;
 		this.guests = roster.guests ?? [];
+		this.hasAllNicks = roster.guests !== undefined;
 		this.members = roster.members.toSorted((one, other) => one.localeCompare(other));
 		this.#updateRenames();
 	}

@@ -155,7 +155,9 @@ export class Outbox {
 		else this.#show(key, delivery.state === 'queued' ? notSent : delivery);
 	}
 
-	#show(key: number, {state, reason}: Failure): void {
+	#show(key: number, {state, reason: stored}: Failure): void {
+		// The user has followed that advice by now.
+		const reason = stored.replace(/: restart this program$/, '');
 		this.#client.store.pending.complete(key, {state: 'failed', reason, isUnknown: state === 'unknown'});
 	}
 

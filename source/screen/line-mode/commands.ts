@@ -19,7 +19,7 @@ import type {TypedLine} from './draft.ts';
 const sharedNames: ReadonlySet<SlashName> = new Set([
 	...(['help', 'quit', 'status', 'nick', 'me', 'who', 'away', 'resend', 'cancel'] as const),
 	...(['join', 'part', 'msg', 'topic', 'list', 'reply', 'edit', 'delete', 'react'] as const),
-	...(['ignore', 'unignore', 'set'] as const),
+	...(['ignore', 'unignore', 'set', 'invite', 'search', 'mention', 'thread'] as const),
 ]);
 const sharedCommands = slashNames.filter(name => sharedNames.has(name));
 

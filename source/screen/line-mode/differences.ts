@@ -15,12 +15,14 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, roomLines, spacedLabel} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeRenames} from '../panes/participants.ts';
+import {parseQuery} from '../search-results.ts';
 import {describeChat} from '../slash-commands/chat.ts';
 import {exampleOf, type ParsedInput, usageOf} from '../slash-commands.ts';
 import {
 	current,
 	initialUiState,
 	joinedRooms,
+	newConversation,
 	type UiEvent,
 	type UiState,
 	type UpdateResult,
@@ -45,7 +47,15 @@ export type LineResult = UpdateResult & {
 	/** The other conversation that the line's message has gone to, if any. */
 	readonly aside?: string;
 	readonly held?: Held;
+	readonly listing?: Listing;
 };
+
+/** Messages that a line asks for, and that have to be read from the log. */
+export type Listing =
+	| {readonly type: 'private'; readonly count: number}
+	| {readonly type: 'room'; readonly room: string}
+	| {readonly type: 'mentions'}
+	| {readonly type: 'search'; readonly query: string};
 
 /** A line to hold back. */
 export type Held = {
@@ -69,8 +79,13 @@ export type LineInput = ScreenInput & {
 type Command = Extract<ParsedInput, {type: 'command'}>;
 
 /** Line mode has no unread counts, so no message was missed, and the very first one can ring the bell. */
-export const initialLineState = (nick: string): UiState => ({
-	...initialUiState({nick, view: 'chat', theme: 'mono'}),
+export const initialLineState = (nick: string, rooms: readonly string[] = []): UiState => ({
+	...initialUiState({
+		nick,
+		view: 'chat',
+		theme: 'mono',
+		conversations: [...new Set([mainRoom, ...rooms])].map(newConversation),
+	}),
 	missedThrough: 0,
 });
 
@@ -111,10 +126,9 @@ function withOutput({state, effects}: UpdateResult): LineResult {
 
 /** Handles an event that is not a line. */
 export function onEvent(state: UiState, event: UiEvent, input: ScreenInput): LineResult {
-	// The rooms that other devices have joined are not printed here.
-	const result = withOutput(
-		update(state, event, {...input, client: {...input.client, readMarks: noReadMarks}}),
-	);
+	// A program may be reading the output of --read-only, so that does not follow the rooms of other windows.
+	const readMarks = input.info.isReadOnly ? noReadMarks : input.client.readMarks;
+	const result = withOutput(update(state, event, {...input, client: {...input.client, readMarks}}));
 	if (event.type !== 'storeUpdate') return result;
 	// The TUI rewrites its notices about people and incidents in place. Of all that, only new nicks are printed.
 	const people = result.state.people === state.people ? [] : (state.people ?? []);
@@ -167,6 +181,7 @@ function needsPlace(
 	input: ScreenInput,
 ): boolean {
 	if (parsed.type !== 'command') return parsed.type !== 'wrong' && line.text.trim() !== '';
+	if (parsed.name === 'invite') return true;
 	if (parsed.name === 'msg' || parsed.values.texts.text === undefined) return false;
 	const original = originalOf(parsed, input);
 	return original
@@ -267,7 +282,24 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 				? run()
 				: answer(state, `line mode has one setting, ${settingHelp}`);
 		case 'join':
-			return run(withPlace);
+			return run(result => ({
+				...withPlace(result),
+				listing: {type: 'room', room: result.state.conversation},
+			}));
+		case 'invite':
+			return state.conversation.startsWith('@') ? run(withPlace) : run();
+		case 'mention':
+			return {...answer(state), listing: {type: 'mentions'}};
+		case 'search':
+		case 'thread': {
+			const query = name === 'thread' ? `thread:${values.numbers.number}` : (values.texts.words ?? '');
+			return parseQuery(query, state.conversation)?.period
+				? {...answer(state), listing: {type: 'search', query}}
+				: answer(
+						state,
+						`${usageOf('search')}: give words, or a date in local time, as in /search release after:2026-03-31`,
+					);
+		}
 		case 'msg':
 			if (values.texts.text === undefined) return run(withPlace);
 			// Switching to a room would publish the next line of a private conversation.

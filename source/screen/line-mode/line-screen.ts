@@ -12,6 +12,7 @@ import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
+import {adviceOnDeparted} from '../presence.ts';
 import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
 import {markNameOf} from '../update/unread.ts';
 import {performChatAction} from '../user-actions.ts';
@@ -23,6 +24,7 @@ import {
 	initialLineState,
 	isPrinted,
 	type LineResult,
+	type Listing,
 	onEvent,
 	onLine,
 	placeOf,
@@ -46,8 +48,10 @@ export type LineScreenOptions = {
 	readonly kept: {readonly lines: readonly KeptLines[]; readonly save: (lines: readonly KeptLines[]) => void};
 	readonly print: (line: string) => void;
 	readonly printMessages: (messages: readonly ShownMessage[]) => void;
-	/** Prints the user's last private messages. Rejects with a ClientError if they cannot be read. */
-	readonly printHistory: (count: number) => Promise<void>;
+	/** The rooms that the device's window had open. */
+	readonly rooms?: readonly string[];
+	/** Rejects with a ClientError if the messages cannot be read. */
+	readonly printListing: (listing: Listing) => Promise<void>;
 	/** Is told of every effect before it is performed, and performs `bell`, `presence` and `quit` itself. */
 	readonly onEffect: (effect: Effect) => void;
 	/** Called when the ignored people have changed. */
@@ -93,7 +97,7 @@ export class LineScreen {
 
 	constructor(options: LineScreenOptions) {
 		this.#options = options;
-		this.#state = initialLineState(options.session.nick);
+		this.#state = initialLineState(options.session.nick, options.rooms);
 		this.#held = new HeldLines(options.kept.lines);
 		this.#saved = JSON.stringify(this.#held.toKept(null));
 		this.#unsubscribe = options.store.subscribe(() => this.#onStoreUpdate());
@@ -123,7 +127,7 @@ export class LineScreen {
 
 	dispatch(event: UiEvent): void {
 		if (this.#phase === 'closed') return;
-		const result = onEvent(this.#state, event, this.#input);
+		const result = onEvent(this.#state, event, this.input);
 		// The nick that the user already had when they connected is no news.
 		const isNews = this.#phase === 'open' || event.type !== 'renamed' || event.takenNick !== null;
 		this.#apply(isNews ? result : {...result, output: []});
@@ -142,7 +146,7 @@ export class LineScreen {
 
 	/** Prints those of the messages that the user follows, or all that they have asked for with `isRequested`. */
 	show(messages: readonly ChatMessage[], {isRequested = false} = {}): void {
-		const input = this.#input;
+		const input = this.input;
 		const shown = messages.flatMap(message => {
 			const room = this.conversationOf(message);
 			return room !== null && (isRequested || isPrinted(message, room, this.#state, input))
@@ -165,7 +169,7 @@ export class LineScreen {
 		this.#save();
 	}
 
-	get #input(): ScreenInput {
+	get input(): ScreenInput {
 		const {store, session, monitor, info, now} = this.#options;
 		const client = store.getSnapshot();
 		// No size of window changes what a line does.
@@ -181,7 +185,7 @@ export class LineScreen {
 	}
 
 	#onStoreUpdate(): void {
-		const result = onEvent(this.#state, {type: 'storeUpdate'}, this.#input);
+		const result = onEvent(this.#state, {type: 'storeUpdate'}, this.input);
 		this.#state = result.state;
 		this.show(this.#arrivals.splice(0));
 		this.#apply(result);
@@ -194,7 +198,7 @@ export class LineScreen {
 	}
 
 	get #isOffline(): boolean {
-		return this.#input.client.connection.state === 'offline';
+		return this.input.client.connection.state === 'offline';
 	}
 
 	#apply({state, effects, output}: LineResult): void {
@@ -226,7 +230,7 @@ export class LineScreen {
 	#runWaiting(): void {
 		while (this.#phase !== 'closed' && this.#waiting.length > 0) {
 			const line = this.#waiting[0]!;
-			const parsed = parseTypedLine(line, this.#input);
+			const parsed = parseTypedLine(line, this.input);
 			if (!this.#prepare(parsed)) break;
 			this.#waiting.shift();
 			this.#run(line, parsed);
@@ -249,7 +253,7 @@ export class LineScreen {
 		if (name === 'ignore' || name === 'unignore') return !this.#isBusyWith('ignore');
 		if (name === 'me') return !this.#isBusyWith('rename');
 		if (parsed.type !== 'command' || !refersToMessage(name)) return true;
-		const {client} = this.#input;
+		const {client} = this.input;
 		const position = parsed.values.numbers.number;
 		// The line may mean a message that is still on its way.
 		if (position === undefined || position > client.lastPosition) return this.#hasAllOwnMessages;
@@ -263,7 +267,7 @@ export class LineScreen {
 
 	/** Whether each of the user's messages has been printed or has failed. */
 	get #hasAllOwnMessages(): boolean {
-		const {client} = this.#input;
+		const {client} = this.input;
 		const isOnItsWay = (message: PendingMessage) =>
 			!isLoad(message) && (message.position ?? 0) > this.#state.lastPosition;
 		return undecidedMessages(client).length === 0 && !client.pending.some(isOnItsWay);
@@ -275,21 +279,24 @@ export class LineScreen {
 			this.close();
 			this.#options.onEffect({type: 'quit'});
 		} else {
-			const input = {...this.#input, printedGroups: this.#printedGroups, aside: this.#aside};
+			const input = {...this.input, printedGroups: this.#printedGroups, aside: this.#aside};
 			const result = onLine(this.#state, line, parsed, input);
-			const {state, effects, hasMoved, held} = result;
+			const {state, effects, hasMoved, held, listing} = result;
 			if (state.unsure !== this.#state.unsure) this.#followers = undefined;
 			if (hasMoved || state.unsure !== null) this.#isPlaceChosen = hasMoved === true;
 			if (hasMoved || effects.some(each => each.type === 'say' && !isAmendment(each)))
 				this.#aside = result.aside;
 			this.#apply(result);
 			if (held) this.#hold(held, line);
+			// Going to a room must not wait for the chat, nor keep /quit waiting.
+			if (listing?.type === 'room') void this.#options.printListing(listing).catch(() => {});
+			else if (listing) this.#read('history', () => this.#options.printListing(listing));
 		}
 	}
 
 	#runOwn({name, number, isForced}: ParsedLine & {type: 'own'}): void {
-		const {print, printHistory} = this.#options;
-		if (name === 'history') this.#read('history', () => printHistory(number));
+		const {print, printListing} = this.#options;
+		if (name === 'history') this.#read('history', () => printListing({type: 'private', count: number}));
 		else if (!this.#held.groups.has(number)) print(`no lines are held back as ${number}`);
 		else if (name === 'send') this.#send(number, isForced);
 		else {
@@ -297,7 +304,7 @@ export class LineScreen {
 			// The lines that have followed a dropped one still wait for their place.
 			const waits = this.#followers !== number && this.#held.groups.has(this.#followers ?? 0);
 			const dropped = `dropped ${countOf((waits ? this.#held.take(number) : this.#release(number)).length, 'line')}`;
-			print(wasUnsure ? `${dropped}; ${describeNextLine(this.#state, this.#input)}` : dropped);
+			print(wasUnsure ? `${dropped}; ${describeNextLine(this.#state, this.input)}` : dropped);
 		}
 	}
 
@@ -322,25 +329,25 @@ export class LineScreen {
 		if (this.#held.isOutdated(number, this.#options.cluster()))
 			return `a message number in it may have changed in a restore; type it again, and /drop ${number}`;
 		const {conversation} = this.#state;
-		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.#input);
+		const first = parseTypedLine(this.#held.groups.get(number)!.lines[0]!, this.input);
 		const editsLast =
 			first.type === 'command' && first.name === 'edit' && first.values.numbers.number === undefined;
 		if (editsLast && typedIn !== conversation)
 			return `its /edit could change another message than you meant; type it again, and /drop ${number}`;
 		if (isForced || typedIn === conversation || typedIn?.startsWith('#')) return null;
 		if (typedIn !== null)
-			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.#input), this.#here);
+			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.input), this.#here);
 		return this.#isPlaceChosen && conversation.startsWith('@') ? null : refusalOfUnknown(number, this.#here);
 	}
 
 	get #here(): string {
-		return describeDestination(this.#state.conversation, this.#input);
+		return describeDestination(this.#state.conversation, this.input);
 	}
 
 	#hold({line, conversation, action, isFollower}: Held, typed: TypedLine): void {
 		const {print} = this.#options;
 		if (isFollower && this.#followers === undefined)
-			print(`not sent: ${describeNextLine(this.#state, this.#input)}`);
+			print(`not sent: ${describeNextLine(this.#state, this.input)}`);
 		const number = this.#held.add(line, conversation, isFollower && this.#followers);
 		print(`held back as ${number}: ${safeLine(typed.text)}`);
 		if (isFollower) {
@@ -360,7 +367,7 @@ export class LineScreen {
 		const {print} = this.#options;
 		for (const [number, {conversation, lines, origin}] of this.#held.groups) {
 			if (!origin) continue;
-			const place = conversation && `while you wrote to ${describeDestination(conversation, this.#input)}`;
+			const place = conversation && `while you wrote to ${describeDestination(conversation, this.input)}`;
 			print(`not sent before the window closed, ${place ?? 'and possibly private'}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
 			print(
@@ -370,7 +377,7 @@ export class LineScreen {
 	}
 
 	#showFailures(): void {
-		const input = this.#input;
+		const input = this.input;
 		for (const {key, state, reason, target, text} of input.client.pending) {
 			if (state !== 'failed' || this.#failures.get(key) === reason) continue;
 			this.#failures.set(key, reason);
@@ -378,8 +385,9 @@ export class LineScreen {
 			const {reference} = target ?? {};
 			const content = reference ? `/${reference.kind} ${reference.position} ${text}`.trimEnd() : text;
 			this.#options.print(`your message: ${reason}`);
+			const departed = adviceOnDeparted(target?.room ?? mainRoom, input.client);
 			this.#options.print(
-				`/resend ${key} sends it to ${place}, and /cancel ${key} drops it: ${safeLine(content)}`,
+				`${departed ?? `/resend ${key} sends it to ${place}`}, and /cancel ${key} drops it: ${safeLine(content)}`,
 			);
 		}
 	}

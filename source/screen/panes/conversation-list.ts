@@ -63,7 +63,7 @@ export function roomsPane(state: UiState, input: ScreenInput, size: Size): PaneC
 	const rows = state.conversations.map((each, index) =>
 		index === shownIndex
 			? selectedRow([span(`${glyphs.selected} ${truncateName(spacedLabel(each.label), width - 2)}`)], width)
-			: [span('  '), ...conversationSpans(each, state, input, width - 2)],
+			: [span(`${digitOf(index)} `, 'dim'), ...conversationSpans(each, state, input, width - 2)],
 	);
 	const visible = windowOf(rows, shownIndex, height);
 	const hidden = state.conversations.filter((_, index) => !visible.includes(rows[index]!));
@@ -91,6 +91,9 @@ export function peoplePane(state: UiState, {client}: ScreenInput, size: Size): P
 	});
 }
 
+/** Returns the digit that shows a conversation together with Alt. */
+const digitOf = (index: number): string => (index < 9 ? `${index + 1}` : ' ');
+
 const awaySuffix = (away: string | null): string => (away === null ? '' : ' (away)');
 const hasUnread = ({unreadCount}: Conversation): boolean => unreadCount > 0;
 const isMentioned = ({mentions}: Conversation): boolean => mentions.length > 0;
@@ -101,7 +104,11 @@ const isMentioned = ({mentions}: Conversation): boolean => mentions.length > 0;
  */
 function listSpans(state: UiState, input: ScreenInput, width: number, preferredWidth: number): Row {
 	const isShown = ({name}: Conversation) => name === state.conversation;
-	const spansOf = (conversation: Conversation) => conversationSpans(conversation, state, input, width);
+	const spansOf = (conversation: Conversation): Row => {
+		const digit = isShown(conversation) ? '' : digitOf(state.conversations.indexOf(conversation)).trim();
+		const spans = conversationSpans(conversation, state, input, width - (digit ? 2 : 0));
+		return digit ? [span(`${digit}:`, 'dim'), ...spans] : spans;
+	};
 	const order = state.conversations.toSorted(
 		(one, other) =>
 			Number(isShown(other)) - Number(isShown(one)) ||

@@ -8,7 +8,7 @@ import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {formatDate, formatTime, type SessionInfo} from '../cluster-view.ts';
-import {offlineMembersIn, peopleIn} from '../presence.ts';
+import {adviceOnDeparted, departedFrom, offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Reader} from '../state.ts';
 
 /** People beyond this limit are counted rather than listed by name. */
@@ -23,10 +23,13 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
 	}
 
-	if (conversation.startsWith('@'))
-		return namesOf(labelOf(conversation, client))
-			.map(name => describePresence(name, people))
+	if (conversation.startsWith('@')) {
+		const departed = departedFrom(conversation, client);
+		const others = namesOf(labelOf(conversation, client)).filter(name => !departed.includes(name));
+		return [adviceOnDeparted(conversation, client) ?? [], others.map(name => describePresence(name, people))]
+			.flat()
 			.join('; ');
+	}
 
 	const place = conversation === mainRoom ? 'here' : `in ${conversation}`;
 	const names = people.map(({nick, away}) => {
@@ -100,16 +103,18 @@ function sentence(people: readonly Presence[], predicate: string): string {
 	return `${names.length === 0 ? '' : `${names.join(', ')} and `}${last} ${predicate}`;
 }
 
+/** Returns the lines of a message's text. All but the first are indented, so that none can pass for another message. */
+export const rowsOf = (message: ChatMessage): readonly string[] =>
+	annotatedText(message)
+		.split('\n')
+		.map((row, index) => (index > 0 ? '\t' : '') + safeLine(row, {keepsTabs: true, keepsJoiners: true}));
+
 /** Formats messages as plain text without control characters. */
 export function transcript(messages: readonly ChatMessage[], {isMember}: SessionInfo): string {
 	return messages
 		.map(message => {
 			const {position, slot, nick, at} = message;
-			const rows = annotatedText(message)
-				.split('\n')
-				.map(row => safeLine(row, {keepsTabs: true, keepsJoiners: true}))
-				.join('\n\t');
-			return `#${position}${isMember ? '' : ` slot ${slot}`} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rows}\n`;
+			return `#${position}${isMember ? '' : ` slot ${slot}`} ${formatDate(at)} ${formatTime(at)} ${safeNick(nick)}: ${rowsOf(message).join('\n')}\n`;
 		})
 		.join('');
 }

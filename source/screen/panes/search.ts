@@ -37,6 +37,7 @@ const helpLines = [
 	'in:@NICK           only this private conversation',
 	'after:2026-03-31   only from this day on',
 	'before:2026-03-31  only before this day',
+	'thread:12          only message 12 and its answers',
 ];
 
 /** The lines are short enough for the narrowest window. */

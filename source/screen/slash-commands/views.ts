@@ -114,6 +114,12 @@ export const searchCommands = {
 		keys: {line: ['ctrl+s']},
 		run: ({state, texts}) => openSearch(state, safeLine(texts.words ?? '')),
 	},
+	thread: {
+		description: 'list a message with all answers to it',
+		arguments: [{name: 'number', number: wholeNumber, isSelectable: true}],
+		example: '/thread 12',
+		run: ({state, numbers}) => openSearch(state, `thread:${numbers.number}`),
+	},
 	goto: {
 		description: 'the message with this number',
 		arguments: [{name: 'number', number: wholeNumber}],

@@ -2,6 +2,7 @@ import {includesName} from '../../chat/model/people/names.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import {conversationOf} from '../conversations.ts';
 import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';
 import {showError, showNotice} from './results.ts';
 
@@ -9,13 +10,25 @@ import {showError, showNotice} from './results.ts';
 export const ignoredNicks = ({ignored, renames}: UiState): readonly string[] =>
 	Array.from(ignored, ([person, nick]) => safeNick(renames.nickOf(nick, person)));
 
-/** Sets the ignored people, forgets their unread mentions, and closes the conversations that only these kept open. */
+/** Sets the ignored people, forgets their unread mentions and loaded messages, and closes the conversations that only these kept open. */
 export function withIgnored(state: UiState, ignored: IgnoredPeople): UiState {
+	const added = state.messages.filter(({author}) => ignored.has(author) && !state.ignored.has(author));
 	const conversations = state.conversations.flatMap(each => {
 		const mentions = each.mentions.filter(({author}) => !ignored.has(author));
-		if (mentions.length === each.mentions.length) return [each];
+		const silenced = new Set(
+			[
+				...each.mentions.filter(mention => !mentions.includes(mention)),
+				...added.filter(
+					message =>
+						message.position >= (each.firstUnread ?? Infinity) &&
+						conversationOf(message, state) === each.name,
+				),
+			].map(({position}) => position),
+		);
+		if (silenced.size === 0) return [each];
 		if (mentions.length === 0 && !each.isJoined) return [];
-		const unreadCount = Math.max(0, each.unreadCount - (each.mentions.length - mentions.length));
+		const unreadCount = Math.max(0, each.unreadCount - silenced.size);
+		if (each.name === state.conversation && mentions.length === each.mentions.length) return [each];
 		return [{...each, mentions, unreadCount, firstUnread: unreadCount === 0 ? null : each.firstUnread}];
 	});
 	return {...state, conversations, ignored};

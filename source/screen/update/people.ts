@@ -2,7 +2,8 @@ import {describeDeviceChanges} from '../../chat/client/describe-devices.ts';
 import {nicksOf, type Renames} from '../../chat/model/people/names.ts';
 import {describeDenial} from '../../chat/model/protocol/event-text.ts';
 import type {Profile} from '../../chat/model/protocol/events.ts';
-import {everybody} from '../../chat/model/state/rooms.ts';
+import {namesOf} from '../../chat/model/state/group-names.ts';
+import {everybody, mainRoom} from '../../chat/model/state/rooms.ts';
 import {nicksAfterAt} from '../../chat/model/text/addressing.ts';
 import {foldCase} from '../../chat/model/text/searchable.ts';
 import {safeLine} from '../../common/safe-text.ts';
@@ -11,7 +12,7 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {labelFor, renameLevels} from '../conversations.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeChanges} from '../panes/participants.ts';
-import {isIn} from '../presence.ts';
+import {isIn, peopleIn} from '../presence.ts';
 import {
 	type Conversation,
 	current,
@@ -63,9 +64,7 @@ export function knownNicks({ownNicks}: UiState, {client}: ScreenInput): Readonly
 /** How many unknown names of one message are reported. */
 const maxUnknownNames = 3;
 
-/**
- * Warns if a message to a room mentions a name that no member, nobody online and no loaded author has or had.
- */
+/** Warns of each mention in a message that reaches nobody, such as a name that nobody has or had. */
 export function withUnknownNames(
 	state: UiState,
 	{target, text}: Effect & {type: 'say'},
@@ -73,15 +72,34 @@ export function withUnknownNames(
 ): UiState {
 	const {people, renames} = input.client;
 	const mentioned = nicksAfterAt(text);
-	if (mentioned.length === 0 || people === null || target?.isTopic || target?.room?.startsWith('@'))
-		return state;
+	if (mentioned.length === 0 || people === null || target?.isTopic) return state;
+	const room = target?.room ?? mainRoom;
 	const nicks = knownNicks(state, input);
-	const known = new Set([everybody, ...Array.from(nicks, foldCase)]);
-	const unknown = mentioned.filter(names => !names.some(name => known.has(name) || renames.isKnown(name)));
-	return [...new Set(unknown.map(names => names[0]!))]
+	const known = new Set(Array.from(nicks, foldCase));
+	const readers = [...namesOf(renames.conversationOf(room)), ...state.ownNicks].map(foldCase);
+	const isAlone =
+		room !== mainRoom && peopleIn(room, input.client)?.every(({nick}) => state.ownNicks.includes(nick));
+	const warningOf = (names: readonly string[]): string | false | undefined => {
+		const name = names.find(each => known.has(each) || renames.isKnown(each));
+		if (room.startsWith('@'))
+			return (
+				name !== undefined &&
+				!readers.includes(foldCase(renames.nickOf(name))) &&
+				`${name} is not in this conversation, and does not get the message; /invite ${name} opens one with them`
+			);
+		if (names.includes(everybody))
+			return (
+				isAlone &&
+				`@all reaches only those who have joined ${room}, and 0 others are in it now; /invite NICK calls somebody`
+			);
+		const hint = /^(?:here|channel|everyone)$/.test(names[0]!)
+			? '; @all reaches those who have joined the room'
+			: suggestion(names[0]!, nicks);
+		return name === undefined && `nobody named ${names[0]} is known here${hint}`;
+	};
+	return [...new Set(mentioned.flatMap(names => warningOf(names) || []))]
 		.slice(0, maxUnknownNames)
-		.map(name => safeLine(`nobody named ${name} is known here${suggestion(name, nicks)}`))
-		.reduce((next, warning) => withNotice(next, warning, input, {isError: true}), state);
+		.reduce((next, warning) => withNotice(next, safeLine(warning), input, {isError: true}), state);
 }
 
 /** Takes over the user's former nicks, and adds a notice for each device that was added or removed. */

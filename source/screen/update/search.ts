@@ -1,6 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import {filterOf, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
+import {mayMatch, parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
 import {
 	type InMode,
 	leaveMode,
@@ -11,9 +11,6 @@ import {
 } from '../state.ts';
 import {stopSearch, withEffects} from './results.ts';
 import {find} from './scrolling.ts';
-
-/** The number of matches requested at a time. */
-const pageResults = 50;
 
 /** Opens the list of search results, or changes its query. */
 export function openSearch(state: UiState, query: string, selected: number | null = null): UpdateResult {
@@ -49,20 +46,23 @@ export function readMoreResults(state: UiState, input: ScreenInput): UpdateResul
 	const {query, before} = mode;
 	const parsed = parseQuery(query, state.conversation);
 	if (parsed === null) return withEffects(state);
-	const filter = filterOf(parsed);
-	if (filter === null) return withEffects({...state, mode: {...mode, before: 1}});
+	const wanted = requestOf(parsed, input);
+	if (
+		wanted === null ||
+		wanted.after + 1 >= (before ?? (parsed.thread === undefined ? Infinity : input.client.lastPosition + 1))
+	)
+		return withEffects({...state, mode: {...mode, before: 1}});
 	// Loaded messages from before the searched range do not count, because matches may be missing among them.
 	const results = resultsOf(mode, state, input);
 	const lastVisible = results[selectedIndex(mode, results) + input.rows];
-	if (before !== null && lastVisible !== undefined && lastVisible.position >= before)
+	if (
+		before !== null &&
+		parsed.thread === undefined &&
+		lastVisible !== undefined &&
+		lastVisible.position >= before
+	)
 		return withEffects(state);
-	const request = {
-		...filter,
-		after: 0,
-		...(before !== null && {before}),
-		by: -1,
-		limit: pageResults,
-	} as const;
+	const request = {...wanted, ...(before !== null && {before})};
 	return withEffects({...state, mode: {...mode, isReading: true}}, {type: 'readMatches', query, request});
 }
 
@@ -76,7 +76,9 @@ export function onMatches(state: UiState, {query, request, range}: UiEvent & {ty
 	const idle = {...mode, isReading: false};
 	if (query !== mode.query || (request.before ?? null) !== mode.before) return {...state, mode: idle};
 	if (range === null) return {...state, mode: {...idle, hasFailed: true}};
-	return {...state, mode: {...idle, found: [...mode.found, ...range.messages], before: range.after + 1}};
+	const parsed = parseQuery(query, state.conversation)!;
+	const found = [...mode.found, ...range.messages.filter(message => mayMatch(message, parsed))];
+	return {...state, mode: {...idle, found, before: range.after + 1}};
 }
 
 /** Moves the selection down the list, to older results, or up if `by` is negative. */

@@ -161,7 +161,8 @@ export const mentionedByEdit = (state: UiState, last: number, input: ScreenInput
 		if (position > last || lastEdit <= last || isPrivate(message) || isByUser(message, state, input))
 			return false;
 		const earlier = messageAt(state.messages, position);
-		return mentionsUser(message, state) && !(earlier && mentionsUser(earlier, state));
+		const didBefore = earlier ? mentionsUser(earlier, state) : state.savedMentions.includes(position);
+		return !didBefore && mentionsUser(message, state);
 	});
 
 /**
@@ -186,15 +187,18 @@ export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: S
 	return {...state, conversations, messages};
 }
 
-/**
- * Returns the message that the user should be notified of, if any. One that is meant for the user comes
- * first.
- */
+/** Returns the message that the user should be notified of, if any. One that is meant for the user comes first. */
 export function findNotification(
 	state: UiState,
 	arrivals: Arrivals,
 	input: ScreenInput,
 ): ChatMessage | undefined {
+	const ringing = ringingAmong(state, arrivals, input);
+	return ringing.find(each => isForUser(each, state)) ?? ringing[0];
+}
+
+/** Returns the arrivals that ring. They must have been counted, since they may open their conversation. */
+export function ringingAmong(state: UiState, arrivals: Arrivals, input: ScreenInput): readonly ChatMessage[] {
 	const levels = new Map<string | null, string>(
 		state.conversations.map(each => [each.name, notifyLevelOf(each.name, state)]),
 	);
@@ -203,5 +207,5 @@ export function findNotification(
 	const candidates = unreadAmong(arrivals, state, input).filter(
 		message => levelOf(message) !== 'never' && message.text !== '' && !message.target?.isTopic,
 	);
-	return candidates.find(each => isForUser(each, state)) ?? candidates.find(each => levelOf(each) === 'all');
+	return candidates.filter(each => levelOf(each) === 'all' || isForUser(each, state));
 }

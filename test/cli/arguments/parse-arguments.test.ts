@@ -218,9 +218,9 @@ describe('a tilde that no shell has expanded', () => {
 describe('help', () => {
 	const names = Object.keys(commands) as Array<keyof typeof commands>;
 
-	test('lists every command by group, in at most 60 lines', () => {
+	test('lists every command by group, in at most 61 lines', () => {
 		const lines = mainHelp().trimEnd().split('\n');
-		expect(lines.length).toBeLessThanOrEqual(60);
+		expect(lines.length).toBeLessThanOrEqual(61);
 		expect(lines.filter(line => line.length > 80)).toEqual([]);
 		expect(lines.filter(line => /^[A-Z][a-z ]+$/.test(line))).toEqual([
 			'Chat',

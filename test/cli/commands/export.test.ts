@@ -52,7 +52,7 @@ test('paxos-chat export prints all of a message that its tabs make long', async 
 	const text = `${'row\ta\tb\tc\td\te\n'.repeat(280)}total`;
 	expect(await directory.run(['--json'], JSON.stringify({text}))).toMatchObject({code: 0});
 	const {stdout} = await directory.run(['export']);
-	expect(stdout).toContain(text.replaceAll('\t', '    ').replaceAll('\n', '⏎'));
+	expect(stdout).toContain(` #1 tester: ${text.replaceAll('\n', '\n\t')}\n`);
 });
 
 describe('paxos-chat export with filters', () => {

@@ -28,12 +28,12 @@ testInTmux('two people talk in two rooms and privately, and one of them comes ba
 	await first.waitUntil(/in main +decided #2/);
 	await alice.waitUntil(/bob {3}in main/);
 	alice.sendKeys('/join #ops', 'Enter');
-	await alice.waitUntil(/ #main {2}\[#ops\] [\s\S]*bob {3}in ops/);
+	await alice.waitUntil(/ 1:#main {2}\[#ops\] [\s\S]*bob {3}in ops/);
 	alice.sendKeys('/topic release on Friday', 'Enter');
-	await first.waitUntil(/\[#main\] {2}#ops /);
+	await first.waitUntil(/\[#main\] {2}2:#ops /);
 	alice.sendKeys('bob: look', 'Enter', 'a draft', 'M-Up');
-	await first.waitUntil(/\[#main\] {2}#ops 1! /);
-	await alice.waitUntil(/\[#main\] {2}#ops [\s\S]* alice> *│/);
+	await first.waitUntil(/\[#main\] {2}2:#ops 1! /);
+	await alice.waitUntil(/\[#main\] {2}2:#ops [\s\S]* alice> *│/);
 	alice.sendKeys('M-Down');
 	await alice.waitUntil(/#ops alice> a draft/);
 	await first.type('/quit\r');
@@ -43,9 +43,9 @@ testInTmux('two people talk in two rooms and privately, and one of them comes ba
 	alice.sendKeys('not sent yet');
 
 	const second = await openBob();
-	await second.waitUntil(/\[#main\] {2}#ops 1! {2}@alice 1! /);
+	await second.waitUntil(/\[#main\] {2}2:#ops 1! {2}3:@alice 1! /);
 	await second.type('\u000f');
-	await second.waitUntil(/\[#ops\] {2}@alice 1! {2}topic: release on Friday[\s\S]*unread[\s\S]*bob: look/);
+	await second.waitUntil(/\[#ops\] {2}3:@alice 1! {2}topic: release on Friday[\s\S]*unread[\s\S]*bob: look/);
 	await second.type('\u000f');
 	await second.waitUntil(/unread[\s\S]*are you there\?/);
 	await second.type('I am\r');

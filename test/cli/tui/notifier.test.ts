@@ -2,6 +2,7 @@ import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {afterEach, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {NotifierRunner, runNotifier} from '../../../cli/tui/notifier.ts';
+import {announcementOf} from '../../../source/screen/notification-queue.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 
 const message = {nick: 'bob', text: 'hi'};
@@ -19,15 +20,21 @@ describe('runNotifier', () => {
 		[{nick: 'bob', target: {room: '@alice', readers: ['c'.repeat(32)]}}, 'Private message from bob'],
 	])('passes one sentence as the argument, and the sanitized text as input: %j', async (sender, sentence) => {
 		const program = writeScript('{ echo "$#: $1"; cat; } > "$0.out"');
-		expect(await runNotifier(program, {...sender, text: '`id`\u001b]2;x\u0007\nend'})).toBeUndefined();
+		expect(
+			await runNotifier([program], announcementOf({...sender, text: '`id`\u001b]2;x\u0007\nend'})),
+		).toBeUndefined();
 		expect(readFileSync(`${program}.out`, 'utf8')).toBe(`1: ${sentence}\n\`id\`\nend\n`);
 	});
 
 	test('says why a program has failed', async () => {
-		expect(await runNotifier('/usr/bin/true; true', message)).toBe('was not found');
-		expect(await runNotifier(writeScript('', 0o600), message)).toBe('cannot be run (EACCES)');
-		expect(await runNotifier(join(writeScript(''), 'inside'), message)).toBe('cannot be run (ENOTDIR)');
-		expect(await runNotifier(writeScript('exit 3'), message)).toBe('exited with code 3');
+		expect(await runNotifier(['/usr/bin/true; true'], announcementOf(message))).toBe('was not found');
+		expect(await runNotifier([writeScript('', 0o600)], announcementOf(message))).toBe(
+			'cannot be run (EACCES)',
+		);
+		expect(await runNotifier([join(writeScript(''), 'inside')], announcementOf(message))).toBe(
+			'cannot be run (ENOTDIR)',
+		);
+		expect(await runNotifier([writeScript('exit 3')], announcementOf(message))).toBe('exited with code 3');
 	});
 });
 

@@ -86,7 +86,7 @@ describe('a recording', () => {
 		write();
 		client.append(rangeOf([message(3, 'for bob, too', secret)]));
 		client.append(rangeOf([message(4, 'also public')]));
-		client.addPending('c'.repeat(32), 'alice', 'for bob, not sent yet', {room: '@bob'});
+		client.pending.add('c'.repeat(32), 'alice', 'for bob, not sent yet', {room: '@bob'});
 		client.setReadMarks([['@bob', 2]]);
 		write();
 		expect(lines.join()).not.toContain('bob');

@@ -36,17 +36,17 @@ function startPublisher() {
 	return {clients, lists, members, publisher, rename};
 }
 
-test('the roster is sent again after a rename that was undone, but not for a new stranger', () => {
+test('the roster is sent again after a rename that was undone, and for a new guest', () => {
 	const {clients, lists, members, publisher, rename} = startPublisher();
 	rename('robert');
 	publisher.publishRoster(clients, 0);
 	members.open({...opener, device: personOf('ann'), nameKey: 'ann'}, 'ann', 0);
 	publisher.publishRoster(clients, 1000);
-	expect(lists).toEqual([['robert']]);
+	expect(lists).toHaveLength(2);
 	rename('bob');
 	rename('robert');
 	publisher.publishRoster(clients, 2000);
-	expect(lists).toEqual([['robert'], ['robert']]);
+	expect(lists).toEqual([['robert'], ['robert'], ['robert']]);
 });
 
 test('a change of the roster is sent although a new client has been greeted with it', () => {

@@ -1,0 +1,137 @@
+import {accessSync, constants} from 'node:fs';
+import {delimiter, join, resolve} from 'node:path';
+import * as v from 'valibot';
+import {Client} from '../../../source/chat/client/client.ts';
+import {findFirst} from '../../../source/chat/client/log-reads.ts';
+import {systemClock} from '../../../source/chat/client/system-clock.ts';
+import {shortHash} from '../../../source/chat/device/chat-folder.ts';
+import {personDirectory} from '../../../source/chat/device/typed-texts.ts';
+import type {Credentials} from '../../../source/chat/model/people/credentials.ts';
+import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
+import {UsageError, UserError} from '../../../source/common/errors.ts';
+import {attempt} from '../../../source/common/system-errors.ts';
+import {NotificationQueue} from '../../../source/screen/notification-queue.ts';
+import type {Flags} from '../../arguments/flags.ts';
+import {type Context, clientOptionsOf, loadContext} from '../../cluster/context.ts';
+import {selectPerson} from '../../cluster/select-person.ts';
+import {ConnectionLog} from '../../line-mode/connection-log.ts';
+import {log} from '../../output.ts';
+import {runAsService, untilShutdown} from '../../shutdown.ts';
+import {runNotifier} from '../../tui/notifier.ts';
+import {StateFile} from '../../tui/state-file.ts';
+import {ringingOn} from './ringing.ts';
+
+const positions = v.array(v.number());
+/** A `QueuePosition`, with its cluster, and with the time of the first message that may still have to ring. */
+const schema = v.object({
+	cluster: v.string(),
+	at: v.number(),
+	position: v.number(),
+	pending: positions,
+	rung: positions,
+});
+type Saved = v.InferOutput<typeof schema>;
+
+/** `paxos-chat notify PROGRAM [ARGUMENT…]`: calls a program for each message that would ring in this device's window. */
+export async function notifyOfMessages(command: readonly string[], flags: Flags): Promise<number> {
+	const program = command[0]!;
+	const folders = program.includes('/') ? ['.'] : (process.env.PATH ?? '').split(delimiter);
+	if (!folders.some(folder => attempt(() => accessSync(resolve(folder, program), constants.X_OK) ?? true)))
+		throw new UsageError(`${program} was not found, or cannot be run; give its arguments as separate words`);
+	const context = await loadContext(flags, {isUnattended: true});
+	const credentials = await selectPerson(context);
+	const directory = personDirectory(context, credentials.identity);
+	const path = join(directory, `notify-${shortHash(command.join('\0'))}.json`);
+	const file = new StateFile<Saved>(path, {whole: schema, salvaged: schema});
+	void file.problem.then(log);
+	runAsService(log);
+	const run = async (): Promise<never> => {
+		for (;;) await follow({context, credentials, directory, file, command});
+	};
+	return Promise.race([run(), untilShutdown()]);
+}
+
+type Setup = {
+	readonly context: Context;
+	readonly credentials: Credentials;
+	readonly directory: string;
+	readonly file: StateFile<Saved>;
+	readonly command: readonly string[];
+};
+
+/** Follows one cluster. Resolves when a restore has replaced it, and rejects if the user has lost access. */
+async function follow({context, credentials, directory, file, command}: Setup): Promise<void> {
+	const ended = Promise.withResolvers<void>();
+	const connectionLog = new ConnectionLog(context, true);
+	const options = {
+		...clientOptionsOf(context),
+		credentials,
+		onDenied: ({code, message}: {code: string; message: string}) =>
+			code === 'otherCluster' ? ended.resolve() : ended.reject(new UserError(message)),
+	};
+	const asking = new Client({...options, onConnectionStatus: status => connectionLog.onStatus(status)});
+	const clients = [asking];
+	let isOver = false;
+	const start = async () => {
+		// Once this is answered, the user's names and read marks are there as well.
+		await asking.untilProfile();
+		await asking.store.read({after: 0, by: -1, limit: 1}, {outlastsOutages: true});
+		const [cluster, end] = [asking.clusterId!, asking.store.lastPosition];
+		const saved = file.read() ?? {cluster, at: Date.now(), position: end, pending: [], rung: []};
+		// After a restore, a position may be another message's, so only the time tells what is new.
+		const progress =
+			saved.cluster === cluster
+				? saved
+				: {position: await positionBefore(asking, saved.at), pending: [], rung: []};
+		const times = new Map<number, number>();
+		let {at} = saved;
+		const queue = new NotificationQueue(
+			{
+				schedule: (run, ms) => systemClock.schedule(() => isOver || run(), ms),
+				select: ringingOn(asking, directory),
+				async call(notification) {
+					const failure = await runNotifier(command, notification, 'inherit');
+					if (failure) log(`${command[0]} ${failure}; it will be called again`);
+					return failure === undefined;
+				},
+				save(next) {
+					const pending = new Set(next.pending);
+					for (const position of times.keys()) if (!pending.has(position)) times.delete(position);
+					if (!isOver) file.write({...next, cluster, at: times.values().next().value ?? at});
+				},
+			},
+			progress,
+		);
+		queue.add([], 0);
+		let missedThrough = end;
+		const listening: Client = new Client({
+			...options,
+			withAmendments: true,
+			subscribeFrom: {
+				after: progress.pending.reduce((least, each) => Math.min(least, each - 1), progress.position),
+				cluster,
+			},
+			onConnectionStatus({state}) {
+				if (state === 'connecting' || state === 'offline') missedThrough = Infinity;
+				else if (missedThrough === Infinity) missedThrough = listening.store.lastPosition;
+			},
+			onMessages(messages: readonly ChatMessage[]) {
+				for (const message of messages) times.set(message.position, message.at);
+				at = messages.at(-1)!.at + 1;
+				queue.add(messages, missedThrough);
+			},
+		});
+		clients.push(listening);
+		listening.store.subscribe(() => listening.store.receivedPosition >= missedThrough && queue.endMissed());
+		log(`calling ${command[0]} for the messages after #${progress.position} in ${context.name}`);
+		return ended.promise;
+	};
+	await Promise.race([ended.promise, start()]).finally(() => {
+		isOver = true;
+		connectionLog.close();
+		for (const client of clients) client.close();
+	});
+}
+
+const positionBefore = async ({store}: Client, at: number): Promise<number> =>
+	(await findFirst(store.read, store.lastPosition, message => message.at >= at)) - 1;

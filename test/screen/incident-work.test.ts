@@ -1,0 +1,93 @@
+/** What a team needs in an incident: calling people, following answers, and going on without somebody. */
+import {describe, expect, test} from '@jest/globals';
+import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {participantsText} from '../../source/screen/panes/participants.ts';
+import {resultsOf} from '../../source/screen/search-results.ts';
+import {current, newConversation, type SearchState, type UiState} from '../../source/screen/state.ts';
+import {withIgnored} from '../../source/screen/update/ignoring.ts';
+import {mentionedByEdit} from '../../source/screen/update/unread.ts';
+import {type applyEvents, chatMessageOf, enterLine, screenInputOf, uiStateOf} from './fixtures.ts';
+
+const inputOf = (messages: readonly ChatMessage[] = [], client: Partial<ClientSnapshot> = {}) =>
+	screenInputOf({
+		client: {
+			messages,
+			entries: messages,
+			lastPosition: messages.length,
+			members: ['alice', 'bob', 'eve'],
+			people: [{nick: 'alice', rooms: ['#main', '#sev1'], away: null}],
+			...client,
+		},
+	});
+const aliceIn = (conversation: string): UiState =>
+	uiStateOf({view: 'chat', conversation, conversations: ['#main', conversation].map(newConversation)});
+const said = ({effects}: ReturnType<typeof applyEvents>) => effects.filter(({type}) => type === 'say');
+
+describe('/invite', () => {
+	test('mentions people in a room', () => {
+		expect(said(enterLine(aliceIn('#sev1'), '/invite bob,@eve', inputOf()))).toEqual([
+			{type: 'say', text: '@bob @eve please join #sev1', target: {room: '#sev1'}},
+		]);
+	});
+
+	test('only opens a larger private conversation', () => {
+		const result = enterLine(aliceIn('@bob'), '/invite eve,bob,alice', inputOf());
+		expect(said(result)).toEqual([]);
+		expect(current(result.state)).toMatchObject({name: '@bob,eve', line: {text: '', reference: null}});
+	});
+});
+
+test.each([
+	['#sev1', '@all down', '0 others are in it'],
+	['#sev1', '@here down', '@all reaches those'],
+	['@bob', 'ask @eve', 'eve is not in this conversation'],
+	['@bob', 'thanks, @bob', undefined],
+	['#main', '@all lunch', undefined],
+])('in %s, %j warns: %s', (conversation, text, warning) => {
+	const {notices} = enterLine(aliceIn(conversation), text, inputOf()).state;
+	expect(notices.map(each => each.text)).toEqual(warning ? [expect.stringContaining(warning)] : []);
+});
+
+test('/thread lists a message with its direct and indirect answers, even behind a deleted one', () => {
+	const reply = (position: number, to: number, text = 'answer') =>
+		chatMessageOf(position, {text, target: {reference: {kind: 'reply', position: to, nick: 'bob'}}});
+	const input = inputOf([
+		chatMessageOf(1),
+		chatMessageOf(2),
+		reply(3, 2, ''),
+		reply(4, 1),
+		reply(5, 3),
+		reply(6, 2),
+	]);
+	const {state, effects} = enterLine(aliceIn('#main'), '/thread 2', input);
+	expect(effects).toContainEqual(
+		expect.objectContaining({request: expect.objectContaining({after: 1, room: '#main'})}),
+	);
+	expect(resultsOf(state.mode as SearchState, state, input).map(({position}) => position)).toEqual([2, 5, 6]);
+});
+
+test('a group says who has left, but only if the replicas list everybody', () => {
+	const message = chatMessageOf(1, {nick: 'bob', target: {room: '@alice,dee', readers: ['a', 'b', 'd']}});
+	const textIf = (hasAllNicks: boolean) =>
+		participantsText(inputOf([message], {hasAllNicks}).client, '@bob,dee');
+	expect(textIf(true)).toBe('dee has left the chat; /msg bob goes on without them; bob is not here');
+	expect(textIf(false)).toBe('bob is not here; dee is not here');
+});
+
+test('/ignore takes back the unread messages of that person', () => {
+	const messages = ['noisy', 'noisy', 'bob'].map((author, index) =>
+		chatMessageOf(index + 1, {author, target: {room: '#ci'}}),
+	);
+	const conversations = [
+		newConversation('#main'),
+		{...newConversation('#ci'), unreadCount: 3, firstUnread: 1},
+	];
+	const state = withIgnored(uiStateOf({conversations, messages}), new Map([['noisy', 'noisy']]));
+	expect(withIgnored(state, new Map(state.ignored)).conversations[1]).toMatchObject({unreadCount: 1});
+});
+
+test('a mention that was corrected while the window was closed is no news', () => {
+	const input = inputOf([1, 2].map(position => chatMessageOf(position, {text: '@alice look', lastEdit: 5})));
+	expect(mentionedByEdit(uiStateOf({savedMentions: [1]}), 2, input)).toMatchObject([{position: 2}]);
+});
