@@ -6,6 +6,8 @@ const silenceMs = 12_000;
 const retryMs = 3000;
 
 type StreamListener = {
+	/** Called before the first event of each connection, with the id of the cluster, or with '' if that is unknown. */
+	onOpen(cluster: string): void;
 	/** Receives the data of an event. If it returns false, the stream is closed for good. */
 	onData(data: string): boolean;
 	onLost(): void;
@@ -27,7 +29,7 @@ export async function followStream(port: number, listener: StreamListener): Prom
 }
 
 /** Reads one connection to its end, and resolves with whether to open another. */
-async function readStream(port: number, {onData, onRefused}: StreamListener): Promise<boolean> {
+async function readStream(port: number, {onData, onOpen, onRefused}: StreamListener): Promise<boolean> {
 	const connection = new AbortController();
 	let timer: number | undefined;
 	const unlessSilent = <Result>(step: Promise<Result>): Promise<Result | undefined> => {
@@ -36,13 +38,14 @@ async function readStream(port: number, {onData, onRefused}: StreamListener): Pr
 		return step.catch(() => undefined);
 	};
 	try {
-		const response = await unlessSilent(requestEvents(port, connection.signal));
+		const response = await unlessSilent(request('events', port, connection.signal));
 		if (response?.status === 403) {
 			onRefused();
 			return false;
 		}
 
 		if (!response?.ok || !response.body) return true;
+		onOpen(response.headers.get('x-cluster') ?? '');
 		const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
 		for (let rest = ''; ; ) {
 			const text = (await unlessSilent(reader.read()))?.value;
@@ -57,13 +60,24 @@ async function readStream(port: number, {onData, onRefused}: StreamListener): Pr
 	}
 }
 
-/** Requests the stream without revealing the link's key. Resolves with the first answer if that is an error. */
-async function requestEvents(port: number, signal: AbortSignal): Promise<Response> {
+/** Resolves with the server's answer to a question about earlier messages, or with undefined if there is none. */
+export const askHistory = (port: number, query: Record<string, string>): Promise<unknown> =>
+	request('history', port, null, `&${new URLSearchParams(query)}`)
+		.then(response => (response.ok ? response.json() : undefined))
+		.catch(() => undefined);
+
+/** Makes a request without revealing the link's key. Resolves with the first answer if that is an error. */
+async function request(
+	path: string,
+	port: number,
+	signal: AbortSignal | null,
+	query = '',
+): Promise<Response> {
 	const options = {signal, cache: 'no-store'} as const;
 	const response = await fetch('challenge', options);
 	if (!response.ok) return response;
 	const challenge = (await response.text()).trim();
 	// Mail programs and messengers add their own parameters to links, some with a second question mark.
 	const key = [...new URLSearchParams(location.search.replaceAll('?', '&')).keys()].find(isWord);
-	return fetch(key === undefined ? 'events' : `events?${viewerProof(key, port, challenge)}`, options);
+	return fetch(`${path}?${key === undefined ? '' : viewerProof(key, port, challenge)}${query}`, options);
 }

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import {recall, remember} from './tab-storage.ts';
 
 const runSchema = v.object({
 	/** The URL fragment that replays the run. */
@@ -11,21 +12,14 @@ const storedSchema = v.pipe(v.string(), v.parseJson(), v.array(runSchema));
 
 type KeptRun = v.InferOutput<typeof runSchema>;
 
-/**
- * The reader's runs of one challenge, or of the real chat. They are kept in the tab's session storage, so they
- * survive reloads and navigation, but are not shown to the next user of the browser.
- */
+/** The reader's runs of one challenge, or of the real chat, in this tab. */
 export class KeptRuns {
-	readonly #key: string;
-	#runs: readonly KeptRun[] = [];
+	readonly #name: string;
+	#runs: readonly KeptRun[];
 
 	constructor(name: string) {
-		this.#key = `paxos-chat ${name}`;
-		try {
-			this.#runs = v.parse(storedSchema, sessionStorage.getItem(this.#key));
-		} catch {
-			// Nothing is stored yet, or the browser blocks storage.
-		}
+		this.#name = name;
+		this.#runs = v.parse(v.fallback(storedSchema, []), recall(name));
 	}
 
 	get current(): KeptRun | undefined {
@@ -43,10 +37,6 @@ export class KeptRuns {
 		const isContinued = (one: KeptRun) =>
 			others.some(each => each !== one && each.moves.startsWith(one.moves));
 		this.#runs = [run, ...others.filter(each => !isContinued(each))];
-		try {
-			sessionStorage.setItem(this.#key, JSON.stringify(this.#runs));
-		} catch {
-			// If storage is blocked or full, the runs last as long as this object.
-		}
+		remember(this.#name, JSON.stringify(this.#runs));
 	}
 }

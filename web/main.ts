@@ -1,11 +1,16 @@
 import {find} from './element.ts';
 import {addressedMode} from './mode.ts';
+import {ignoreRepeatedClicks} from './repeated-clicks.ts';
 import {addScrollSign} from './scroll-sign.ts';
+import {recall} from './tab-storage.ts';
 
 const mode = addressedMode();
 
 function markCurrentSection(): void {
 	const section = location.hash.startsWith('#challenge') ? 'challenges' : 'story';
+	// From elsewhere, the link leads back to the reader's place, and from within the story to its cover.
+	const place = mode === 'lesson' && section === 'story' ? undefined : recall('story');
+	find<HTMLAnchorElement>('[data-section=story]').href = place ?? '#story';
 	for (const link of document.querySelectorAll<HTMLElement>('header a'))
 		link.ariaCurrent = link.dataset.section === (mode === 'lesson' ? section : mode) ? 'page' : null;
 }
@@ -20,6 +25,7 @@ document.body.dataset.mode = mode;
 for (const element of document.querySelectorAll<HTMLElement>('[data-modes]'))
 	element.hidden = !element.dataset.modes!.includes(mode);
 markCurrentSection();
+ignoreRepeatedClicks();
 addScrollSign(find('#caption'), find('#more-text'));
 if (mode === 'live') {
 	document.title = 'paxos-chat live';

@@ -1,7 +1,7 @@
 import type {MonitorSnapshot} from '../source/chat/admin/monitor/monitor-store.ts';
 import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
 import {isUnloaded} from '../source/chat/client/message-history.ts';
-import {loadRoom} from '../source/chat/model/state/rooms.ts';
+import {loadRoom, roomOf} from '../source/chat/model/state/rooms.ts';
 import {safeLine} from '../source/common/safe-text.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {roomNames} from '../source/screen/conversations.ts';
@@ -44,7 +44,12 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly view: ScreenView;
 	/** Whether to keep the rooms, the scroll position and the settings of the screen that is replaced. */
 	readonly keepsPlace?: boolean;
+	/** The room to begin in, if there is no place to keep. */
+	readonly room?: string | undefined;
 };
+
+const lightScheme = matchMedia('(prefers-color-scheme: light)');
+const backgroundOf = () => (lightScheme.matches ? 'light' : 'dark');
 
 /**
  * The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls.
@@ -53,15 +58,21 @@ export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
 	readonly #player: Player;
-	readonly #tabs = document.querySelectorAll<HTMLButtonElement>('#screens button');
+	readonly #tabs = document.querySelectorAll<HTMLButtonElement>('#screens button[value]');
 	readonly #rooms = Object.assign(createElement('select', {ariaLabel: 'Room'}), {id: 'rooms', hidden: true});
+	/** The end of the chat when the page was opened, and the last message that it has shown in each room. */
+	#firstPosition = 0;
+	readonly #seen = new Map<string, number>();
 
 	constructor(player: Player) {
 		this.#player = player;
 		this.terminal = new Terminal(
 			event => player.takeInput?.(event) || this.screen?.dispatch(event),
 			index => this.#press(index),
+			fromEnd => this.screen?.dispatch({type: 'unfold', fromEnd}),
 		);
+		lightScheme.onchange = () => this.screen?.dispatch({type: 'background', background: backgroundOf()});
+		find('#back').onclick = () => this.#type('escape');
 		listenForScrolling(find('#terminal'), rows => this.#scroll(rows));
 		find('#screens small').before(this.#rooms);
 		this.#rooms.onchange = () => this.screen?.dispatch({type: 'showConversation', name: this.#rooms.value});
@@ -91,11 +102,10 @@ export class Page {
 	/**
 	 * Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused.
 	 */
-	openScreen({client, monitor, info, nick, view, keepsPlace, ...options}: ScreenOptions): void {
+	openScreen({client, monitor, info, nick, view, keepsPlace, room, ...options}: ScreenOptions): void {
 		const place = keepsPlace && this.screen && placeOf(this.screen.state);
 		this.screen?.close();
 		const subscribe = () => () => {};
-		const theme = matchMedia('(prefers-color-scheme: light)').matches ? 'light' : 'dark';
 		const screen = new ScreenController({
 			...options,
 			client: {getSnapshot: client, subscribe},
@@ -110,12 +120,27 @@ export class Page {
 				startupStatus: null,
 				browser: offersOf(info.isReadOnly),
 			},
-			initialState: {...initialUiState({nick, view, theme}), ...place},
+			// A viewer is nobody, so nothing mentions them.
+			initialState: {
+				...initialUiState({nick, view, theme: 'auto'}),
+				...(info.isReadOnly && {ownNicks: []}),
+				background: backgroundOf(),
+				...place,
+			},
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;
 		screen.subscribe(() => this.#draw(screen));
 		this.#draw(screen);
+		if (!place && room?.startsWith('#')) screen.dispatch({type: 'showConversation', name: room});
+	}
+
+	/** Removes the screen with all that it shows. */
+	closeScreen(): void {
+		this.screen?.close();
+		this.screen = undefined;
+		this.#rooms.replaceChildren();
+		find('#terminal .screen').replaceChildren();
 	}
 
 	/** Draws the TUI. The page's tabs replace those in its header. */
@@ -123,6 +148,8 @@ export class Page {
 		const content = screen.getContent();
 		const {mode, view} = screen.state;
 		for (const tab of this.#tabs) tab.ariaPressed = `${tab.value === (showsChat(view) ? 'split' : view)}`;
+		// A phone has no Esc.
+		find('#back').hidden = mode.type === 'normal' || mode.type === 'popup';
 		const status = content.header && {left: [span(' '), ...content.header.right], right: []};
 		this.terminal.draw(
 			find('#screens').hidden ? content : {...content, header: status},
@@ -143,6 +170,16 @@ export class Page {
 		// Replacing the entries would close an open menu.
 		if ([...labels.keys()].join() !== Array.from(menu.options, ({value}) => value).join())
 			menu.replaceChildren(...Array.from(labels, ([name, label]) => new Option(safeLine(label), name)));
+		const lastPositions = new Map(input.client.messages.map(each => [roomOf(each), each.position]));
+		this.#firstPosition ||= input.client.lastPosition;
+		for (const option of menu.options) {
+			const {value: name} = option;
+			const last = lastPositions.get(name) ?? 0;
+			if (name === state.conversation) this.#seen.set(name, last);
+			const text = `${safeLine(labels.get(name)!)}${last > (this.#seen.get(name) ?? this.#firstPosition) ? ' •' : ''}`;
+			if (option.text !== text) option.text = text;
+		}
+
 		if (menu.value !== state.conversation) menu.value = state.conversation;
 		menu.hidden = labels.size === 1;
 	}

@@ -40,6 +40,8 @@ let usedAt = 0;
 let drawnAt = 0;
 /** While a link is being replayed, the simulated time at which the replay ends. */
 let replayTargetMs: number | undefined;
+/** Corrects the caption of a replayed run once that plays. */
+let onResumed: (() => void) | undefined;
 /** Whether the chat has had no input yet, apart from Page Up and Page Down, which a remote sends. */
 let isUntouched = true;
 
@@ -171,10 +173,10 @@ async function replay(fragment: string, title: string): Promise<void> {
 		log === '' || logHash() === log
 			? ''
 			: ' The log differs, because the link was made by another version of this page.';
-	explain(title, [`This is the state after ${formatSeconds(atMs)}. Press Play to continue.${note}`], {
-		'Play from the start': () => open(script),
-		'New chat': () => startOver(),
-	});
+	const buttons = {'Play from the start': () => open(script), 'New chat': () => startOver()};
+	explain(title, [`This is the state after ${formatSeconds(atMs)}. Press Play to continue.${note}`], buttons);
+	const paragraph = find('#caption p');
+	onResumed = () => paragraph.replaceChildren(`The run goes on.${note}`);
 }
 
 const logHash = (): string =>
@@ -223,6 +225,8 @@ async function onFrame(passedMs: number, speed: number): Promise<void> {
 	const isStopped = () => !playground.isPlaying || playground.isExplaining;
 	const factor = isStopped() ? 0 : speed || autoSpeed();
 	if (factor > 0) {
+		onResumed?.();
+		onResumed = undefined;
 		shownMs = Math.max(shownMs, playground.now) + Math.min(100, passedMs) * factor;
 		const end = window.performance.now() + frameBudgetMs;
 		await playground.advance(Math.floor(shownMs), () => isStopped() || window.performance.now() > end);

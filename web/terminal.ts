@@ -39,8 +39,12 @@ export class Terminal {
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
-	/** `onButton` receives the index of a question's button that was clicked or tapped. */
-	constructor(dispatch: (event: UiEvent) => void, onButton: (index: number) => void) {
+	/** `onButton` receives the index of a question's button that was clicked or tapped, and `onFold` that of a fold from the end. */
+	constructor(
+		dispatch: (event: UiEvent) => void,
+		onButton: (index: number) => void,
+		onFold: (fromEnd: number) => void,
+	) {
 		this.#dispatch = dispatch;
 		this.#input.addEventListener('keydown', event => this.#onKeyDown(event));
 		this.#input.addEventListener('input', event => {
@@ -63,8 +67,12 @@ export class Terminal {
 		this.#element.addEventListener('click', ({target, pointerType}) => {
 			const button = (target as Element).closest('.button');
 			if (button) onButton([...this.#screen.querySelectorAll('.button')].indexOf(button));
+			const isFold = (row: Element) => /\d+ more lines? \(\S+\)\s*$/.test(row.textContent);
+			const folds = [...this.#screen.querySelectorAll('.pane.chat > div')].filter(isFold).reverse();
+			const fold = folds.findIndex(row => row.contains(target as Node));
+			if (fold >= 0) onFold(fold);
 			// A tap on a button must not open the on-screen keyboard.
-			if (button && pointerType === 'touch') return;
+			if ((button || fold >= 0) && pointerType === 'touch') return;
 			if (getSelection()?.isCollapsed !== false) this.focus();
 		});
 	}

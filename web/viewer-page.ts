@@ -4,23 +4,27 @@ import {
 	type RecordedLine,
 } from '../source/chat/admin/monitor/recording.ts';
 import type {ConnectionStatus} from '../source/chat/client/client-store.ts';
+import {decodeMessagePage} from '../source/chat/model/protocol/client-codec.ts';
 import type {MessageRange} from '../source/chat/model/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/model/state/types.ts';
 import {decodeText} from '../source/common/decode-text.ts';
 import type {Slot} from '../source/consensus/index.ts';
+import {partOf} from '../source/screen/conversations.ts';
 import {drawDemo} from '../source/screen/demo-content.ts';
 import {irregularSlots} from '../source/screen/panes/log-grid.ts';
 import {drawScreen} from '../source/screen/screen-content.ts';
 import type {Effect, UiEvent} from '../source/screen/state.ts';
+import {EarlierMessages} from './earlier-messages.ts';
 import {find} from './element.ts';
-import {followStream} from './event-stream.ts';
+import {askHistory, followStream} from './event-stream.ts';
 import {addressedMode} from './mode.ts';
 import {explain, Page, showTime} from './page.ts';
+import {recall, remember} from './tab-storage.ts';
 
 /** Whether the page follows `paxos-chat web`. Otherwise it plays recordings. */
 const isLive = addressedMode() === 'live';
 const speeds = {'1×': 1, '4×': 4, '16×': 16, '1/4': 0.25};
-/** After this many lines, a live viewer discards its history and reconnects, which bounds its memory. */
+/** After this many lines, a live viewer discards its timeline and reconnects, which bounds its memory. */
 const maxLines = 10_000;
 /** A browser cannot hold a much longer string. */
 const maxFileBytes = 500_000_000;
@@ -34,7 +38,18 @@ let now = 0;
 let cluster = new RecordedCluster();
 let isPlaying = isLive;
 /** Why the screen shows stale data, and since when by the recording's clock; null while it is connected. */
-let loss: Pick<ConnectionStatus, 'description' | 'isDenied' | 'sinceMs'> | null = null;
+let loss: Pick<ConnectionStatus, 'description' | 'sinceMs'> | null = null;
+
+const port = Number(document.documentElement.dataset.port);
+const earlier = new EarlierMessages({
+	readRoom: async room => decodeMessagePage(await askHistory(port, {room})),
+	findDeleted: (after, through) =>
+		askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId}) as Promise<
+			number[] | undefined
+		>,
+});
+/** The cluster that the page's messages come from. */
+let clusterId = '';
 
 const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
@@ -59,6 +74,7 @@ function addLine(line: RecordedLine): void {
 	};
 	if (positions.size > 0) {
 		lines = lines.map(each => mapMessages(each, erase));
+		earlier.redact(redacted);
 		// A paused screen may be showing one of the texts.
 		cluster.apply({revised: revised && {...revised, messages: emptied}, redacted});
 	}
@@ -97,13 +113,14 @@ function draw(): void {
 	find('.screen').style.opacity = loss ? '0.5' : '';
 	page.screen?.dispatch({type: 'storeUpdate'});
 	page.drawRooms();
+	if (isLive && page.screen) remember('room', page.screen.state.conversation);
 }
 
 function openScreen(): void {
 	const faultsDisabledReason = 'this page is read-only';
 	page.openScreen({
 		client: () => {
-			const {client} = cluster;
+			const client = isLive ? earlier.addTo(cluster.client) : cluster.client;
 			return loss
 				? {...client, connection: {...client.connection, ...loss, state: 'offline', retryAt: null}}
 				: client;
@@ -113,6 +130,7 @@ function openScreen(): void {
 		nick: 'viewer',
 		view: 'split',
 		keepsPlace: true,
+		room: isLive ? recall('room') : undefined,
 		runEffect,
 		now: () => now,
 		onError: error => {
@@ -137,6 +155,7 @@ function takeInput(event: UiEvent): boolean {
 
 function runEffect(effect: Effect): void {
 	if (effect.type === 'lookUp') page.screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
+	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state));
 	else page.runEffect(effect);
 }
 
@@ -154,17 +173,32 @@ function lookUp(slot: Slot): MessageRange {
 
 /** Streams the current state and then every change. */
 function follow(): void {
-	const lose = (description: string, isDenied = false) => {
-		loss = {description, isDenied, sinceMs: now};
+	const lose = (description: string) => {
+		loss = {description, sinceMs: now};
 		draw();
 	};
 	const end = (title: string, text: string) => {
-		lose('disconnected', true);
+		lines = [];
+		shown = 0;
+		cluster = new RecordedCluster();
+		earlier.clear();
+		page.closeScreen();
+		lose('disconnected');
 		explain(title, [text]);
 		return false;
 	};
-	void followStream(Number(document.documentElement.dataset.port), {
+	void followStream(port, {
+		onOpen(id) {
+			void earlier.keep(cluster.client.entries);
+			clusterId = id || clusterId;
+		},
 		onData(data) {
+			if (data === 'ended') return end('This link has ended', 'Ask whoever runs the chat for a new one.');
+			if (data.startsWith('amended ')) {
+				earlier.amend(decodeMessagePage(JSON.parse(data.slice('amended '.length)))?.messages ?? []);
+				return true;
+			}
+
 			const line = decodeRecordedLine(data);
 			if (!line) return end('Another version', 'The server was updated. Reload this page.');
 			loss = null;
@@ -179,12 +213,12 @@ function follow(): void {
 		onRefused: () =>
 			end(
 				'No access',
-				'This chat is private. Open the full link, including the part after the question mark. If it was revoked or has expired, ask for a new one.',
+				'This chat is private. Open the full link, including the part after the question mark. If that link has ended, ask for a new one.',
 			),
 	});
 }
 
-/** Discards the history, and follows the stream from the present. */
+/** Discards the timeline, and follows the stream from the present. */
 function followAnew(): void {
 	lines = [];
 	shown = 0;

@@ -1,4 +1,5 @@
 import {ClusterRecorder} from '../../source/chat/admin/monitor/recorder.ts';
+import type {ClientOptions} from '../../source/chat/client/client-options.ts';
 import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import {log, serviceLog} from '../output.ts';
 import {runAsService, untilShutdown} from '../shutdown.ts';
@@ -14,6 +15,7 @@ export function followCluster(
 	context: Context,
 	credentials: Credentials,
 	onLine: (line: string) => void,
+	options?: Pick<ClientOptions, 'onMessages' | 'withAmendments'>,
 ): {readonly recorder: ClusterRecorder; readonly ended: Promise<number>} {
 	const {promise: ended, resolve, reject} = Promise.withResolvers<number>();
 	// The caller awaits `ended` later; avoid an unhandled rejection in the meantime.
@@ -21,6 +23,7 @@ export function followCluster(
 	const recorder = new ClusterRecorder(
 		{
 			...clientOptionsOf(context),
+			...options,
 			credentials,
 			onDenied: reject,
 		},

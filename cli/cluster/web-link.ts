@@ -1,5 +1,5 @@
 /**
- * The files in the user's folder that let the link of `paxos-chat web` survive a restart. The link is derived from a
+ * The files in the user's folder that hold the terms of the link of `paxos-chat web`, and let it survive a restart. The link is derived from a
  * key that only this account can read, and from the link's terms, so changing either file only ends the link.
  */
 import {rmSync} from 'node:fs';

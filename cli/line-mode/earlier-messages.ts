@@ -74,7 +74,8 @@ export async function printListing(client: Client, screen: LineScreen, listing: 
 		});
 		const snapshot = client.store.getSnapshot();
 		if (snapshot.rooms.some(({name, topic}) => name === room && topic)) log(topicText(room, snapshot));
-		return show(messages.filter(each => !isIgnored(each, screen.state)));
+		show(messages.filter(each => !isIgnored(each, screen.state)));
+		return;
 	}
 
 	const found = await (listing.type === 'search'

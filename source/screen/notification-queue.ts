@@ -127,7 +127,7 @@ export class NotificationQueue {
 		const {call, schedule} = this.#options;
 		const run = async () => {
 			const messages = this.#stillRinging(positions);
-			const isDone = messages.length === 0 || (await call(summaryOf(messages)));
+			const isDone = messages.length === 0 || (await call(summaryOf(messages, pauseMs === pausesMs.first)));
 			if (isDone) for (const position of positions) this.#pending.delete(position);
 			else schedule(() => this.#ring(positions, Math.min(2 * pauseMs, pausesMs.longest)), pauseMs);
 			this.#save();
@@ -143,9 +143,10 @@ export class NotificationQueue {
 	}
 }
 
-function summaryOf(messages: readonly ChatMessage[]): Notification {
+/** A summary that has failed is repeated without the texts, in case the program has refused one of them. */
+function summaryOf(messages: readonly ChatMessage[], withTexts: boolean): Notification {
 	if (messages.length === 1) return announcementOf(messages[0]!);
 	const lines = messages.slice(-maxSummaryLines).map(announcementOf);
-	const text = lines.map(each => `${each.sentence}: ${safeLine(each.text)}`).join('\n');
+	const text = lines.map(each => each.sentence + (withTexts ? `: ${safeLine(each.text)}` : '')).join('\n');
 	return {sentence: `Missed ${messages.length} messages`, text};
 }

@@ -36,15 +36,23 @@ export function offlineMembersIn(conversation: string, client: ClientSnapshot): 
 	return nicks.filter(nick => !online.has(foldName(nick)) && !departed.includes(nick));
 }
 
+/** Whether it is certain that nobody has a name. */
+export function belongsToNobody(
+	name: string,
+	{members, guests, people, renames, hasAllNicks}: ClientSnapshot,
+): boolean {
+	const known = [...members, ...guests, ...(people ?? []).map(({nick}) => nick)];
+	return hasAllNicks === true && !includesName(known, renames.nickOf(name));
+}
+
 /** Returns the names in a group that have had messages in it, and now belong to nobody. */
 export function departedFrom(conversation: string, client: ClientSnapshot): readonly string[] {
-	const {members, guests, people, messages, renames, hasAllNicks} = client;
-	if (!namesSeveral(conversation) || !hasAllNicks) return [];
-	const known = [...members, ...guests, ...(people ?? []).map(({nick}) => nick)];
+	const {messages} = client;
+	if (!namesSeveral(conversation)) return [];
 	const wasThere = (name: string) =>
 		messages.some(each => isGroup(each) && includesName([each.nick, ...namesOf(each.target!.room!)], name));
 	return namesOf(labelOf(conversation, client)).filter(
-		name => !includesName(known, renames.nickOf(name)) && wasThere(name),
+		name => belongsToNobody(name, client) && wasThere(name),
 	);
 }
 

@@ -43,6 +43,7 @@ describe('@all', () => {
 		['#ops', 'look: ```\n@all\n``` there', false],
 		['#ops', '> @all lunch\nno, thanks', false],
 		['#ops', '> lunch?\n@all yes', true],
+		['#ops', '>5% errors, @all', true],
 		['#ops', 'ann@all.org', false],
 		['#ops', '@allan @all-hands', false],
 		['#load', '@all', false],

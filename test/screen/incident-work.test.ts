@@ -7,7 +7,7 @@ import {resultsOf} from '../../source/screen/search-results.ts';
 import {current, newConversation, type SearchState, type UiState} from '../../source/screen/state.ts';
 import {withIgnored} from '../../source/screen/update/ignoring.ts';
 import {mentionedByEdit} from '../../source/screen/update/unread.ts';
-import {type applyEvents, chatMessageOf, enterLine, screenInputOf, uiStateOf} from './fixtures.ts';
+import {type applyEvents, chatMessageOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const inputOf = (messages: readonly ChatMessage[] = [], client: Partial<ClientSnapshot> = {}) =>
 	screenInputOf({
@@ -26,13 +26,13 @@ const said = ({effects}: ReturnType<typeof applyEvents>) => effects.filter(({typ
 
 describe('/invite', () => {
 	test('mentions people in a room', () => {
-		expect(said(enterLine(aliceIn('#sev1'), '/invite bob,@eve', inputOf()))).toEqual([
+		expect(said(press(aliceIn('#sev1'), "'/invite bob,@eve' enter", inputOf()))).toEqual([
 			{type: 'say', text: '@bob @eve please join #sev1', target: {room: '#sev1'}},
 		]);
 	});
 
 	test('only opens a larger private conversation', () => {
-		const result = enterLine(aliceIn('@bob'), '/invite eve,bob,alice', inputOf());
+		const result = press(aliceIn('@bob'), "'/invite eve,bob,alice' enter", inputOf());
 		expect(said(result)).toEqual([]);
 		expect(current(result.state)).toMatchObject({name: '@bob,eve', line: {text: '', reference: null}});
 	});
@@ -45,7 +45,7 @@ test.each([
 	['@bob', 'thanks, @bob', undefined],
 	['#main', '@all lunch', undefined],
 ])('in %s, %j warns: %s', (conversation, text, warning) => {
-	const {notices} = enterLine(aliceIn(conversation), text, inputOf()).state;
+	const {notices} = press(aliceIn(conversation), `'${text}' enter`, inputOf()).state;
 	expect(notices.map(each => each.text)).toEqual(warning ? [expect.stringContaining(warning)] : []);
 });
 
@@ -60,7 +60,7 @@ test('/thread lists a message with its direct and indirect answers, even behind 
 		reply(5, 3),
 		reply(6, 2),
 	]);
-	const {state, effects} = enterLine(aliceIn('#main'), '/thread 2', input);
+	const {state, effects} = press(aliceIn('#main'), "'/thread 2' enter", input);
 	expect(effects).toContainEqual(
 		expect.objectContaining({request: expect.objectContaining({after: 1, room: '#main'})}),
 	);

@@ -43,7 +43,7 @@ export function startBrowser() {
 	): Promise<Page> => {
 		// The context must close before the page's server does, or the page would log the lost connection.
 		const context = closeAfterTest(
-			await browser!.newContext({viewport: size, hasTouch, reducedMotion: 'reduce'}),
+			await browser!.newContext({viewport: size, hasTouch, reducedMotion: 'reduce', ignoreHTTPSErrors: true}),
 		);
 		const page = await context.newPage();
 		page.setDefaultTimeout(waitTimeoutMs);

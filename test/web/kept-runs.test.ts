@@ -44,9 +44,7 @@ describe.each([
 
 			await button(page, 'Solution').click();
 			await button(page, 'Your run').waitFor();
-			await button(page, 'r2: Restart').click();
-			await page.getByText('Earlier runs').waitFor();
-			await reopen(page);
+			expect(await button(page, 'r2: Restart').count()).toBe(0);
 		},
 		slowMs,
 	);

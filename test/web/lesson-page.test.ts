@@ -268,7 +268,7 @@ describe('the challenges in a browser', () => {
 			const lecturer = await open(address);
 			await press(lecturer, 'Watch again');
 			for (const _ of solution.slice(1)) await press(lecturer, 'Next move');
-			expect(await captionOf(lecturer)).toContain('You broke it');
+			expect(await captionOf(lecturer)).toContain('This run breaks it');
 			expect(await lecturer.locator('#history').textContent()).toBe(
 				await student.locator('#history').textContent(),
 			);

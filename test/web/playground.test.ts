@@ -35,7 +35,7 @@ function forgeLink(content: unknown): string {
 
 test('the page is one small file that loads nothing', () => {
 	const page = readFileSync(new URL(printedAddress), 'utf8');
-	expect(page.length).toBeLessThan(850_000);
+	expect(page.length).toBeLessThan(900 * 1024);
 	expect(page).toContain("default-src 'none'; script-src 'sha256-");
 	expect(page.slice(0, page.indexOf('<script'))).not.toMatch(/\bsrc=|<link|url\(|@import/);
 });

@@ -29,7 +29,7 @@ async function start() {
 	const input = requests.map(request => `${JSON.stringify(request)}\n`).join('');
 	expect((await directory.run(['--json'], input)).code).toBe(0);
 	const serve = async () => {
-		const web = directory.start(['web', '--listen', '127.0.0.1:0']);
+		const web = directory.start(['web', '--listen', '127.0.0.1:0', '--keep-link']);
 		await waitUntil(() => web.stdout.includes('\n'), 'the link');
 		return web;
 	};
@@ -77,9 +77,8 @@ testInBrowser(
 		await waitForScreen(page, 'deployed');
 
 		await directory.run(['revoke', 'web']);
-		await waitForScreen(page, 'offline');
-		await serve();
-		await page.getByRole('heading', {name: 'No access'}).waitFor();
+		await page.getByRole('heading', {name: 'This link has ended'}).waitFor();
+		expect(await page.locator('main').textContent()).not.toMatch(/deploy|#ops/);
 	},
 	2 * slowMs,
 );

@@ -88,8 +88,12 @@ export class ChallengePage {
 		this.#load(this.#own, {moves, played: 1});
 	}
 
-	readonly #play = (move: Move): void =>
-		this.#load({moves: [...playedMoves(this.#shown), move], played: this.#shown.played + 1});
+	/** Extends the run that is shown. One that is only watched never becomes the reader's own. */
+	readonly #play = (move: Move): void => {
+		const run = {moves: [...playedMoves(this.#shown), move], played: this.#shown.played + 1};
+		if (this.#watched) this.#load(this.#own, run);
+		else this.#load(run);
+	};
 
 	readonly #reset = (): void => {
 		this.#showsHint = false;
@@ -133,7 +137,7 @@ export class ChallengePage {
 		].flatMap(text => (text ? paragraph('outcome bad', text) : []));
 		if (isWon(this.#challenge, sandbox)) this.#showWon(sandbox, offered, notices);
 		else this.#showOpen(sandbox, notices);
-		showSandbox(sandbox, {highlightAfter, game: {offered, play: this.#play}});
+		showSandbox(sandbox, {highlightAfter, game: {offered, play: this.#watched ? undefined : this.#play}});
 	}
 
 	#showOpen(sandbox: Sandbox, notices: readonly HTMLElement[]): void {
@@ -159,9 +163,11 @@ export class ChallengePage {
 
 	/** Lists the runs that were replaced. The list is open while there is no run, as after a reset. */
 	#earlierRuns(): readonly HTMLElement[] {
-		const items = this.#kept.earlier.map(({href, label}) =>
-			createElement('li', {}, createElement('a', {href}, label)),
-		);
+		// The moves that can be redone still belong to the current run.
+		const whole = `${encodeRun(this.#own.moves)}-`;
+		const items = this.#kept.earlier
+			.filter(({moves}) => !whole.startsWith(moves))
+			.map(({href, label}) => createElement('li', {}, createElement('a', {href}, label)));
 		if (items.length === 0) return [];
 		const details = createElement(
 			'details',
@@ -205,8 +211,8 @@ export class ChallengePage {
 		const {goal, moral} = this.#challenge;
 		const outcome =
 			goal === 'stall'
-				? `**You stalled it.** ${stalledViews} views have had a proposal, and nothing is chosen.`
-				: `**You broke it.**\n${describeKnowledge(sandbox)}`;
+				? `**${this.#watched ? 'This run stalls it' : 'You stalled it'}.** ${stalledViews} views have had a proposal, and nothing is chosen.`
+				: `**${this.#watched ? 'This run breaks it' : 'You broke it'}.**\n${describeKnowledge(sandbox)}`;
 		const comparison = offered.find(({type}) => type === 'catchUp');
 		const button = (label: string, onclick: HTMLElement['onclick']) =>
 			createElement('button', {onclick}, label);

@@ -40,15 +40,6 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
-let clickedLabel = '';
-
-/** Runs a control, unless it has taken another one's place between the two clicks of a double click. */
-function onClick({label, run}: Control, {detail}: MouseEvent): void {
-	if (detail > 1 && label !== clickedLabel) return;
-	clickedLabel = label;
-	run?.();
-}
-
 /**
  * Renders the lesson's table of contents, text and buttons, keeping the keyboard focus on the same button.
  */
@@ -70,19 +61,22 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 
 	const row = find('#controls');
 	const focused = [...row.children].indexOf(document.activeElement!);
+	const focusedLabel = document.activeElement?.textContent;
 	const buttons = controls.map(control =>
 		createElement(
 			'button',
 			{
 				className: control.isPrimary ? 'primary' : '',
 				disabled: !control.run,
-				onclick: event => onClick(control, event),
+				onclick: () => control.run?.(),
 			},
 			control.label,
 		),
 	);
 	row.replaceChildren(...buttons);
-	buttons[focused]?.focus();
+	// A second Enter must not undo what the reader has done.
+	const heir = controls[focused]?.label === 'Reset' && focusedLabel !== 'Reset' ? caption : buttons[focused];
+	heir?.focus();
 }
 
 type SandboxDisplay = {
@@ -90,8 +84,8 @@ type SandboxDisplay = {
 	readonly highlightAfter: number;
 	/** The terms that the replicas' cards must not use, because the story has yet to explain them. */
 	readonly unexplained?: readonly Term[];
-	/** The moves that become buttons. Kinds of messages for which none is offered are not drawn. */
-	readonly game?: {readonly offered: readonly Move[]; readonly play: (move: Move) => void};
+	/** The moves that become buttons, if they can be played. Kinds of messages for which none is offered are not drawn. */
+	readonly game?: {readonly offered: readonly Move[]; readonly play: ((move: Move) => void) | undefined};
 };
 
 export function showSandbox(
@@ -102,18 +96,18 @@ export function showSandbox(
 	const actionOf = (move: Move): DiagramAction => ({
 		label: labelOf(sandbox, move),
 		symbol: symbols[move.type],
-		run: () => game!.play(move),
+		run: () => game!.play!(move),
 	});
 	const inFlight = sandbox.inFlight
 		.filter(({selector}) => !game || offered.some(move => 'kind' in move && move.kind === selector.kind))
 		.map(({from, to, sentAfter, label, selector}) => {
-			const types = game ? (['deliver', 'drop'] as const) : [];
+			const types = game?.play ? (['deliver', 'drop'] as const) : [];
 			return {from, to, sentAfter, label, actions: types.map(type => actionOf({type, ...selector}))};
 		});
 	diagram.show({
 		lanes: sandbox.ids.map(id => ({
 			...laneOf(sandbox, id, unexplained),
-			actions: offered.filter(move => 'replica' in move && move.replica === id).map(actionOf),
+			actions: offered.filter(move => game?.play && 'replica' in move && move.replica === id).map(actionOf),
 		})),
 		rows: sandbox.trace.rows,
 		// The newest messages come first, next to the move that sent them.

@@ -1,4 +1,5 @@
 import {createElement} from '../element.ts';
+import {remember} from '../tab-storage.ts';
 import {paragraph, showSandbox, showText} from './lesson-view.ts';
 import {Sandbox} from './sandbox.ts';
 import {chapters, paperLink} from './story.ts';
@@ -61,6 +62,7 @@ function showCover(): void {
 /** Shows the story step selected by the URL fragment. */
 export function showStory(): void {
 	const index = currentIndex();
+	remember('story', positions[index]?.href ?? '#story');
 	if (index === -1) showCover();
 	else showStep(index);
 }

@@ -10,6 +10,8 @@ import type {Credentials} from '../../../source/chat/model/people/credentials.ts
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {UsageError, UserError} from '../../../source/common/errors.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
+import {createUserDirectory} from '../../../source/common/user-file.ts';
+import {lockDirectory} from '../../../source/replication/index.ts';
 import {NotificationQueue} from '../../../source/screen/notification-queue.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {type Context, clientOptionsOf, loadContext} from '../../cluster/context.ts';
@@ -22,7 +24,7 @@ import {StateFile} from '../../tui/state-file.ts';
 import {ringingOn} from './ringing.ts';
 
 const positions = v.array(v.number());
-/** A `QueuePosition`, with its cluster, and with the time of the first message that may still have to ring. */
+/** A `QueuePosition`, with its cluster, and with the time of the last message. */
 const schema = v.object({
 	cluster: v.string(),
 	at: v.number(),
@@ -41,8 +43,10 @@ export async function notifyOfMessages(command: readonly string[], flags: Flags)
 	const context = await loadContext(flags, {isUnattended: true});
 	const credentials = await selectPerson(context);
 	const directory = personDirectory(context, credentials.identity);
-	const path = join(directory, `notify-${shortHash(command.join('\0'))}.json`);
-	const file = new StateFile<Saved>(path, {whole: schema, salvaged: schema});
+	const own = join(directory, `notify-${shortHash(command.join('\0'))}`);
+	createUserDirectory(own);
+	if (!(await lockDirectory(own))) throw new UserError('the same command is already running on this device');
+	const file = new StateFile<Saved>(join(own, 'position.json'), {whole: schema, salvaged: schema});
 	void file.problem.then(log);
 	runAsService(log);
 	const run = async (): Promise<never> => {
@@ -79,11 +83,12 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 		const [cluster, end] = [asking.clusterId!, asking.store.lastPosition];
 		const saved = file.read() ?? {cluster, at: Date.now(), position: end, pending: [], rung: []};
 		// After a restore, a position may be another message's, so only the time tells what is new.
-		const progress =
+		const position =
 			saved.cluster === cluster
-				? saved
-				: {position: await positionBefore(asking, saved.at), pending: [], rung: []};
-		const times = new Map<number, number>();
+				? saved.position
+				: Math.min(saved.position, await lastPositionAt(asking, saved.at));
+		const isKept = (each: number) => each <= position;
+		const progress = {position, pending: saved.pending.filter(isKept), rung: saved.rung.filter(isKept)};
 		let {at} = saved;
 		const queue = new NotificationQueue(
 			{
@@ -94,11 +99,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 					if (failure) log(`${command[0]} ${failure}; it will be called again`);
 					return failure === undefined;
 				},
-				save(next) {
-					const pending = new Set(next.pending);
-					for (const position of times.keys()) if (!pending.has(position)) times.delete(position);
-					if (!isOver) file.write({...next, cluster, at: times.values().next().value ?? at});
-				},
+				save: next => isOver || file.write({...next, cluster, at}),
 			},
 			progress,
 		);
@@ -116,8 +117,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 				else if (missedThrough === Infinity) missedThrough = listening.store.lastPosition;
 			},
 			onMessages(messages: readonly ChatMessage[]) {
-				for (const message of messages) times.set(message.position, message.at);
-				at = messages.at(-1)!.at + 1;
+				at = Math.max(at, messages.at(-1)!.at);
 				queue.add(messages, missedThrough);
 			},
 		});
@@ -133,5 +133,5 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 	});
 }
 
-const positionBefore = async ({store}: Client, at: number): Promise<number> =>
-	(await findFirst(store.read, store.lastPosition, message => message.at >= at)) - 1;
+const lastPositionAt = async ({store}: Client, at: number): Promise<number> =>
+	(await findFirst(store.read, store.lastPosition, message => message.at > at)) - 1;

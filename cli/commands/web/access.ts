@@ -30,21 +30,29 @@ export type WebAccess = {
 	readonly findEnd?: () => string | undefined;
 };
 
-/** Decides on the link. It is the previous one, unless that was revoked, has expired, or has another --expires. */
+/**
+ * Decides on the link. Its terms are the previous ones, unless those were revoked, have expired, or have another
+ * --expires. Only with --keep-link is its key the previous one too.
+ */
 export async function accessTo(context: Context): Promise<WebAccess> {
 	const {cluster, flags} = context;
 	const secret = await secretOf(context);
 	const guest: Credentials = {...newCredentials(), secret, isGuest: true};
 	const invited = (invitation: string): WebAccess => ({
 		credentials: {...guest, invitation},
-		key: deriveWord('web', invitation),
+		// Whoever takes the port of a stopped server learns the key from the next reload.
+		key: flags.keepLink ? deriveWord('web', invitation) : newWord(),
 	});
 	if (cluster.open) return {credentials: guest, key: null};
 	if (cluster.invitation) return invited(cluster.invitation.word);
 	const link = cluster.isPersonal
 		? personalLink(context, secret ? clusterIdOf(secret) : null)
 		: await invitedLink(context);
-	const until = link.expiresAt === null ? '' : ` until ${new Date(link.expiresAt).toLocaleString()}`;
+	const ends = [
+		flags.keepLink ? [] : 'this command ends',
+		link.expiresAt === null ? [] : new Date(link.expiresAt).toLocaleString(),
+	].flat();
+	const until = ends.length === 0 ? '' : ` until ${ends.join(', at the latest ')}`;
 	const isStored = () => readLink(context)?.word === link.word;
 	const wasStored = isStored();
 	if (wasStored || !cluster.isPersonal)

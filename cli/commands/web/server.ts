@@ -2,6 +2,7 @@ import {timingSafeEqual} from 'node:crypto';
 import {once} from 'node:events';
 import type {IncomingMessage, Server, ServerResponse} from 'node:http';
 import type {AddressInfo} from 'node:net';
+import {setTimeout as sleep} from 'node:timers/promises';
 import {gzipSync} from 'node:zlib';
 import {viewerProof} from '../../../source/chat/admin/monitor/viewer-proof.ts';
 import type {ServerCertificate} from '../../../source/chat/model/configuration/certificate.ts';
@@ -24,6 +25,10 @@ export type WebServerOptions = {
 	readonly key: string | null | Promise<string | null>;
 	/** Returns the initial state, which is sent to each new viewer before any updates. */
 	readonly begin: () => string;
+	/** Returns the id of the cluster, by which a page knows whether its earlier messages belong to this chat. */
+	readonly clusterId?: () => string | undefined;
+	/** See `answerHistory`. */
+	readonly history?: (query: URLSearchParams) => Promise<string | undefined>;
 	/** If set, the server speaks only HTTPS. */
 	readonly certificate?: ServerCertificate | undefined;
 };
@@ -103,6 +108,13 @@ export class WebServer {
 		}
 	}
 
+	/** Tells the open pages that their link has ended, and waits a moment for that to leave. */
+	async endLink(): Promise<void> {
+		const sent = Array.from(this.#viewers, viewer => once(viewer.end(eventOf('ended')), 'close'));
+		this.#viewers.clear();
+		await Promise.race([Promise.allSettled(sent), sleep(1000)]);
+	}
+
 	close(): void {
 		clearInterval(this.#heartbeat);
 		this.#server.close();
@@ -137,9 +149,14 @@ export class WebServer {
 				})
 				.end(page);
 		else if (path === '/challenge') reply(200, this.#challenge);
-		else if (path !== '/events') reply(404, 'Not found.');
+		else if (path !== '/events' && path !== '/history') reply(404, 'Not found.');
 		else if (!this.#isAllowed(query, key)) reply(403, 'This chat is closed: open the full link.');
-		else this.#follow(response);
+		else if (path === '/events') this.#follow(response);
+		else
+			this.#options.history?.(new URLSearchParams(query)).then(
+				json => (json === undefined ? reply(400, 'Invalid request.') : reply(200, json)),
+				() => reply(503, 'The chat cannot be read.'),
+			);
 	}
 
 	/** Finds the key or its proof by its length, because mail programs and messengers add their own parameters to links. */
@@ -162,6 +179,7 @@ export class WebServer {
 			// Proxies must neither compress nor buffer the stream, as nginx would by default.
 			'cache-control': 'no-store, no-transform',
 			'x-accel-buffering': 'no',
+			'x-cluster': this.#options.clusterId?.() ?? '',
 		});
 		response.write(eventOf(this.#options.begin()));
 		this.#viewers.add(response);

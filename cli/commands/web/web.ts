@@ -18,6 +18,7 @@ import {followCertificate} from '../../listening/follow-certificate.ts';
 import {toListenError} from '../../listening/listen-error.ts';
 import {isTerminal, log, printLines} from '../../output.ts';
 import {accessTo} from './access.ts';
+import {amendmentsEvent, answerHistory} from './history.ts';
 import {WebServer} from './server.ts';
 
 /** How often the command checks that its link is still valid. */
@@ -37,8 +38,11 @@ export async function web(flags: Flags): Promise<number> {
 		page: readBundledFile('dist/playground.html'),
 		key: servedKey.promise,
 		begin: () => following!.recorder.begin(),
+		clusterId: () => following!.recorder.client.clusterId,
+		history: query => answerHistory(following!.recorder.client, query),
 		certificate,
 	});
+	let hasLinkEnded = false;
 	try {
 		// The port comes first, because a new link ends the one that another server may be serving there.
 		const chosenPort = await listen(server, {host, port}, context).catch((error: unknown) => {
@@ -46,7 +50,13 @@ export async function web(flags: Flags): Promise<number> {
 		});
 		const {credentials, key, findEnd} = await accessTo(context);
 		if (port === 0) savePort(context, chosenPort);
-		following = followCluster(context, credentials, line => server.send(line));
+		following = followCluster(context, credentials, line => server.send(line), {
+			withAmendments: true,
+			onMessages(messages) {
+				const event = amendmentsEvent(messages);
+				if (event !== undefined) server.send(event);
+			},
+		});
 		servedKey.resolve(key);
 		const linkEnd = Promise.withResolvers<string>();
 		linkCheck = setInterval(() => {
@@ -72,22 +82,26 @@ export async function web(flags: Flags): Promise<number> {
 			);
 		else printCode(links[0]!);
 		const outcome = await Promise.race([following.ended, linkEnd.promise]).catch(error => {
+			hasLinkEnded = true;
+			if (following!.recorder.client.wasReached) return `the link has ended, because ${messageOf(error)}`;
 			throw new UserError(
 				admitsGuests(context.cluster)
 					? messageOf(error)
 					: `the link to a closed chat needs a read-only invitation: ${messageOf(error)}`,
 			);
 		});
+		hasLinkEnded = typeof outcome !== 'number' || (key !== null && !flags.keepLink);
 		if (typeof outcome === 'number') return outcome;
 		throw new UserError(`${outcome}; run this command again for a valid one`);
 	} finally {
 		clearInterval(linkCheck);
 		following?.recorder.close();
+		if (hasLinkEnded) await server.endLink();
 		server.close();
 	}
 }
 
-/** Listens on `port`. For port 0, it prefers the one that the system chose last time, so that the link stays the same. */
+/** Listens on `port`. For port 0, it prefers the one that the system chose last time, so that a kept link stays the same. */
 async function listen(server: WebServer, {host, port}: Address, context: Context): Promise<number> {
 	if (port !== 0) return server.listen(host, port);
 	return server.listen(host, readPort(context)).catch(() => server.listen(host, 0));

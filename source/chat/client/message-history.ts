@@ -88,10 +88,14 @@ const keptAmendments = 1000;
  * gaps.
  */
 export class MessageHistory {
-	#entries: HistoryEntry[] = [];
+	#entries: HistoryEntry[];
 	readonly #amendments: ChatMessage[] = [];
 	#originals: Originals = new Map();
 	#redacted: ReadonlyMap<number, string> = new Map();
+
+	constructor(entries: readonly HistoryEntry[] = []) {
+		this.#entries = [...entries];
+	}
 
 	/** Maps each redacted position to the nick that redacted it. The map is replaced whenever it changes. */
 	get redacted(): ReadonlyMap<number, string> {
@@ -122,7 +126,7 @@ export class MessageHistory {
 		addRange(this.#entries, range.after + 1, range.end, messages);
 		if (messages.length === range.messages.length) return;
 		for (const amendment of range.messages.filter(isAmendment)) {
-			this.#amend(amendment);
+			this.amend(amendment);
 			this.#amendments.push(amendment);
 		}
 
@@ -135,7 +139,14 @@ export class MessageHistory {
 			this.#entries[indexOfPosition(this.#entries, message.position)] = message;
 	}
 
-	#amend(amendment: ChatMessage): void {
+	/** Marks a loaded message as deleted. */
+	delete(position: number): void {
+		const message = messageAt(this.#entries, position);
+		if (message) this.replace({...withoutContent(message), isDeleted: true});
+	}
+
+	/** Applies an edit, a deletion or a reaction to its message, if that is loaded. */
+	amend(amendment: ChatMessage): void {
 		const {position} = amendment.target!.reference!;
 		const original = messageAt(this.#entries, position);
 		if (original) this.replace(amend(original, amendment));
@@ -197,7 +208,7 @@ export class MessageHistory {
 	#repeatAmendments(after: number, end: number): void {
 		for (const amendment of this.#amendments) {
 			const {position} = amendment.target!.reference!;
-			if (position > after && position <= end) this.#amend(amendment);
+			if (position > after && position <= end) this.amend(amendment);
 		}
 	}
 

@@ -4,6 +4,7 @@ import type {ClientStore} from '../../chat/client/client-store.ts';
 import {findOriginal} from '../../chat/client/message-history.ts';
 import type {PendingMessage} from '../../chat/client/pending-messages.ts';
 import type {Session} from '../../chat/client/session.ts';
+import type {ReadMarks} from '../../chat/model/protocol/events.ts';
 import {isAmendment} from '../../chat/model/state/amendments.ts';
 import {isGroup} from '../../chat/model/state/group-names.ts';
 import {isLoad, mainRoom} from '../../chat/model/state/rooms.ts';
@@ -14,6 +15,7 @@ import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-
 import {conversationOf} from '../conversations.ts';
 import {adviceOnDeparted} from '../presence.ts';
 import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
+import {withRoomChanges} from '../update/read-marks.ts';
 import {markNameOf} from '../update/unread.ts';
 import {performChatAction} from '../user-actions.ts';
 import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
@@ -78,6 +80,8 @@ export class LineScreen {
 	readonly #tasks = new Set<{readonly type: Task}>();
 	/** The reason that was last printed for each failed message, by its key. */
 	readonly #failures = new Map<number, string | undefined>();
+	/** The last new message that was printed in each conversation; see `markNameOf`. */
+	readonly #lastPrinted = new Map<string, number>();
 	readonly #printedGroups = new Set<string | null>();
 	/** Messages that are printed with the next snapshot, so that the bell and the next line know of them. */
 	#arrivals: ChatMessage[] = [];
@@ -110,6 +114,11 @@ export class LineScreen {
 	/** The number of lines that were entered here, and are neither in the chat nor in the outbox. */
 	get unsentCount(): number {
 		return this.#held.newCount + this.#waitingTexts.length;
+	}
+
+	/** The user's rooms, and what they have read if they have read everything that was printed. */
+	get readMarks(): ReadMarks {
+		return withRoomChanges(this.#lastPrinted, this.#state);
 	}
 
 	/** Lets all lines run. Call it once the user's names and latest private messages have been read. */
@@ -145,7 +154,7 @@ export class LineScreen {
 	}
 
 	/** Prints those of the messages that the user follows, or all that they have asked for with `isRequested`. */
-	show(messages: readonly ChatMessage[], {isRequested = false} = {}): void {
+	show(messages: readonly ChatMessage[], {isRequested = false} = {}): readonly ShownMessage[] {
 		const input = this.input;
 		const shown = messages.flatMap(message => {
 			const room = this.conversationOf(message);
@@ -155,6 +164,7 @@ export class LineScreen {
 		});
 		for (const message of shown.filter(isGroup)) this.#printedGroups.add(markNameOf(message, this.#state));
 		if (shown.length > 0) this.#options.printMessages(shown);
+		return shown;
 	}
 
 	/** Stops running lines, and stores those that are left. It may be called again after more were entered. */
@@ -187,7 +197,8 @@ export class LineScreen {
 	#onStoreUpdate(): void {
 		const result = onEvent(this.#state, {type: 'storeUpdate'}, this.input);
 		this.#state = result.state;
-		this.show(this.#arrivals.splice(0));
+		for (const message of this.show(this.#arrivals.splice(0)))
+			this.#lastPrinted.set(markNameOf(message, this.#state)!, message.position);
 		this.#apply(result);
 		if (this.#phase === 'open' || this.#isOffline) {
 			this.#showKept();

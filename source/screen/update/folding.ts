@@ -15,12 +15,12 @@ export function toggleFold(state: UiState, position: number): UiState {
  * Unfolds the last folded message in the viewport or, if there is none, folds the last unfolded one. If the
  * message no longer fits, scrolls to its first row.
  */
-export function toggleVisibleFold(state: UiState, input: ScreenInput): UpdateResult {
+export function toggleVisibleFold(state: UiState, input: ScreenInput, fromEnd = 0): UpdateResult {
 	const size = messageArea(state, input);
 	const long = size
 		? new MessageList(state, input, size.width).longMessages(current(state).anchor, size.height)
 		: [];
-	const position = long.findLast(each => !state.expanded.has(each)) ?? long.at(-1);
+	const position = long.filter(each => !state.expanded.has(each)).at(-1 - fromEnd) ?? long.at(-1);
 	if (size === null || position === undefined)
 		return showError(state, 'no long message is on the screen', input);
 	const toggled = toggleFold(state, position);

@@ -26,7 +26,14 @@ export function readMarksOf(state: UiState, input: ScreenInput): ReadMarks {
 		if (name !== null && message.position < (unreadFrom.get(name) ?? 0)) lastRead.set(name, message);
 	}
 
-	const positions = new Map(Array.from(lastRead.values(), each => [markNameOf(each, state)!, each.position]));
+	return withRoomChanges(
+		new Map(Array.from(lastRead.values(), each => [markNameOf(each, state)!, each.position])),
+		state,
+	);
+}
+
+/** Turns read positions into marks that also say which rooms the user has joined and left. */
+export function withRoomChanges(positions: ReadonlyMap<string, number>, state: UiState): ReadMarks {
 	const changes = new Map([...joinedRooms(state).map(room => [room, 1] as const), ...state.roomChanges]);
 	changes.delete(mainRoom);
 	return Array.from(new Set([...positions.keys(), ...changes.keys()]), name => {

@@ -72,7 +72,7 @@ describe('paxos-chat web', () => {
 describe.each([
 	['a closed chat', {open: false}],
 	['a personal chat', {}],
-])('the link to %s', (_, config) => {
+])('the kept link to %s', (_, config) => {
 	async function startChat() {
 		const directory = await TestDirectory.create(0, config);
 		const cluster = directory.start(['cluster']);
@@ -84,7 +84,7 @@ describe.each([
 			return command;
 		};
 		const serve = async (...flags: readonly string[]) => {
-			const web = launch(['web', '--listen', '127.0.0.1:0', ...flags]);
+			const web = launch(['web', '--listen', '127.0.0.1:0', '--keep-link', ...flags]);
 			await waitUntil(
 				() => web.stdout.includes('\n'),
 				() => `the link; ${web.stderr}`,
@@ -110,6 +110,21 @@ describe.each([
 		const next = (await serve()).link;
 		expect(next.port).toBe(link.port);
 		expect((await fetch(new URL(`events${link.search}`, next))).status).toBe(403);
+	}, 120_000);
+
+	test('is not the default one, which ends with its command, even if that is killed', async () => {
+		const {launch, nextLink} = await startChat();
+		const kept = new URL(await nextLink());
+		const links = [kept];
+		for (let round = 0; round < 2; round++) {
+			const web = launch(['web', '--listen', kept.host]);
+			await waitUntil(() => web.stdout.includes('\n'), 'the link');
+			for (const {search} of links) expect((await fetch(new URL(`events${search}`, kept))).status).toBe(403);
+			links.push(new URL(web.stdout.trim()));
+			await web.stop('SIGKILL');
+		}
+
+		expect(await nextLink()).toBe(kept.href);
 	}, 120_000);
 
 	test('ends with another --expires, with a key that others could read, and with edited terms', async () => {

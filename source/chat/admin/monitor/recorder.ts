@@ -65,18 +65,21 @@ export class Recorder {
 
 /** A `Recorder` with its own client and monitor, which records a cluster without a TUI. */
 export class ClusterRecorder extends Recorder {
-	readonly #connections: ReadonlyArray<Client | Monitor>;
+	readonly client: Client;
+	readonly #monitor: Monitor;
 
 	constructor(options: ClientOptions, onLine: (line: string) => void) {
 		const client = new Client({...options, subscribeFrom: {last: earlierEntries}});
 		const monitor = new Monitor(options);
 		super(withEarlierMessages(client.store), monitor.store, onLine);
-		this.#connections = [client, monitor];
+		this.client = client;
+		this.#monitor = monitor;
 	}
 
 	override close(): void {
 		super.close();
-		for (const connection of this.#connections) connection.close();
+		this.client.close();
+		this.#monitor.close();
 	}
 }
 

@@ -52,7 +52,7 @@ export function addressesRoom(message: ChatMessage): boolean {
 	if (isPrivate(message) || message.target?.isTopic || !addressedNicks(message).has(everybody)) return false;
 	// It disturbs many, so it does not count in a quotation, an untidy code block, or an address without a scheme.
 	const own = message.text
-		.replace(/```[\s\S]*?(?:```|(?![\s\S]))|^ {0,3}>.*/gm, ' ')
+		.replace(/```[\s\S]*?(?:```|(?![\s\S]))|^ {0,3}>+ .*/gm, ' ')
 		.replace(/\S+/g, word => (/^[^@/]*\.[^@/.]*\//.test(word) ? '' : word));
 	return nicksAfterAt(own).some(nicks => nicks.includes(everybody));
 }
