@@ -15,15 +15,16 @@ const maxKept = 5000;
 /** The requests to the server. They resolve with undefined if they fail. */
 type Server = {
 	readonly readRoom: (room: string) => Promise<MessageRange | undefined>;
-	readonly findDeleted: (after: number, through: number) => Promise<readonly number[] | undefined>;
+	/** Reads the messages that were ever edited, reacted to or deleted. */
+	readonly readChanged: (after: number, through: number) => Promise<MessageRange | undefined>;
 };
 
 export class EarlierMessages {
 	readonly #server: Server;
-	/** What the earlier connections have brought, and the same with the messages of `#room`. */
+	/** What the earlier connections have brought, and the same with the messages of `#part`. */
 	#kept = new MessageHistory();
 	#shown = new MessageHistory();
-	#room: string | undefined;
+	#part: ChatPart | undefined;
 	#latest:
 		| {
 				readonly from: ClientSnapshot['entries'];
@@ -45,16 +46,25 @@ export class EarlierMessages {
 		return {...client, ...this.#latest.joined};
 	}
 
-	/** Keeps the entries of a connection that has ended, and then drops the texts that were deleted meanwhile. */
+	/** Keeps the entries of a connection that has ended, and then applies what has changed meanwhile. */
 	async keep(entries: readonly HistoryEntry[]): Promise<void> {
 		const kept = new MessageHistory(join(this.#kept.entries, entries));
 		kept.trim(maxKept, 0);
+		const part = this.#part;
 		this.#start(kept);
+		const loading = part && this.load(part);
 		const [first] = kept.entries.filter(isMessage);
-		const deleted = first ? await this.#server.findDeleted(first.position - 1, kept.lastPosition) : [];
+		if (!first) return loading;
+		const changed = await this.#server.readChanged(first.position - 1, kept.lastPosition);
 		if (this.#kept !== kept) return;
-		if (deleted === undefined) this.clear();
-		else for (const position of deleted) this.#change(history => history.delete(position));
+		if (changed === undefined) return this.clear();
+		// A message whose last reaction was removed is not among the changed ones.
+		const reacted = kept.entries.filter(isMessage).filter(each => each.reactions);
+		const plain = reacted.map(({reactions: _, ...message}) => message);
+		this.#change(history => {
+			for (const message of [...plain, ...changed.messages]) history.replace(message);
+		});
+		await loading;
 	}
 
 	clear(): void {
@@ -63,10 +73,10 @@ export class EarlierMessages {
 
 	/** Loads the latest messages of a room, once for each visit to it. */
 	async load(part: ChatPart): Promise<void> {
-		if (this.#room === part.name) return;
-		this.#room = part.name;
+		if (this.#part?.name === part.name) return;
+		this.#part = part;
 		const range = await this.#server.readRoom(part.name);
-		if (this.#room !== part.name || range === undefined) return;
+		if (this.#part !== part || range === undefined) return;
 		const {entries, lastPosition} = this.#kept;
 		const rest = {omitted: 'unloaded', first: lastPosition + 1, position: Number.MAX_SAFE_INTEGER} as const;
 		this.#shown = new MessageHistory([...entries, rest]);
@@ -85,7 +95,7 @@ export class EarlierMessages {
 	#start(kept: MessageHistory): void {
 		this.#kept = kept;
 		this.#shown = kept;
-		this.#room = undefined;
+		this.#part = undefined;
 		this.#latest = undefined;
 	}
 

@@ -43,10 +43,8 @@ let loss: Pick<ConnectionStatus, 'description' | 'sinceMs'> | null = null;
 const port = Number(document.documentElement.dataset.port);
 const earlier = new EarlierMessages({
 	readRoom: async room => decodeMessagePage(await askHistory(port, {room})),
-	findDeleted: (after, through) =>
-		askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId}) as Promise<
-			number[] | undefined
-		>,
+	readChanged: async (after, through) =>
+		decodeMessagePage(await askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId})),
 });
 /** The cluster that the page's messages come from. */
 let clusterId = '';
@@ -155,7 +153,7 @@ function takeInput(event: UiEvent): boolean {
 
 function runEffect(effect: Effect): void {
 	if (effect.type === 'lookUp') page.screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
-	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state));
+	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state)).then(draw);
 	else page.runEffect(effect);
 }
 
@@ -189,7 +187,7 @@ function follow(): void {
 	};
 	void followStream(port, {
 		onOpen(id) {
-			void earlier.keep(cluster.client.entries);
+			void earlier.keep(cluster.client.entries).then(draw);
 			clusterId = id || clusterId;
 		},
 		onData(data) {

@@ -110,6 +110,20 @@ async function measureScreen(
 	});
 }
 
+/** Measures a program that receives the workload's texts, and then `last`. The replicas' work belongs to the rows that send. */
+async function measureReceiving(
+	stage: Stage,
+	receiver: {readonly pid: number},
+	last: string,
+	untilReceived: () => Promise<unknown>,
+): Promise<Cost> {
+	const {program, replicas} = await stage.measureDuring(receiver, async () => {
+		await stage.measureCommand(asUser, [...stage.workload.texts, last]);
+		await untilReceived();
+	});
+	return {program, replicas: {...replicas, cpuMs: 0}};
+}
+
 /** Returns the rows for a private conversation with `others` people, or with everybody in a smaller chat. */
 function privateRows(name: string, others: number, flags: readonly string[] = []): readonly Row[] {
 	const roomOf = ({workload}: Stage) =>
@@ -146,6 +160,14 @@ export const rows: readonly Row[] = [
 		['start', 'grep'],
 		stage => stage.measureCommand(['export', '--since', '2100-01-01']),
 	],
+	[
+		'command export --since, the last minute',
+		['start', 'grep'],
+		stage => {
+			const since = new Date(Date.UTC(2026, 0) + (stage.workload.size.history - 60) * 1000);
+			return stage.measureCommand(['export', '--since', since.toISOString().slice(0, 16)]);
+		},
+	],
 	['command verify', ['start', 'hash', 'hash', 'hash'], stage => stage.measureCommand(['verify'])],
 	['command backup', ['start', 'parse'], stage => stage.measureCommand(['backup', stage.newDirectory()])],
 	[
@@ -165,6 +187,11 @@ export const rows: readonly Row[] = [
 		stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid])),
 	],
 	['tui search', ['grep'], stage => measureScreen(stage, [[`/search ${rareWord}`], ['\r', /\b1 message\b/]])],
+	[
+		'tui /thread',
+		['start', 'grep'],
+		stage => measureScreen(stage, [['/thread 1'], ['\r', /\b\d+ messages?\b/]]),
+	],
 	['tui 20 pages up', ['start'], stage => measureScreen(stage, Array(20).fill(['\u001b[5~']))],
 	[
 		'tui 20 keys',
@@ -183,10 +210,24 @@ export const rows: readonly Row[] = [
 			return stage.measureDuring(irc, () => joinIrc(irc));
 		},
 	],
+	[
+		'irc connect, 40 times',
+		['start'],
+		async stage => {
+			const connect = await stage.startGateway();
+			return stage.measureDuring(await connect(), async () => {
+				for (let count = 0; count < 40; count++) {
+					const irc = await connect();
+					irc.send('QUIT');
+					await irc.expect(/^ERROR /);
+				}
+			});
+		},
+	],
 	['irc list, 40 times', ['start'], stage => measureIrc(stage, Array(40).fill('LIST'), / 323 /)],
 	[
 		'irc history, 20 pages',
-		['grep'],
+		Array(20).fill('grep'),
 		stage =>
 			measureIrc(
 				stage,
@@ -211,7 +252,7 @@ export const rows: readonly Row[] = [
 	['client submit', ['append'], stage => measureJob(stage, 'client', 'submit', stage.workload.size.sent)],
 	[
 		'client 5 people arrive',
-		['start'],
+		Array(5).fill('start'),
 		stage => measureJob(stage, 'client', 'arrive', stage.workload.size.people),
 	],
 	['command send', ['start'], stage => stage.measureCommand(['send', ...asUser, 'main', 'hello'])],
@@ -242,10 +283,17 @@ export const rows: readonly Row[] = [
 		async stage => {
 			const screen = await openScreen(stage);
 			const last = `the end, for ${screen.pid}`;
-			return stage.measureDuring(screen, async () => {
-				await stage.measureCommand(asUser, [...stage.workload.texts, last]);
-				await screen.waitUntil(text => text.includes(last));
-			});
+			return measureReceiving(stage, screen, last, () => screen.waitUntil(text => text.includes(last)));
+		},
+	],
+	[
+		'notify receive',
+		['append'],
+		async stage => {
+			await stage.measureCommand(['send', '--nick', 'pager', 'main', 'on call']);
+			const notify = stage.start(['notify', '--nick', 'pager', 'sh', '-c', 'echo rang >&2']);
+			await notify.waitForLog(/calling sh/);
+			return measureReceiving(stage, notify, '@pager wake up', () => notify.waitForLog(/rang/));
 		},
 	],
 	[

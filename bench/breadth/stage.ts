@@ -72,10 +72,16 @@ export class Stage {
 	}
 
 	/** Starts the command line, or another script, until `endPrograms`. */
-	start(args: readonly string[], script = this.#program): Dialogue {
+	start(
+		args: readonly string[],
+		script = this.#program,
+	): Dialogue & {waitForLog(pattern: RegExp): Promise<unknown>} {
 		const running = this.#start(args, script);
 		const {pid, stdin, stdout} = running.process;
-		return dialogueOf(pid!, stdin!, stdout!, () => running.stderr);
+		return {
+			...dialogueOf(pid!, stdin!, stdout!, () => running.stderr),
+			waitForLog: pattern => running.waitForLog(pattern),
+		};
 	}
 
 	/** Starts an IRC gateway until `endPrograms`, and resolves with a function that opens a connection to it. */

@@ -8,7 +8,7 @@ import {StateFile} from './state-file.ts';
 const entry = v.object({person: v.string(), nick: v.string()});
 const schemas = {whole: v.object({people: v.array(entry)}), salvaged: v.object({people: validItems(entry)})};
 type Content = v.InferOutput<typeof schemas.salvaged>;
-const pollMs = 1000;
+const pollMs = 2000;
 
 /**
  * Persists the people whom a device ignores in one chat, for all of its windows. They are not in state.json, from which

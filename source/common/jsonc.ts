@@ -8,24 +8,38 @@ import {
 	parse,
 	type ValueNode,
 } from '@humanwhocodes/momoa';
+import stripJsonComments from 'strip-json-comments';
 import {UsageError} from './errors.ts';
 
 type Path = ReadonlyArray<string | number>;
 
 /** A ticket from protocol 20 has the text of a file together with its byte order mark. */
 const withoutMark = (text: string): string => text.replace(/^\uFEFF/, '');
-const parseTree = (text: string) => parse(text, {mode: 'jsonc', allowTrailingCommas: true, tokens: true});
+/** Replaces comments with spaces, which keeps all positions. */
+const withoutComments = (text: string, trailingCommas = false): string =>
+	stripJsonComments(text.replace(/\r(?!\n)/g, '\n'), {trailingCommas});
+/** The tree takes hundreds of times the text's size, so it is built only to edit a text or to explain a mistake. */
+const parseTree = (text: string) => parse(withoutComments(text), {mode: 'jsonc', allowTrailingCommas: true});
 
 /** Throws a UserError that starts with `name`, and gives the position of the mistake. It quotes none of the text. */
 export function parseJsonc(text: string, name: string): unknown {
 	try {
-		return evaluate(parseTree(withoutMark(text)));
+		return JSON.parse(withoutComments(withoutMark(text), true));
+	} catch {
+		throw new UsageError(`${name}: ${mistakeIn(text)}`);
+	}
+}
+
+function mistakeIn(text: string): string {
+	try {
+		parseTree(withoutMark(text));
+		return 'invalid JSON';
 	} catch (error) {
-		if (error instanceof RangeError) throw new UsageError(`${name}: is nested too deeply`);
-		if (isCutShort(text)) throw new UsageError(`${name}: invalid JSON: unexpected end`);
+		if (error instanceof RangeError) return 'is nested too deeply';
+		if (isCutShort(text)) return 'invalid JSON: unexpected end';
 		const {line, column, message} = error as Error & Location;
 		const reason = message.replace(/(?: '.*')? found\..*/s, '').toLowerCase();
-		throw new UsageError(`${name}: line ${line}, column ${column}: invalid JSON: ${reason}`);
+		return `line ${line}, column ${column}: invalid JSON: ${reason}`;
 	}
 }
 
@@ -38,11 +52,11 @@ export const withValues = (text: string, values: object, path: Path = []): strin
 
 function withValue(content: string, path: Path, value: unknown): string {
 	const text = withoutMark(content);
-	const {body, tokens} = parseTree(text);
+	const {body} = parseTree(text);
 	const node = nodeAt(body, path);
 	if (!node) {
 		const parent = nodeAt(body, path.slice(0, -1)) as ObjectNode;
-		return withMember(text, tokens!, parent, `${JSON.stringify(path.at(-1))}: ${JSON.stringify(value)}`);
+		return withMember(text, parent, `${JSON.stringify(path.at(-1))}: ${JSON.stringify(value)}`);
 	}
 
 	const old = evaluate(node);
@@ -67,19 +81,12 @@ function nodeAt(node: ValueNode | undefined, [key, ...rest]: Path): ValueNode | 
 }
 
 /** Adds a member after the last one and its comments, on a line of its own unless the object ends on that line. */
-function withMember(
-	text: string,
-	tokens: ReadonlyArray<Pick<Node, 'type' | 'loc'>>,
-	{members, loc}: ObjectNode,
-	member: string,
-): string {
+function withMember(text: string, {members, loc}: ObjectNode, member: string): string {
 	const last = members.at(-1)!;
 	const {offset: end, line} = last.loc.end;
-	const trailing = tokens.filter(
-		({loc: {start}}) => start.offset >= end && start.offset < loc.end.offset - 1,
-	);
-	const at = trailing.at(-1)?.loc.end.offset ?? end;
-	const [before, after] = trailing.some(({type}) => type === 'Comma') ? ['', ','] : [',', ''];
+	const trailing = text.slice(end, loc.end.offset - 1).trimEnd();
+	const at = end + trailing.length;
+	const [before, after] = withoutComments(trailing).includes(',') ? ['', ','] : [',', ''];
 	const space = loc.end.line === line ? ' ' : lineStartOf(text, last);
 	return `${text.slice(0, end)}${before}${text.slice(end, at)}${space}${member}${after}${text.slice(at)}`;
 }

@@ -1,4 +1,4 @@
-import {findFirst, type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
+import {type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 import {foldName, privately} from '../chat/model/state/rooms.ts';
@@ -73,14 +73,16 @@ export async function answerChatHistory(
 
 		const subcommand = subcommands[command];
 		if (subcommand?.references !== parameters.length) return invalid();
-		const spans =
-			command === 'LATEST' && parameters[0] === '*'
-				? [{from: start, to: start}]
-				: await Promise.all(parameters.map(each => findReference(log, each, connection.tags.foundings)));
-		if (!spans.every(span => span !== undefined)) return invalid();
 		const isRoom = /^[#&]/.test(target);
 		const room = isRoom ? foldName(target) : privately;
 		if (isRoom && !roomPattern.test(room)) return fail('INVALID_TARGET', `${target} :there is no such room`);
+		const spans =
+			command === 'LATEST' && parameters[0] === '*'
+				? [{from: start, to: start}]
+				: await Promise.all(
+						parameters.map(each => findReference(log, room, each, connection.tags.foundings)),
+					);
+		if (!spans.every(span => span !== undefined)) return invalid();
 		const {linesOf, send} = delivery.beginHistory(isRoom ? room : target);
 		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);
 		const pages = subcommand.pages(limit, spans[0]!, spans[1]!);
@@ -103,11 +105,12 @@ const parseTimestamp = (text: string): number =>
 	Date.parse(/^timestamp=(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)$/.exec(text)?.[1] ?? '');
 
 /**
- * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. Assumes
- * that times do not decrease along the log.
+ * Finds the lines that a `msgid=` or `timestamp=` parameter refers to; undefined if it is malformed. A time stands
+ * for the room's first message that is not older.
  */
 async function findReference(
 	{read, last}: Log,
+	room: string,
 	text: string,
 	foundings: readonly LoggedFounding[],
 ): Promise<Span | undefined> {
@@ -115,12 +118,13 @@ async function findReference(
 	if (id) return {from: id, to: {...id, line: id.line + 1}};
 	const time = parseTimestamp(text);
 	if (Number.isNaN(time)) return undefined;
-	// The two searches read the same positions, until one of them has exactly this time.
-	const answers = new Map<number, ReturnType<ReadPart>>();
-	const readOnce: ReadPart = request =>
-		answers.get(request.after) ?? answers.set(request.after, read(request)).get(request.after)!;
-	const first = await findFirst(readOnce, last, ({at}) => at >= time);
-	const next = await findFirst(readOnce, last, ({at}) => at > time);
+	const firstSince = async (since: number, after: number) =>
+		(
+			await readMatching(read, {after, before: last + 1, by: 1, limit: 1, room, since: Math.max(0, since)})
+		)[0];
+	const found = await firstSince(time, 0);
+	const first = found?.position ?? last + 1;
+	const next = found?.at === time ? ((await firstSince(time + 1, first))?.position ?? last + 1) : first;
 	return {from: {position: first, line: 0}, to: {position: next, line: 0}};
 }
 

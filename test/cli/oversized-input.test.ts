@@ -55,12 +55,12 @@ describe('an oversized file', () => {
 });
 
 test.each([
-	['join', 'invitation'],
-	['enroll', 'ticket'],
-])('%s refuses a long file on its standard input', async (command, what) => {
+	['join', 'invitation', 65_536],
+	['enroll', 'ticket', 2_097_152],
+])('%s refuses a long file on its standard input', async (command, what, bytes) => {
 	const directory = await TestDirectory.create(0);
-	const problem = `the first 65536 bytes of the input hold no ${what}; give only the line of the ${what}`;
-	expect(await directory.run([command], 'a line of some other file\n'.repeat(2600))).toEqual(
+	const problem = `the first ${bytes} bytes of the input hold no ${what}; give only the line of the ${what}`;
+	expect(await directory.run([command], 'a line of some other file\n'.repeat(bytes / 25))).toEqual(
 		failure(2, problem),
 	);
 });
@@ -70,7 +70,7 @@ test('decodeInvitation refuses deeply nested content', () => {
 	const checksum = Buffer.alloc(4);
 	checksum.writeUInt32BE(crc32(body));
 	const line = `paxos-chat-1-${Buffer.concat([body, checksum]).toString('base64url')}`;
-	expect(() => decodeInvitation(line)).toThrow('this invitation: is nested too deeply');
+	expect(() => decodeInvitation(line)).toThrow('this invitation: must be an object, got [[[');
 });
 
 test('restore refuses a file that is no chat log, and creates nothing', async () => {

@@ -12,6 +12,15 @@ describe('parseJsonc', () => {
 		expect(value.f).toBeUndefined();
 	});
 
+	test('reads and edits a text with 20,000 comments', () => {
+		const text = `{"a": 1${'// note\n'.repeat(20_000)}}`;
+		expect(parseJsonc(withValues(text, {b: 2}), 'file')).toEqual({a: 1, b: 2});
+	});
+
+	test('ends a comment at a carriage return', () => {
+		expect(parseJsonc('{// note\r"a": [1,],\r}', 'file')).toEqual({a: [1]});
+	});
+
 	test('does not quote a file, which may be a secret that was named by mistake', () => {
 		expect(() => parseJsonc('fedcba', 'file')).toThrow(
 			/^file: line 1, column 1: invalid JSON: unexpected \w+$/,

@@ -70,9 +70,14 @@ testInBrowser(
 );
 
 testInBrowser(
-	'a reconnection keeps the messages, except those that were deleted meanwhile',
+	'a reconnection keeps the messages, and shows what was deleted or edited meanwhile',
 	async () => {
-		const {post, serve} = await start([{text: 'worth keeping'}, {text: 'a password'}, ...lines(150)]);
+		const {post, serve} = await start([
+			{text: 'worth keeping'},
+			{text: 'a password'},
+			{text: 'a typo'},
+			...lines(150),
+		]);
 		const {web, link} = await serve(undefined, '--keep-link');
 		const page = await open(link.href, undefined, lostConnection);
 		await waitForScreen(page, 'line 150.');
@@ -80,11 +85,12 @@ testInBrowser(
 		await page.mouse.wheel(0, -10_000);
 		await waitForScreen(page, 'a password');
 		await web.stop('SIGTERM');
-		await post({delete: 2}, ...lines(210, 'later'));
+		await post({delete: 2}, {edit: 3, text: 'corrected'}, ...lines(210, 'later'));
 		await serve(undefined, '--keep-link');
 		await waitUntilGone(page, 'a password');
 		await waitForScreen(page, 'online');
 		await waitForScreen(page, 'worth keeping');
+		await waitForScreen(page, 'corrected');
 	},
 	slowMs,
 );

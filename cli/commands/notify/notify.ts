@@ -2,7 +2,7 @@ import {accessSync, constants} from 'node:fs';
 import {delimiter, join, resolve} from 'node:path';
 import * as v from 'valibot';
 import {Client} from '../../../source/chat/client/client.ts';
-import {findFirst} from '../../../source/chat/client/log-reads.ts';
+import {readMatching} from '../../../source/chat/client/log-reads.ts';
 import {systemClock} from '../../../source/chat/client/system-clock.ts';
 import {shortHash} from '../../../source/chat/device/chat-folder.ts';
 import {personDirectory} from '../../../source/chat/device/typed-texts.ts';
@@ -133,5 +133,13 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 	});
 }
 
-const lastPositionAt = async ({store}: Client, at: number): Promise<number> =>
-	(await findFirst(store.read, store.lastPosition, message => message.at > at)) - 1;
+async function lastPositionAt({store: {read, lastPosition}}: Client, at: number): Promise<number> {
+	const [next] = await readMatching(read, {
+		after: 0,
+		before: lastPosition + 1,
+		by: 1,
+		limit: 1,
+		since: at + 1,
+	});
+	return next ? next.position - 1 : lastPosition;
+}

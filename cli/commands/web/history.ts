@@ -1,4 +1,4 @@
-/** What a viewer may learn of the time before its stream: the latest messages of a room, and which messages are gone. */
+/** What a viewer may learn of the time before its stream: the latest messages of a room, and which messages have changed. */
 import type {Client} from '../../../source/chat/client/client.ts';
 import {readAll} from '../../../source/chat/client/log-reads.ts';
 import {encodeMessagePage} from '../../../source/chat/model/protocol/client-codec.ts';
@@ -9,7 +9,7 @@ import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {isCount} from '../../../source/common/checks.ts';
 
 const roomMessages = 100;
-/** The most messages that are searched for deleted ones. A page keeps far fewer. */
+/** The most messages that are searched for changed ones. A page keeps far fewer. */
 const maxSearched = 20_000;
 
 /** Answers a request for `/history` with JSON. Resolves with undefined if the request is invalid. */
@@ -28,15 +28,18 @@ export async function answerHistory(client: Client, query: URLSearchParams): Pro
 	// After a restore, the same positions hold other messages.
 	if ((query.get('cluster') || client.clusterId) !== client.clusterId) return undefined;
 	if (!isCount(after) || !isCount(through)) return undefined;
-	const {messages} = await readAll(store.read, {
+	const range = await readAll(store.read, {
 		after,
 		before: through + 1,
 		by: 1,
 		limit: maxSearched,
 		text: '',
 	});
-	const deleted = messages.filter(each => each.text === '' && !isPrivate(each)).map(({position}) => position);
-	return messages.length < maxSearched ? JSON.stringify(deleted) : undefined;
+	if (range.messages.length >= maxSearched) return undefined;
+	const messages = range.messages.filter(
+		each => !isPrivate(each) && (each.text === '' || each.lastEdit || each.reactions),
+	);
+	return JSON.stringify(encodeMessagePage({...range, messages, isLive: true}));
 }
 
 /** Returns the event that passes on the public edits, deletions and reactions among new messages, if there are any. */

@@ -17,14 +17,17 @@ type TcpRow = {
 const rowPattern = /^ *\d+: (\w+):(\w{4}) (\w+):(\w{4}) \w\w \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm;
 
 /**
- * Returns the TCP sockets of this network namespace, or none if the system does not tell this account's from others'. Each family takes
- * milliseconds, however few sockets it has.
+ * Whether a TCP socket of this network namespace passes the test; false if the system does not tell this account's from others'.
+ * Each family takes milliseconds to read, however few sockets it has.
  */
-function readTcpTable(): readonly TcpRow[] {
+const hasSocket = (passes: (row: TcpRow) => boolean): boolean =>
+	['IPv4', 'IPv6'].some(family => readTcpTable(family).some(passes));
+
+function readTcpTable(family: string): readonly TcpRow[] {
 	const ownId = String(process.geteuid?.());
 	if (ownId === overflowUserId()) return [];
 	return Array.from(
-		['IPv4', 'IPv6'].map(tcpTable).join('').matchAll(rowPattern),
+		tcpTable(family).matchAll(rowPattern),
 		([, localAddress, localPort, remoteAddress, remotePort, uid, inode]) => ({
 			localAddress: localAddress!,
 			localPort: Number.parseInt(localPort!, 16),
@@ -37,11 +40,11 @@ function readTcpTable(): readonly TcpRow[] {
 }
 
 /**
- * Whether the other end of an accepted connection is an open socket of this account. Call it right after accepting,
- * because the answer is false once the other end has closed; ending only its side does no harm.
+ * Whether the other end of an accepted connection is an open socket of this account. The answer is false
+ * once the other end has closed; ending only its side does no harm.
  */
 export const isFromOwnAccount = ({localAddress, localPort, remoteAddress, remotePort}: Socket): boolean =>
-	readTcpTable().some(
+	hasSocket(
 		row =>
 			row.isOwn &&
 			row.localPort === remotePort &&
@@ -53,7 +56,7 @@ export const isFromOwnAccount = ({localAddress, localPort, remoteAddress, remote
 
 /** Whether `isFromOwnAccount` works here, which is judged by a port on which this process listens. */
 export const canTellAccounts = ({port}: Pick<AddressInfo, 'port'>): boolean =>
-	readTcpTable().some(({isOwn, localPort}) => isOwn && localPort === port);
+	hasSocket(({isOwn, localPort}) => isOwn && localPort === port);
 
 /** One end of an IPv4 connection may be an IPv6 socket, which has the address in its mapped form. */
 const isSameAddress = (listed: string, address = ''): boolean =>

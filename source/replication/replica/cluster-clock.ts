@@ -1,7 +1,7 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 
 /** Maximum tolerated clock skew. It must exceed the time that a peer's report spends in transit. */
-const toleranceMs = 10_000;
+export const toleranceMs = 10_000;
 
 type ClusterClockOptions = {
 	/** Returns this replica's wall clock time in Unix milliseconds. It may be wrong and may jump. */

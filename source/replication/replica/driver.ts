@@ -17,6 +17,7 @@ import {assert} from '../../consensus/index.ts';
 import type {DurableLog} from '../journal/durable-log.ts';
 import type {Transport} from '../peers/transport.ts';
 import {isCoreMessage, type Tagged} from '../wire/messages.ts';
+import {toleranceMs} from './cluster-clock.ts';
 
 /**
  * The driver's callbacks into the state machine and its clients. `Other` is the type of peer messages that
@@ -58,10 +59,12 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	readonly #log: DurableLog<Command>;
 	readonly #transport: Transport<Message<Command> | Other>;
 	readonly #callbacks: DriverCallbacks<Command, Other>;
-	readonly #now: () => number;
+	readonly #clock: () => number;
 	readonly #observeStep: StepObserver<Command> | undefined;
 	#pendingOutputs: Output<Command>[] = [];
 	#isWriting = false;
+	/** The latest time of a value that was accepted or decided here, unless it was far ahead of the clock. */
+	#latestAt = 0;
 	/** The highest view in the durable part of the journal. */
 	#durableView: View;
 	/**
@@ -89,7 +92,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		this.#log = log;
 		this.#transport = transport;
 		this.#callbacks = callbacks;
-		this.#now = now;
+		this.#clock = now;
 		this.#observeStep = observeStep;
 		this.tick();
 	}
@@ -163,6 +166,17 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		this.#handle({type: 'heal'});
 	}
 
+	/** Returns the time for new values, which is later than that of the previous one unless the clock is far behind it. */
+	#now(): number {
+		const now = this.#clock();
+		if (this.#latestAt > now + toleranceMs) this.#latestAt = 0;
+		return now < this.#latestAt ? Math.min(this.#latestAt + 1, now + toleranceMs) : now;
+	}
+
+	#noteTime(at: number) {
+		if (at > this.#latestAt && at <= this.#clock() + toleranceMs) this.#latestAt = at;
+	}
+
 	#messagesInput(from: ReplicaId, messages: readonly Message<Command>[]): Input<Command> {
 		return {type: 'messages', now: this.#now(), from, messages};
 	}
@@ -195,6 +209,8 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		let lastSlot = Math.max(this.replica.learner.deliveredSlot, input.type === 'compact' ? input.slot : 0);
 		const output = step ? step(input, () => this.replica.step(input)) : this.replica.step(input);
 		for (const {slot} of output.decisions) assert(slot === ++lastSlot, 'slots are delivered in order');
+		for (const {value} of output.decisions) this.#noteTime(value.at);
+		for (const entry of output.writes) if (entry.type === 'accepted') this.#noteTime(entry.value.at);
 		if (output.decisions.length > 0) this.#apply(output.decisions);
 		if (output.rejected.length > 0) this.#callbacks.reject(output.rejected);
 		if (output.fetchSnapshotFrom !== null) this.#callbacks.fetchState(output.fetchSnapshotFrom);

@@ -10,7 +10,7 @@ import {chatValues} from '../../../source/chat/model/protocol/value-codec.ts';
 import {ReplicatedState} from '../../../source/chat/model/state/replicated-state.ts';
 import type {Request} from '../../../source/chat/model/state/types.ts';
 import {replicaPath} from '../../../source/chat/storage/directory/paths.ts';
-import {addMark} from '../../../source/chat/storage/log/chat-log.ts';
+import {addMark} from '../../../source/chat/storage/log/log-marks.ts';
 import {writeStateCache} from '../../../source/chat/storage/log/state-cache.ts';
 import {readReplicaIdentity} from '../../../source/replication/disk/replica-identity.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
@@ -235,8 +235,9 @@ describe('starting with a long chat log', () => {
 					text: `message ${sequence} ${'x'.repeat(60)}`,
 				};
 			});
-			text += chat.apply(chat.appliedSlot + 1, {at: sequence, requests}).logText;
-			addMark(marks, chat.end);
+			const {logText} = chat.apply(chat.appliedSlot + 1, {at: sequence, requests});
+			text += logText;
+			addMark(marks, Buffer.from(logText), chat.end);
 		}
 
 		// The journal begins at the end of this log.

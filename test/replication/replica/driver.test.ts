@@ -86,6 +86,18 @@ function startLeader() {
 
 describe('ReplicaDriver', () => {
 	test.each([
+		['behind the clock', 400, 1000],
+		['8 s ahead of the clock', 9000, 9001],
+		['at the end of the tolerance', 11_000, 11_000],
+		['beyond the tolerance', 60_000, 1000],
+	])('stamps the next value correctly if the latest time is %s', (_, at, now) => {
+		const {driver, inputs} = startDriver();
+		driver.receive(0, [accept(0, 1, {...one, at})]);
+		driver.propose([request(2)]);
+		expect(inputs.at(-1)).toMatchObject({type: 'request', now});
+	});
+
+	test.each([
 		['promise', prepare(3, 1), {to: 0, messages: [promise(3, 1)]}],
 		['vote', accept(0, 1, one), {to: 'all', messages: [accepted(0, 1)]}],
 	])('sends a %s only once it is durable', (_, message, reply) => {

@@ -40,8 +40,8 @@ import {
 	unconfirmedMarkPath,
 } from '../../storage/directory/paths.ts';
 import {refuseOtherFormat} from '../../storage/directory/replica-directory.ts';
-import {addMark} from '../../storage/log/chat-log.ts';
 import {logProgress, refuseNewerVersion, walkFile, walkPath} from '../../storage/log/log-file.ts';
+import {addMark} from '../../storage/log/log-marks.ts';
 import {readStateCache, type StateCache} from '../../storage/log/state-cache.ts';
 import {JournalValues} from './journal-values.ts';
 import {appendLastSlots, type LogTail} from './last-slots.ts';
@@ -178,7 +178,7 @@ async function redactCopy(path: string, {end: {bytes}, references}: StateSnapsho
 				if (lines !== slot.lines) await writeAll(systemDisk, file.fd, lines, end.bytes);
 				const start = end;
 				end = {...slot.end, hash: nextHash(end.hash, lines)};
-				addMark(marks, end, start);
+				addMark(marks, lines, end, start);
 			}
 		}
 

@@ -6,8 +6,8 @@ import {encodeLogLine} from '../../model/state/log-lines.ts';
 import type {LogSlot} from '../../model/state/log-walk.ts';
 import {LogWalk} from '../../model/state/log-walk.ts';
 import {ReplicatedState, type StateSnapshot} from '../../model/state/replicated-state.ts';
-import {addMark} from '../../storage/log/chat-log.ts';
 import {linesOf, readSlots} from '../../storage/log/log-file.ts';
+import {addMark} from '../../storage/log/log-marks.ts';
 
 /** Where the messages to keep begin: at the first one that is after a position, and not before a time in milliseconds. */
 type Cutoff = {readonly after: number; readonly since: number};
@@ -50,7 +50,7 @@ export async function keepRecent(
 	try {
 		for await (const slots of readSlots(path, file, logStart, end, new Map())) {
 			const bytes = Buffer.concat(slots.map(keep));
-			for (const slot of walk.add(bytes)) addMark(marks, slot.end);
+			for (const slot of walk.add(bytes)) addMark(marks, slot.lines, slot.end);
 			await target.appendFile(bytes);
 		}
 	} finally {

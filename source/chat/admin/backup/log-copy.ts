@@ -4,7 +4,7 @@ import type {LogLine} from '../../model/state/log-lines.ts';
 import type {LogSlot} from '../../model/state/log-walk.ts';
 import {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatValue} from '../../model/state/types.ts';
-import {addMark} from '../../storage/log/chat-log.ts';
+import {addMark} from '../../storage/log/log-marks.ts';
 import type {StateCache} from '../../storage/log/state-cache.ts';
 import type {JournalValues} from './journal-values.ts';
 
@@ -85,7 +85,7 @@ export class LogCopy {
 		const {checkpoints, output} = this.#options;
 		const {end, configuration} = this.chat;
 		output.add(lines);
-		addMark(this.marks, end, start);
+		addMark(this.marks, lines, end, start);
 		if (checkpoints.has(end.slot) && !this.isCheckpoint(end)) this.mismatch ??= end;
 		if (this.isCheckpoint(end) || (certainty === 'decided' && start.slot === this.decidedSlot)) {
 			this.decidedSlot = end.slot;

@@ -37,8 +37,8 @@ import {
 	unconfirmedMarkPath,
 } from '../../storage/directory/paths.ts';
 import {refuseOtherVersion} from '../../storage/directory/replica-directory.ts';
-import {addMark} from '../../storage/log/chat-log.ts';
 import {type Extent, extentOf} from '../../storage/log/log-ends.ts';
+import {addMark} from '../../storage/log/log-marks.ts';
 import {type StateCache, writeStateCache} from '../../storage/log/state-cache.ts';
 import {type CopiedChat, copyChat, refuseLinkedStorage} from './copy-chat.ts';
 import {findGivenUp} from './given-up-names.ts';
@@ -309,7 +309,7 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 		hash: nextHash(end.hash, text),
 	});
 	const nextMarks = [...marks];
-	addMark(nextMarks, chat.end, end);
+	addMark(nextMarks, Buffer.from(text), chat.end, end);
 	return {state: chat.state(), marks: nextMarks};
 }
 

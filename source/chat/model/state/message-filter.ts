@@ -53,14 +53,6 @@ export function createEditTest({author, room, text}: ResolvedFilter): MessageTes
 	};
 }
 
-/** Whether any of these lines of chat.jsonl may be from the period. No text can imitate a time: its quotes are escaped. */
-export function mayReachInto(bytes: Buffer, period: Period): boolean {
-	if (period.since === undefined && period.until === undefined) return true;
-	for (const [, at] of bytes.toString('latin1').matchAll(/"at":(\d+)/g))
-		if (isInPeriod({at: Number(at)}, period)) return true;
-	return false;
-}
-
 /** Selects lines of chat.jsonl by their bytes. It selects every line that may pass a filter. */
 export type Prefilter = {
 	/** Matches a line, read as Latin-1, up to the start of its text. */

@@ -15,3 +15,22 @@ export const isInPeriod = (
 	{at}: Pick<ChatMessage, 'at'>,
 	{since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY}: Period,
 ): boolean => since <= at && at < until;
+
+/** The earliest and the latest time in some lines of chat.jsonl. It is empty if they have none. */
+export type TimeSpan = readonly [] | readonly [earliest: number, latest: number];
+
+/** Returns `span`, widened by the times in these lines. No text can imitate a time, because its quotes are escaped. */
+export function timeSpanOf(lines: Buffer, span: TimeSpan = []): TimeSpan {
+	let [earliest = Number.POSITIVE_INFINITY, latest = Number.NEGATIVE_INFINITY] = span;
+	for (const [, at] of lines.toString('latin1').matchAll(/"at":(\d+)/g)) {
+		earliest = Math.min(earliest, Number(at));
+		latest = Math.max(latest, Number(at));
+	}
+
+	return earliest > latest ? [] : [earliest, latest];
+}
+
+export const reachesInto = (span: TimeSpan, {since = 0, until = Number.POSITIVE_INFINITY}: Period): boolean =>
+	span.length > 0 && since <= span[1]! && span[0]! < until;
+
+export const isUnbounded = ({since, until}: Period): boolean => since === undefined && until === undefined;

@@ -1,5 +1,5 @@
 /** Recognizes invitations and tickets in a member's text, so that they do not reach its readers. */
-import {holdsToken} from './pasted-token.ts';
+import {holdsToken, wrappedWord} from './pasted-token.ts';
 
 /** Random base64url data. The capital letter tells it from a hash, or from the name of a file or a host. */
 const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLength},}`;
@@ -61,7 +61,6 @@ export class CredentialFinder {
 		// Each line of a quotation starts with a mark.
 		const trimmed = text.replace(/^[^\w-]+/, '').trimEnd();
 		const start = leadingData.exec(trimmed)?.[0];
-		const refused = credentials.filter(({isAllowedInPrivate}) => !(isPrivate && isAllowedInPrivate));
 		const continued =
 			start === undefined
 				? undefined
@@ -71,6 +70,8 @@ export class CredentialFinder {
 					});
 		// A part from the middle leaves the line unfinished.
 		this.#previous = continued && start === trimmed ? continued.prefix : trimmed;
+		if (!continued && !text.includes('invitation-') && !wrappedWord.test(text)) return undefined;
+		const refused = credentials.filter(({isAllowedInPrivate}) => !(isPrivate && isAllowedInPrivate));
 		return refused.find(each => each === continued || each.isIn(text))?.refusal;
 	}
 }

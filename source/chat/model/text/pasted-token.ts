@@ -63,7 +63,7 @@ export const holdsToken = (text: string, kind: TokenKind): boolean =>
 	candidatesIn(text, kind).some(part => startsLike[kind](part.replace(anyPrefix, '')));
 
 /** The first word of every prefix. Most messages lack it, and are passed without being copied. */
-const wrappedWord = /p[^\w-]*a[^\w-]*x[^\w-]*o[^\w-]*s/;
+export const wrappedWord = /p[^\w-]*a[^\w-]*x[^\w-]*o[^\w-]*s/;
 
 /** Tells a token's data from the words that follow a mere mention of its prefix. */
 const startsLike: Readonly<Record<TokenKind, (data: string) => boolean>> = {

@@ -288,6 +288,7 @@ export class ClientEndpoint {
 			limits,
 			readMessages: handlers.readMessages,
 			readSection: handlers.readSection,
+			skipTo: handlers.skipTo,
 			readSlot: handlers.readSlot,
 			lastEditOf: handlers.lastEditOf,
 			onError: handlers.onError,

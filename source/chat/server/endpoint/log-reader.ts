@@ -14,11 +14,10 @@ import {
 	createTest,
 	decodeCandidates,
 	type MessageTest,
-	mayReachInto,
 	type Prefilter,
 	type ResolvedFilter,
 } from '../../model/state/message-filter.ts';
-import type {Period} from '../../model/state/period.ts';
+import {isUnbounded, type Period, reachesInto, timeSpanOf} from '../../model/state/period.ts';
 import {type ReadableLines, readableLines} from '../../model/state/readable-lines.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
@@ -51,6 +50,8 @@ export type LogHandlers = {
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
 	/** See `ChatLog.readSection`. */
 	readonly readSection: (position: number, spare?: Buffer) => Promise<Section>;
+	/** See `ChatLog.skipTo`. */
+	readonly skipTo: (period: Period, position: number, by: -1 | 1) => number;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
 	/** Reports that a handler failed because of a bug or a disk error. */
@@ -132,7 +133,7 @@ export class LogReader {
 		{after, before, by, limit, ...wanted}: ReadRequest,
 		maxBytes = Number.POSITIVE_INFINITY,
 	): Promise<MessageRange> {
-		const {lastEditOf, limits, ownerOf, readSection} = this.#options;
+		const {lastEditOf, limits, ownerOf, readSection, skipTo} = this.#options;
 		const filter = {...wanted, author: wanted.from === undefined ? undefined : ownerOf(wanted.from)};
 		const passes = createTest(filter);
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
@@ -150,7 +151,9 @@ export class LogReader {
 		let batchSize = limit;
 		while (rest.after < rest.end && !page.isFull) {
 			if (scanned.bytesRead + edits.bytesRead >= limits.searchedBytes) break;
-			const next = isBackward ? rest.end : rest.after + 1;
+			const next = skipTo(filter, isBackward ? rest.end : rest.after + 1, by);
+			rest = isBackward ? {after, end: Math.max(after, next)} : {after: Math.min(end, next - 1), end};
+			if (rest.after === rest.end) break;
 			const section = await scanned.read(next);
 			// Stop if this replica has not applied that part of the log yet, or if the client has disconnected.
 			if (section.end < next || connection.isClosed) break;
@@ -288,7 +291,8 @@ class CandidateFinder {
 		{after, end}: Positions,
 	): {candidates: number[]; distantEdits: DistantEdit[]} {
 		const {bytes, hidden} = section.lines();
-		if (!mayReachInto(bytes, this.#period)) return {candidates: [], distantEdits: []};
+		if (!isUnbounded(this.#period) && !reachesInto(timeSpanOf(bytes), this.#period))
+			return {candidates: [], distantEdits: []};
 		// The first section of a trimmed log may span millions of positions that it does not hold.
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
 		const first = Math.max(after + 1, section.end - maxMessages);

@@ -16,6 +16,7 @@ import type {MessageRange, SlotReport} from '../../model/protocol/events.ts';
 import {slotsAround} from '../../model/protocol/limits.ts';
 import {kindOf} from '../../model/state/log-lines.ts';
 import {type LogSlot, LogWalk} from '../../model/state/log-walk.ts';
+import {isUnbounded, type Period, reachesInto, timeSpanOf} from '../../model/state/period.ts';
 import {
 	findText,
 	type RedactedSlot,
@@ -25,24 +26,10 @@ import {
 } from '../../model/state/redaction.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import {chatLogDamaged, checkWalk, linesOf, overwriteTexts, readSlots} from './log-file.ts';
+import {addMark, type LogMark} from './log-marks.ts';
 
-/**
- * The distance between marks, the log's sparse index. Reads and checks always cover whole mark-to-mark
- * sections.
- */
-const markBytes = 65_536;
 /** Number of log sections verified per scrub step. Together they are about the size of one disk read. */
 const marksPerCheck = 4;
-
-/**
- * Adds a slot's end to the log's sparse index, if it is at least `markBytes` past the last index entry. Given
- * its `start`, a long slot without messages, such as a state, gets a section of its own that readers can skip.
- */
-export function addMark(marks: LogPoint[], end: LogPoint, start = end): void {
-	const isSkippable = end.position === start.position && end.bytes >= start.bytes + markBytes;
-	if (isSkippable && start.bytes > marks.at(-1)!.bytes) marks.push(start);
-	if (end.bytes >= marks.at(-1)!.bytes + markBytes) marks.push(end);
-}
 
 /** How many sections on either side of a slot are searched for no-ops. */
 const sectionsAround = 8;
@@ -87,7 +74,7 @@ export class ChatLog {
 	readonly #file: LogFile;
 	readonly #onError: (error: Error) => void;
 	/** A sparse index of slot ends, about `markBytes` apart. The first mark is the start of the file. */
-	readonly #marks: LogPoint[];
+	readonly #marks: LogMark[];
 	readonly #redacted: Map<Slot, RedactedSlot>;
 	#queue: PendingWrite[] = [];
 	#isWriteScheduled = false;
@@ -146,7 +133,7 @@ export class ChatLog {
 		this.#onError = onError;
 	}
 
-	get marks(): readonly LogPoint[] {
+	get marks(): readonly LogMark[] {
 		return this.#marks;
 	}
 
@@ -233,7 +220,21 @@ export class ChatLog {
 			this.#checksums.set(mark, checksum);
 		}
 
+		// A stored index may lack the times. Those of the last section can still change.
+		if (!from!.times && to === this.#marks[mark + 1])
+			this.#marks[mark] = {...from!, times: timeSpanOf(bytes)};
 		return {after: from!.position, end: to.position, bytes};
+	}
+
+	/** Returns the nearest position, from `position` in the direction `by`, whose section may reach into the period. */
+	skipTo(period: Period, position: number, by: -1 | 1): number {
+		if (isUnbounded(period)) return position;
+		for (let mark = this.#lastMark(each => each.position < position); ; mark += by) {
+			const [from, to] = [this.#marks[mark], this.#marks[mark + 1]];
+			if (!from) return 0;
+			if (!to || !from.times || reachesInto(from.times, period))
+				return Math.min(Math.max(position, from.position + 1), to?.position ?? Number.POSITIVE_INFINITY);
+		}
 	}
 
 	/** Describes a slot. Its messages are at positions greater than `after`, up to `end`. */
@@ -416,10 +417,10 @@ export class ChatLog {
 		}
 
 		if (!error)
-			for (const {end} of writes) {
+			for (const {bytes: lines, end} of writes) {
 				if (!end) continue;
 				this.#end = end;
-				addMark(this.#marks, end);
+				addMark(this.#marks, lines, end);
 			}
 
 		for (const {done} of writes) done(error);
@@ -445,7 +446,7 @@ export class ChatLog {
 
 /** The index, end and redactions of a chat log file, as established by recovery. */
 type LogContents = {
-	readonly marks: readonly LogPoint[];
+	readonly marks: readonly LogMark[];
 	readonly end: LogPoint;
 	readonly redacted?: RedactedSlots;
 	/** The positions that were erased up to `end`. The checkpoint at `end` has recorded them in `redacted`. */

@@ -5,8 +5,9 @@ import {logStart} from '../../../replication/index.ts';
 import type {RedactedSlots} from '../../model/state/redaction.ts';
 import {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ReplicaPaths} from '../directory/paths.ts';
-import {addMark, ChatLog} from './chat-log.ts';
+import {ChatLog} from './chat-log.ts';
 import {linesOf, logProgress, overwriteTexts, readSlots} from './log-file.ts';
+import {addMark} from './log-marks.ts';
 import {recoverRedactions} from './redactions.ts';
 import {readStateCache, type StateCache, writeStateCache} from './state-cache.ts';
 
@@ -91,7 +92,7 @@ async function replayLog(
 	const onProgress = logProgress(`is reading ${path}`, log);
 	for await (const slots of readSlots(path, file, chat.end, start, redacted)) {
 		for (const slot of slots) {
-			addMark(marks, slot.end, chat.end);
+			addMark(marks, slot.lines, slot.end, chat.end);
 			chat.replay(linesOf(path, slot), slot.end);
 		}
 

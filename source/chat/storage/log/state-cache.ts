@@ -1,11 +1,13 @@
 import type {Disk, LogPoint} from '../../../replication/index.ts';
 import {checksummedChunks, decodeChecksummed, writeAtomically} from '../../../replication/index.ts';
+import type {TimeSpan} from '../../model/state/period.ts';
 import {noReferences} from '../../model/state/references.ts';
 import type {StateSnapshot} from '../../model/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../model/state/state-codec.ts';
+import type {LogMark} from './log-marks.ts';
 
 /** The state after a slot, with the chat log's index marks up to that slot (see `ChatLog`). */
-export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogPoint[]};
+export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogMark[]};
 
 const format = 7;
 
@@ -39,6 +41,18 @@ type Content = {
 	readonly state: ReturnType<typeof encodeState>;
 };
 
-type Row = readonly [slot: number, position: number, bytes: number, hash: string];
-const toRow = ({slot, position, bytes, hash: chain}: LogPoint): Row => [slot, position, bytes, chain];
-const fromRow = ([slot, position, bytes, chain]: Row): LogPoint => ({slot, position, bytes, hash: chain});
+type Row = readonly [slot: number, position: number, bytes: number, hash: string, times?: TimeSpan | null];
+const toRow = ({slot, position, bytes, hash, times}: LogMark): Row => [
+	slot,
+	position,
+	bytes,
+	hash,
+	times ?? null,
+];
+const fromRow = ([slot, position, bytes, hash, times]: Row): LogMark => ({
+	slot,
+	position,
+	bytes,
+	hash,
+	...(times && {times}),
+});

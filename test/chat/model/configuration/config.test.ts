@@ -179,10 +179,8 @@ test.each([
 	['[', ']'],
 	['{"a":', '}'],
 ])('quotes only the start of a value that is deeply nested in %s', (open, close) => {
-	const nested = `${open.repeat(500)}1${close.repeat(500)}`;
-	expect(errorOf(`${open.repeat(100_000)}1${close.repeat(100_000)}`)).toBe(
-		'cluster.json: is nested too deeply',
-	);
+	const nested = `${open.repeat(100_000)}1${close.repeat(100_000)}`;
+	expect(errorOf(open.repeat(100_000))).toBe('cluster.json: is nested too deeply');
 	expect(errorOf(`{"f":${nested}}`)).toBe(
 		`cluster.json: f: must be a whole number from 0 to 50, got ${nested.slice(0, 60)}…`,
 	);

@@ -120,6 +120,7 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			submit: requests => received.push(...requests),
 			readMessages: log.read,
 			readSection: log.readSection,
+			skipTo: (_, position) => position,
 			lastEditOf: () => undefined,
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,

@@ -7,6 +7,7 @@ import {LogWalk} from '../../../../source/chat/model/state/log-walk.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
 import type {ChatMessage, Request} from '../../../../source/chat/model/state/types.ts';
 import {ChatLog} from '../../../../source/chat/storage/log/chat-log.ts';
+import {readStateCache, writeStateCache} from '../../../../source/chat/storage/log/state-cache.ts';
 import {UserError} from '../../../../source/common/errors.ts';
 import type {LogFile} from '../../../../source/replication/disk/disk.ts';
 import {systemDisk} from '../../../../source/replication/index.ts';
@@ -30,11 +31,11 @@ const empty = {marks: [logStart], end: logStart};
 const open = (to: Parameters<typeof ChatLog.open>[1] = empty) => ChatLog.open(path, to, rethrow, systemDisk);
 
 /** Builds a slot that opens a session, followed by one slot per message. */
-function slotsOf(texts: readonly string[]) {
+function slotsOf(texts: readonly string[], timeOf = (sequence: number) => 1000 + sequence) {
 	const chat = new ReplicatedState({sessions: 1});
 	return ['', ...texts].map((text, sequence) => {
 		const request = requestOf(sequence, text);
-		const {logText, messages} = chat.apply(sequence + 1, {at: 1000 + sequence, requests: [request]});
+		const {logText, messages} = chat.apply(sequence + 1, {at: timeOf(sequence), requests: [request]});
 		return {logText, messages, end: chat.end};
 	});
 }
@@ -409,4 +410,58 @@ test('finds any slot of a long log, and the no-ops around it, without a full sca
 	expect(await log.readSlot(3000)).toMatchObject({kinds: ['message'], after: 2967, end: 2968, through: 3000});
 	expect(await log.readSlot(3001)).toMatchObject({kinds: [], through: 0});
 	await log.close();
+});
+
+describe('a search by time', () => {
+	const texts = Array.from({length: 610}, () => 'z'.repeat(1000));
+	/** The clock is far behind for message 500. */
+	const timeOf = (position: number) => (position === 500 ? 1100 : 1000 + position);
+
+	/** Returns the ends of the sections that a search has to read. */
+	async function sectionsRead(log: ChatLog, since: number, by: -1 | 1) {
+		const ends: number[] = [];
+		for (let position = by > 0 ? 1 : 610; position <= 610; ) {
+			position = log.skipTo({since, until: since + 1}, position, by);
+			if (position < 1) break;
+			const {after, end} = await log.readSection(position);
+			ends.push(end);
+			position = by > 0 ? end + 1 : after;
+			if (position < 1) break;
+		}
+
+		return ends.sort((one, other) => one - other);
+	}
+
+	test.each([1, -1] as const)(
+		'in direction %d reads only the sections with such a time, also after a restart',
+		async by => {
+			const all = slotsOf(texts, timeOf);
+			const first = await logOf(all);
+			const expected = await Promise.all(
+				[100, 500, 610].map(async each => (await first.readSection(each)).end),
+			);
+			const cache = join(directory, 'snapshot');
+			await writeStateCache(
+				cache,
+				{state: new ReplicatedState({sessions: 1}).state(), marks: first.marks},
+				systemDisk,
+			);
+			expect(await sectionsRead(first, 1100, by)).toEqual(expected);
+			await first.close();
+
+			const log = await open({marks: (await readStateCache(cache, systemDisk))!.marks, end: all.at(-1)!.end});
+			expect(await sectionsRead(log, 1100, by)).toEqual(expected);
+			await log.close();
+		},
+	);
+
+	test('reads everything once if the stored index has no times', async () => {
+		const all = slotsOf(texts, timeOf);
+		const first = await logOf(all);
+		await first.close();
+		const log = await open({marks: first.marks.map(({times: _, ...mark}) => mark), end: all.at(-1)!.end});
+		expect(await sectionsRead(log, 1100, 1)).toHaveLength(first.marks.length);
+		expect(await sectionsRead(log, 1100, 1)).toHaveLength(3);
+		await log.close();
+	});
 });
