@@ -120,7 +120,7 @@ function printTable(usual: readonly Result[], large: readonly Result[]): void {
 		([one], [other]) => (ratioOf(large[other]!) || 0) - (ratioOf(large[one]!) || 0),
 	);
 	for (const [index, [name, baselines]] of worstFirst)
-		print(name, cellsOf(usual[index]!), cellsOf(large[index]!), baselines.join(' + '));
+		print(name, cellsOf(usual[index]!), cellsOf(large[index]!), describeSum(baselines));
 }
 
 // The programs get their own home and compile cache, so that they neither use nor change the developer's.
@@ -135,4 +135,9 @@ try {
 	printTable(usual, large);
 } finally {
 	rmSync(home, {recursive: true, force: true});
+}
+
+function describeSum(baselines: readonly string[]): string {
+	const terms = Object.entries(Object.groupBy(baselines, each => each));
+	return terms.map(([name, all]) => (all!.length > 1 ? `${all!.length} × ${name}` : name)).join(' + ');
 }

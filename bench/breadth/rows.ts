@@ -288,7 +288,7 @@ export const rows: readonly Row[] = [
 	],
 	[
 		'notify receive',
-		['append'],
+		['start', 'append'],
 		async stage => {
 			await stage.measureCommand(['send', '--nick', 'pager', 'main', 'on call']);
 			const notify = stage.start(['notify', '--nick', 'pager', 'sh', '-c', 'echo rang >&2']);

@@ -3,6 +3,7 @@ import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
 import {maxMentions, readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
+import {mayBeInThread} from '../../source/chat/model/state/message-filter.ts';
 import {mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
@@ -10,7 +11,7 @@ import {isCountable, isIgnored, mentionsUser} from '../../source/screen/attentio
 import {topicText} from '../../source/screen/conversations.ts';
 import type {Listing} from '../../source/screen/line-mode/differences.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
-import {mayMatch, parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
+import {parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
 import {log} from '../output.ts';
 
@@ -94,7 +95,7 @@ async function search(client: Client, screen: LineScreen, query: string): Promis
 	const results = () => resultsOf({query, found}, screen.state, screen.input);
 	if (request === null || request.after >= client.store.lastPosition) return [];
 	for await (const {messages} of readParts(client.store.read, request)) {
-		found.push(...messages.filter(message => mayMatch(message, parsed)));
+		found.push(...messages.filter(message => mayBeInThread(message, parsed.thread)));
 		if (thread === undefined && found.length > maxResults && results().length > maxResults) break;
 	}
 

@@ -59,7 +59,7 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 }
 
 /** Returns the filter with which a replica finds a query's matches, or null if its room or a date cannot exist. */
-export function filterOf({
+function filterOf({
 	words,
 	from,
 	conversation,
@@ -122,12 +122,10 @@ export function requestOf(query: SearchQuery, {client}: ScreenInput): ReadReques
 	if (query.thread === undefined) return filter && {...filter, after: 0, by: -1, limit: pageResults};
 	const root = findOriginal(client, query.thread);
 	const room = root && {room: isPrivate(root) ? privately : roomOf(root)};
-	return filter && {...filter, ...room, after: query.thread - 1, by: -1, limit: pageOfThread};
+	return (
+		filter && {...filter, ...room, thread: query.thread, after: query.thread - 1, by: -1, limit: pageOfThread}
+	);
 }
-
-/** Whether a message that a replica has sent is worth keeping for a query. */
-export const mayMatch = (message: ChatMessage, {thread}: SearchQuery): boolean =>
-	thread === undefined || message.position === thread || (repliedPosition(message) ?? 0) >= thread;
 
 /** Tests for the person who last used `nick` in `messages`. Every message passes if there is no nick. */
 function createAuthorTest(nick: string | undefined, messages: readonly ChatMessage[]) {

@@ -1,6 +1,7 @@
+import {mayBeInThread} from '../../chat/model/state/message-filter.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import {mayMatch, parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
+import {parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
 import {
 	type InMode,
 	leaveMode,
@@ -77,7 +78,7 @@ export function onMatches(state: UiState, {query, request, range}: UiEvent & {ty
 	if (query !== mode.query || (request.before ?? null) !== mode.before) return {...state, mode: idle};
 	if (range === null) return {...state, mode: {...idle, hasFailed: true}};
 	const parsed = parseQuery(query, state.conversation)!;
-	const found = [...mode.found, ...range.messages.filter(message => mayMatch(message, parsed))];
+	const found = [...mode.found, ...range.messages.filter(message => mayBeInThread(message, parsed.thread))];
 	return {...state, mode: {...idle, found, before: range.after + 1}};
 }
 

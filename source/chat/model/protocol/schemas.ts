@@ -242,6 +242,8 @@ export const clientEvents = {
 		/** A `Period`. Replicas of protocol 20 ignore it, so clients apply it too. */
 		since: v.exactOptional(count),
 		until: v.exactOptional(count),
+		/** Selects this message, and the replies to it or to later ones. A replica may ignore it. */
+		thread: v.exactOptional(count),
 		bytes: pageBytes,
 		/** The answer carries the same id. */
 		id: count,

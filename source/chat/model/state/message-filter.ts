@@ -1,5 +1,5 @@
 import {foldCase, searchable, searchWords} from '../text/searchable.ts';
-import {isAmendment} from './amendments.ts';
+import {isAmendment, repliedPosition} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isInPeriod, type Period} from './period.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
@@ -23,7 +23,15 @@ export type MessageFilter = Period & {
 };
 
 /** A filter with the id of the person who owns the nick `from`, if anybody does. */
-export type ResolvedFilter = MessageFilter & {readonly author?: string | undefined};
+export type ResolvedFilter = MessageFilter & {
+	readonly author?: string | undefined;
+	/** See `mayBeInThread`. */
+	readonly thread?: number | undefined;
+};
+
+/** Whether a message is the one at position `thread`, or answers that or a later one. Without a thread, all are. */
+export const mayBeInThread = (message: ChatMessage, thread: number | undefined): boolean =>
+	thread === undefined || message.position === thread || (repliedPosition(message) ?? 0) >= thread;
 
 export type MessageTest = (message: ChatMessage) => boolean;
 
@@ -34,6 +42,7 @@ export function createTest(filter: ResolvedFilter): MessageTest {
 	return message =>
 		!isAmendment(message) &&
 		isInPeriod(message, filter) &&
+		mayBeInThread(message, filter.thread) &&
 		(nick === undefined || foldCase(message.nick) === nick) &&
 		passes(message);
 }
@@ -61,7 +70,12 @@ export type Prefilter = {
 };
 
 /** Returns undefined if all lines pass the filter. Decoding every line instead would be ten times slower. */
-export function createPrefilter({author, from, room, text}: ResolvedFilter): Prefilter | undefined {
+export function createPrefilter({author, from, room, text, thread}: ResolvedFilter): Prefilter | undefined {
+	if (thread !== undefined && !text) {
+		const head = `(?:"position":${thread},"slot":|"kind":"reply")[^\\n]*?"text":"`;
+		return {head: new RegExp(head, 'g'), words: new WordScanner([])};
+	}
+
 	if (room === undefined && text === undefined && from === undefined) return undefined;
 	const writer = author === undefined ? '' : `"author":"${bytesPattern(author)}",[^\\n]*?`;
 	const place = room === undefined && text === undefined ? '' : placePattern(room);
