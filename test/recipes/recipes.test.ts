@@ -259,10 +259,11 @@ testWithNetwork(
 		for (const host of hosts) await operator.run(on(host, 'sudo systemctl start paxos-chat'));
 		await say('january');
 		await run('ant', 'paxos-chat backup monday');
+		await operator.run(on('ant', 'mv ../service/monday .'));
 		await say('june');
 
 		for (const {host, line} of stepsOf('examples/systemd/README.md', 'restore monday', hosts))
-			await operator.paste(on(host, `${line} ${line.endsWith('ticket') ? '>' : '<'} ../../ticket`));
+			await operator.paste(on(host, `{ ${line}; } ${line.endsWith('ticket') ? '>' : '<'} ../../ticket`));
 		await say('july');
 		expect((await run('cat', 'paxos-chat export')).match(/\w+$/gm)).toEqual(['january', 'july']);
 		const oldLogs = globSync('*/service/data/former-*/replica-*/chat.jsonl', {cwd: operator.home});

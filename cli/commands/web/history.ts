@@ -1,4 +1,4 @@
-/** What a viewer may learn of the time before its stream: the latest messages of a room, and which messages have changed. */
+/** Answers a viewer's questions about the time before its stream: the latest messages of a room, and which messages have changed. */
 import type {Client} from '../../../source/chat/client/client.ts';
 import {readAll} from '../../../source/chat/client/log-reads.ts';
 import {encodeMessagePage} from '../../../source/chat/model/protocol/client-codec.ts';
