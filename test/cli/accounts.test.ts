@@ -206,11 +206,11 @@ describe('a chat that nobody has opened', () => {
 		).toContain(' 001 ');
 	});
 
-	test('is shown by `web` only with a key, which a restart keeps', async () => {
+	test('is shown by `web` only with a key, which --keep-link keeps', async () => {
 		const {port} = await startChat('own');
 		const elsewhere = new Place('own', port);
 		const serve = async () => {
-			const web = elsewhere.start('web', '--listen', '127.0.0.1:0');
+			const web = elsewhere.start('web', '--listen', '127.0.0.1:0', '--keep-link');
 			await waitUntil(() => web.stdout.includes('\n'), 'the link');
 			return new URL(web.stdout.trim());
 		};

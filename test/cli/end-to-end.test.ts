@@ -156,7 +156,7 @@ describe('paxos-chat cluster', () => {
 		expect(globSync('copy/*/chat.jsonl', {cwd: directory.path})).toHaveLength(1);
 		const shorter = await directory.run(['restore', 'copy', '--last', '1', '--data', 'shorter']);
 		expect(shorter).toMatchObject({code: 0, stderr: ''});
-		expect(shorter.stdout).toMatch(/^shorter is a new cluster with 1 of the \d+ messages of copy, /);
+		expect(shorter.stdout).toMatch(/^shorter is a new cluster with 1 of the \d+ messages? of copy, /);
 		const log = readFileSync(join(directory.path, 'shorter/replica-0/chat.jsonl'), 'utf8');
 		expect(log.match(/"text":/g)).toHaveLength(1);
 		const other = await TestDirectory.create(0);

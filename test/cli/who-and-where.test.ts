@@ -83,7 +83,7 @@ describe('a second person', () => {
 		await rename('desk', 'tom', 'thomas');
 		await expectNick('desk', 'thomas', ...cafeConfig);
 		// A key under both nicks would make them one person in a chat that has forgotten the rename.
-		expect(globSync('desk/.local/**/people/*/identity', {cwd: root})).toHaveLength(2);
+		expect(globSync('desk/.local/**/people/*/identity', {cwd: root})).toHaveLength(1);
 
 		const [port] = await freePorts(1);
 		const gateway = new TestProcess(

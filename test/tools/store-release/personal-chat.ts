@@ -56,7 +56,7 @@ async function ignoreAndDraft(chat: Workspace): Promise<void> {
 }
 
 async function serveToBrowsers(chat: Workspace): Promise<void> {
-	const web = chat.start('ann', ['web', '--listen', '127.0.0.1:0']);
+	const web = chat.start('ann', ['web', '--keep-link', '--listen', '127.0.0.1:0']);
 	await waitUntil(() => web.stdout.endsWith('\n'), 'the link');
 	writeFileSync(chat.path('link'), (await web.stop('SIGINT')).stdout);
 }
