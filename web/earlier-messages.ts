@@ -21,6 +21,7 @@ type Server = {
 
 export class EarlierMessages {
 	readonly #server: Server;
+	readonly #onAnswer: () => void;
 	/** What the earlier connections have brought, and the same with the messages of `#part`. */
 	#kept = new MessageHistory();
 	#shown = new MessageHistory();
@@ -32,8 +33,10 @@ export class EarlierMessages {
 		  }
 		| undefined;
 
-	constructor(server: Server) {
+	/** `onAnswer` is called when an answer of the server has changed the messages. */
+	constructor(server: Server, onAnswer: () => void) {
 		this.#server = server;
+		this.#onAnswer = onAnswer;
 	}
 
 	/** Returns a snapshot of the stream in which the earlier messages take the place of the omission at its start. */
@@ -52,19 +55,19 @@ export class EarlierMessages {
 		kept.trim(maxKept, 0);
 		const part = this.#part;
 		this.#start(kept);
-		const loading = part && this.load(part);
+		if (part) void this.load(part);
 		const [first] = kept.entries.filter(isMessage);
-		if (!first) return loading;
+		if (!first) return;
 		const changed = await this.#server.readChanged(first.position - 1, kept.lastPosition);
 		if (this.#kept !== kept) return;
-		if (changed === undefined) return this.clear();
+		if (changed === undefined) this.clear();
 		// A message whose last reaction was removed is not among the changed ones.
 		const reacted = kept.entries.filter(isMessage).filter(each => each.reactions);
 		const plain = reacted.map(({reactions: _, ...message}) => message);
 		this.#change(history => {
-			for (const message of [...plain, ...changed.messages]) history.replace(message);
+			for (const message of [...plain, ...(changed?.messages ?? [])]) history.replace(message);
 		});
-		await loading;
+		this.#onAnswer();
 	}
 
 	clear(): void {
@@ -82,6 +85,7 @@ export class EarlierMessages {
 		this.#shown = new MessageHistory([...entries, rest]);
 		this.#shown.insert(range, part);
 		this.#latest = undefined;
+		this.#onAnswer();
 	}
 
 	amend(amendments: readonly ChatMessage[]): void {

@@ -41,11 +41,16 @@ let isPlaying = isLive;
 let loss: Pick<ConnectionStatus, 'description' | 'sinceMs'> | null = null;
 
 const port = Number(document.documentElement.dataset.port);
-const earlier = new EarlierMessages({
-	readRoom: async room => decodeMessagePage(await askHistory(port, {room})),
-	readChanged: async (after, through) =>
-		decodeMessagePage(await askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId})),
-});
+const earlier = new EarlierMessages(
+	{
+		readRoom: async room => decodeMessagePage(await askHistory(port, {room})),
+		readChanged: async (after, through) =>
+			decodeMessagePage(
+				await askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId}),
+			),
+	},
+	draw,
+);
 /** The cluster that the page's messages come from. */
 let clusterId = '';
 
@@ -153,7 +158,7 @@ function takeInput(event: UiEvent): boolean {
 
 function runEffect(effect: Effect): void {
 	if (effect.type === 'lookUp') page.screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
-	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state)).then(draw);
+	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state));
 	else page.runEffect(effect);
 }
 
@@ -187,7 +192,7 @@ function follow(): void {
 	};
 	void followStream(port, {
 		onOpen(id) {
-			void earlier.keep(cluster.client.entries).then(draw);
+			void earlier.keep(cluster.client.entries);
 			clusterId = id || clusterId;
 		},
 		onData(data) {

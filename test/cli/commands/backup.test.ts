@@ -220,11 +220,13 @@ describe('a backup of a chat with TLS', () => {
 
 	test('does not exit with 0 while the restored chat runs from another directory', async () => {
 		await chat.run(['restore', monday, '--data', 'new']);
-		await chat.start(['replica', '--data', 'new']).untilListening();
+		const replica = chat.start(['replica', '--data', 'new']);
+		await replica.untilListening();
 		expect(await chat.run(['backup', 'tuesday'])).toMatchObject({
 			code: 4,
 			stderr: expect.stringContaining('another cluster answers'),
 		});
+		await replica.stop('SIGTERM');
 	});
 
 	test('does not write its cluster.json through a link', async () => {

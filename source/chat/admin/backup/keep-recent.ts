@@ -58,7 +58,7 @@ export async function keepRecent(
 	}
 
 	await rename(shorter, path);
-	walk.finish();
+	for (const slot of walk.finish()) addMark(marks, slot.lines, slot.end);
 	// If no message was kept, the file is empty, and the log starts with the next line appended.
 	return {
 		end: hasBegun ? walk.end : {...end, bytes: 0, hash: logStart.hash},

@@ -41,14 +41,9 @@ type Content = {
 	readonly state: ReturnType<typeof encodeState>;
 };
 
-type Row = readonly [slot: number, position: number, bytes: number, hash: string, times?: TimeSpan | null];
-const toRow = ({slot, position, bytes, hash, times}: LogMark): Row => [
-	slot,
-	position,
-	bytes,
-	hash,
-	times ?? null,
-];
+type Row = readonly [slot: number, position: number, bytes: number, hash: string, times?: TimeSpan];
+const toRow = ({slot, position, bytes, hash, times}: LogMark): Row =>
+	times ? [slot, position, bytes, hash, times] : [slot, position, bytes, hash];
 const fromRow = ([slot, position, bytes, hash, times]: Row): LogMark => ({
 	slot,
 	position,

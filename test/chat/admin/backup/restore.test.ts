@@ -875,7 +875,7 @@ test('remembers whom people knew by a name in dropped messages, also when trimme
 	await createSampleReplica(source, 0, 10, [], false, {decide});
 	const again = join(parent, 'again');
 	await restoreBackup({...options, source, dataDirectory: target, last: 3});
-	await restoreBackup({...options, source: target, dataDirectory: again, since: 5000});
+	await restoreBackup({...options, source: target, dataDirectory: again, since: 5000, mayDropAll: true});
 	for (const data of [target, again]) {
 		await expectSnapshot(data);
 		const {members} = await start(0, data);
