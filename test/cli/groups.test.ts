@@ -22,14 +22,14 @@ beforeEach(async () => {
 });
 
 async function send(member: Member, room: string, text: string): Promise<void> {
-	expect(await member.run(['send', room, text])).toMatchObject({code: 0, stderr: ''});
+	expect(await member.run(['send', room], text)).toMatchObject({code: 0, stderr: ''});
 }
 
 /** Resolves with the lines of an export, without their times. */
 async function exported(member: Member, room: string): Promise<readonly string[]> {
 	const result = await member.run(['export', room]);
 	expect(result).toMatchObject({code: 0});
-	return result.stdout.match(/(?<=[+-]\d\d:\d\d ).*/g) ?? [];
+	return result.stdout.match(/(?<=[+-]\d\d:\d\d #\d+ ).*/g) ?? [];
 }
 
 describe('send and export', () => {
@@ -95,14 +95,14 @@ describe('--json', () => {
 		expect(new Set(lines.map(line => JSON.parse(line).readers.sort().join())).size).toBe(1);
 	});
 
-	test('without --groups, cannot address, read or refer to a group', async () => {
+	test('without --groups, reads a group, but cannot address or refer to it', async () => {
 		const [bot, writer] = await Promise.all([bob.startJson(), carl.startJson('--groups')]);
 		const position = await writer.post({room: '@ann,bob', text: 'secret'});
-		for (const request of [{room: '@ann,carl', text: 'no'}, {read: {room: '@ann,carl'}}])
-			expect(await bot.ask(request)).toMatchObject({
-				status: 'failed',
-				reason: expect.stringContaining('--groups'),
-			});
+		expect(await bot.read({room: '@ann,carl'})).toEqual(['secret']);
+		expect(await bot.ask({room: '@ann,carl', text: 'no'})).toMatchObject({
+			status: 'failed',
+			reason: expect.stringContaining('--groups'),
+		});
 		for (const request of [
 			{replyTo: position, text: 'no'},
 			{react: position, emoji: '+1'},
@@ -111,7 +111,7 @@ describe('--json', () => {
 		expect(await bot.read({room: '@carl'})).toEqual([]);
 		await bot.post({text: 'the end'});
 		await bot.untilEvent({text: 'the end'});
-		expect(bot.running.stdout).not.toContain('secret');
+		await bot.untilEvent({type: 'message', text: 'secret'});
 		expect(chatLog().match(/"text"/g)).toHaveLength(2);
 		expect(await bob.run(['--groups'])).toMatchObject({
 			code: 2,
@@ -121,7 +121,7 @@ describe('--json', () => {
 });
 
 test("pipes, --read-only, `record` and `web` show nothing of a reader's group", async () => {
-	const pipes = [[], ['--read-only'], ['--read-only', '--json']].map(flags => ann.start(flags));
+	const pipes = [[], ['--read-only']].map(flags => ann.start(flags));
 	ann.start(['record', 'recording']);
 	const web = directory.start(['web', '--listen', '127.0.0.1:0']);
 	await waitUntil(() => web.stdout.includes('\n'), 'the link');

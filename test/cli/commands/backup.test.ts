@@ -313,7 +313,7 @@ describe('a backup of a chat with TLS', () => {
 		test('is restored with the key of the chat that it replaces', async () => {
 			const machine = await createMachine();
 			await machine.run(['restore', monday]);
-			expect(await machine.run(['restore', 'copy', '--replace'])).toMatchObject(
+			expect(await machine.run(['restore', 'copy', '--replace', '--force'])).toMatchObject(
 				damaged(0, /^the private key in copy.secret is damaged, so this machine's copy .*\n$/),
 			);
 			await expectChat(machine);
