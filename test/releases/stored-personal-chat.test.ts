@@ -150,7 +150,10 @@ describe.each(setsFrom(groupsLogVersion))('the personal chat of %s', set => {
 		const [storedPort, [port]] = [link.port, await freePorts(1)];
 		link.port = `${port}`;
 		writeFileSync(portFile, readFileSync(portFile, 'utf8').replace(storedPort, link.port));
-		const web = new TestProcess(['web', '--keep-link', '--listen', '127.0.0.1:0'], chat.onDevice('ann', chat.root));
+		const web = new TestProcess(
+			['web', '--keep-link', '--listen', '127.0.0.1:0'],
+			chat.onDevice('ann', chat.root),
+		);
 		onCleanup(() => web.stop('SIGKILL'));
 		await waitUntil(
 			() => web.stdout.endsWith('\n'),
