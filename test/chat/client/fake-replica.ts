@@ -264,6 +264,7 @@ export class FakeReplica {
 				hasFaultInjection: true,
 				...(this.behavior.mayLag && {mayLag: true}),
 			});
+			if (hello.role === 'client') socket.emit('roster', {slot: 0, people: [], members: []});
 			if (this.behavior.list) socket.emit('replicas', this.behavior.list);
 			if (hello.role === 'monitor') this.#startStatusReports(socket);
 		});
