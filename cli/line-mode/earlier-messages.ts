@@ -3,7 +3,7 @@ import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
 import {readParts} from '../../source/chat/client/log-reads.ts';
 import {maxMentions, readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
-import {mayBeInThread} from '../../source/chat/model/state/message-filter.ts';
+import {mayBeInThread} from '../../source/chat/model/state/amendments.ts';
 import {mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';

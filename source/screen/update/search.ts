@@ -1,4 +1,4 @@
-import {mayBeInThread} from '../../chat/model/state/message-filter.ts';
+import {mayBeInThread} from '../../chat/model/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
 import {parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';

@@ -1,5 +1,5 @@
 import {foldCase, searchable, searchWords} from '../text/searchable.ts';
-import {isAmendment, repliedPosition} from './amendments.ts';
+import {isAmendment, mayBeInThread} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isInPeriod, type Period} from './period.ts';
 import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
@@ -28,10 +28,6 @@ export type ResolvedFilter = MessageFilter & {
 	/** See `mayBeInThread`. */
 	readonly thread?: number | undefined;
 };
-
-/** Whether a message is the one at position `thread`, or answers that or a later one. Without a thread, all are. */
-export const mayBeInThread = (message: ChatMessage, thread: number | undefined): boolean =>
-	thread === undefined || message.position === thread || (repliedPosition(message) ?? 0) >= thread;
 
 export type MessageTest = (message: ChatMessage) => boolean;
 
