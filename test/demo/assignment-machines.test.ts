@@ -1,3 +1,4 @@
+import {expect} from '@jest/globals';
 import {
 	followPage,
 	Reader,
@@ -17,8 +18,13 @@ test(
 );
 
 test(
-	'docs/assignment.md works on five machines with case 4 on the running cluster',
-	() => followPage(new Reader('five machines'), skipOnRunningCluster),
+	'docs/assignment.md works on five machines with case 4 on the running cluster, for a member of another chat',
+	async () => {
+		const reader = new Reader('five machines');
+		const teamLog = await reader.joinTeam();
+		await followPage(reader, skipOnRunningCluster);
+		expect(teamLog().match(/"text":"[^"]*"/g)).toEqual(['"text":"for the team"']);
+	},
 	timeoutMs,
 );
 

@@ -2,8 +2,9 @@ import {mkdirSync, readFileSync, symlinkSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {expect} from '@jest/globals';
-import {waitUntil} from '../cli/test-process.ts';
+import {TestProcess, waitUntil} from '../cli/test-process.ts';
 import {root, textOf} from '../source-files.ts';
+import {onCleanup} from '../support/cleanup.ts';
 import {createNamespaces} from '../support/namespaces.ts';
 import {Shell} from '../support/shell.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
@@ -83,6 +84,36 @@ export class Reader {
 				environment: {PWD: checkout, HOME: this.#homeOf(shell), PATH: `${bin}:${process.env.PATH}`},
 			});
 		this.#shells = new Map(shellNames.map((name, shell) => [name, open(shell)]));
+	}
+
+	/**
+	 * Makes the account of the `client` shell a member of a team's chat, which keeps running and is its default chat.
+	 * Resolves with a function that returns the team's log.
+	 */
+	async joinTeam(): Promise<() => string> {
+		const team = temporaryDirectory();
+		const client = shellNames.indexOf('client');
+		const start = (home: string, ...args: readonly string[]) => {
+			const prefix = machines!.commandPrefix(this.#setup === 'one machine' ? 0 : client);
+			const program = new TestProcess(args, {cwd: home, prefix, environment: {HOME: home}});
+			onCleanup(() => program.stop('SIGTERM'));
+			return program;
+		};
+		const run = async (home: string, input: string, ...args: readonly string[]) => {
+			const program = start(home, ...args);
+			program.process.stdin!.end(input);
+			expect(await program.exited).toMatchObject({code: 0});
+			return program.stdout;
+		};
+		const replicas = [{id: 0, host: '127.0.0.1', port: 7200}];
+		writeFileSync(join(team, 'cluster.json'), JSON.stringify({f: 0, tls: true, open: false, replicas}));
+		await run(team, '', 'secret');
+		await start(team, 'cluster').waitForLog(/leads from slot/);
+		const home = this.#homeOf(client);
+		mkdirSync(home, {recursive: true});
+		await run(home, await run(team, '', 'invite', 'sam'), 'join');
+		await run(home, 'for the team', 'send', 'main');
+		return () => readFileSync(join(team, 'data/replica-0/chat.jsonl'), 'utf8');
 	}
 
 	/** Follows the setup's page up to the start of the replicas. */

@@ -16,8 +16,13 @@ test(
 );
 
 test(
-	'docs/assignment.md works on one machine with case 4 on the running cluster',
-	() => followPage(new Reader('one machine'), skipOnRunningCluster),
+	'docs/assignment.md works with case 4 on the running cluster, for an account that has joined another chat',
+	async () => {
+		const reader = new Reader('one machine');
+		const teamLog = await reader.joinTeam();
+		await followPage(reader, skipOnRunningCluster);
+		expect(teamLog().match(/"text":"[^"]*"/g)).toEqual(['"text":"for the team"']);
+	},
 	timeoutMs,
 );
 
