@@ -3,7 +3,6 @@ import {everybody, loadRoom} from '../chat/model/state/rooms.ts';
 import {loadEmoji} from '../chat/model/text/packages.cjs';
 import {searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
-import {type Line, withText} from './line-editor.ts';
 import {choice, nickChoices, roomChoices} from './slash-commands/arguments.ts';
 import {
 	commandGroups,
@@ -98,6 +97,3 @@ const commandsFor = (word: string, {info}: ScreenInput): readonly Completion[] =
 			label: usageOf(name, info),
 			description: commandOf(name, info).description,
 		}));
-
-export const acceptCompletion = (line: Line, from: number, {text}: Completion): Line =>
-	withText(line, line.text.slice(0, from) + text + line.text.slice(line.cursor), from + text.length);

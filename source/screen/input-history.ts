@@ -10,12 +10,15 @@ export const historyMatches = (state: UiState, query: string): readonly string[]
 		.inputHistory.filter(text => searchable(text).includes(searchable(query)))
 		.toReversed();
 
+/** Returns the text in which a line is kept. A pasted slash is doubled, so that it does not come back as a command. */
+export const keptTextOf = ({text, isPasted}: {readonly text: string; readonly isPasted?: boolean}): string =>
+	isPasted && text.startsWith('/') ? `/${text}` : text;
+
 /** Clears the input line and appends its text to the history. */
 export function withLineInHistory(state: UiState): UiState {
-	const {text: entered, isPasted, killRing} = current(state).line;
-	// A pasted slash is doubled, so that the recalled message does not become a command.
-	const text = isPasted && entered.startsWith('/') ? `/${entered}` : entered;
-	return withCurrent(leaveMode(withHistoryEntry(state, text)), {line: {...emptyLine, killRing}});
+	const {line} = current(state);
+	const kept = withHistoryEntry(state, keptTextOf(line));
+	return withCurrent(leaveMode(kept), {line: {...emptyLine, killed: line.killed}});
 }
 
 /** Makes `text` the newest entry of the history, removing any older duplicate. */

@@ -6,8 +6,8 @@ export type Line = {
 	readonly text: string;
 	/** Cursor index in UTF-16 code units, always on a grapheme boundary. */
 	readonly cursor: number;
-	/** Killed (cut) text, newest first, as in Emacs and readline. */
-	readonly killRing: readonly string[];
+	/** The text that was last killed (cut), as in Emacs and readline. */
+	readonly killed: string;
 	/** Previous states of the line, newest last. */
 	readonly undoStack: ReadonlyArray<{readonly text: string; readonly cursor: number}>;
 	/**
@@ -33,14 +33,13 @@ export type Line = {
 export const emptyLine: Line = {
 	text: '',
 	cursor: 0,
-	killRing: [],
+	killed: '',
 	undoStack: [],
 	lastEdit: 'other',
 	reference: null,
 	isPasted: false,
 };
 const maxUndo = 200;
-const maxKillRing = 20;
 /** In UTF-16 code units. A draft that exceeds the size of a message is sent in parts. */
 export const maxDraftLength = 20_000;
 /** How much of a paste is kept. It exceeds a draft, because control characters and final newlines are dropped. */
@@ -91,14 +90,7 @@ export const edits = {
 		const end = endOfRow(line.text, line.cursor);
 		return killRange(line, line.cursor, end === line.cursor ? stepRight(line.text, end) : end);
 	},
-	yank: line => {
-		const [text = ''] = line.killRing;
-		return withText(
-			line,
-			line.text.slice(0, line.cursor) + text + line.text.slice(line.cursor),
-			line.cursor + text.length,
-		);
-	},
+	yank: line => replaceRange(line, line.cursor, line.cursor, line.killed),
 	transpose: line => {
 		const before = stepLeft(line.text, line.cursor);
 		const [from, middle, to] =
@@ -106,12 +98,7 @@ export const edits = {
 				? [stepLeft(line.text, before), before, line.cursor]
 				: [before, line.cursor, stepRight(line.text, line.cursor)];
 		if (from === middle || middle === to) return line;
-		const {text} = line;
-		return withText(
-			line,
-			text.slice(0, from) + text.slice(middle, to) + text.slice(from, middle) + text.slice(to),
-			to,
-		);
+		return replaceRange(line, from, to, line.text.slice(middle, to) + line.text.slice(from, middle));
 	},
 	undo: line => {
 		const previous = line.undoStack.at(-1);
@@ -151,19 +138,19 @@ export function moveRow(line: Line, by: -1 | 1, rows: readonly RowRange[]): Line
 const moveCursor = (line: Line, cursor: number): Line =>
 	cursor === line.cursor && line.lastEdit === 'other' ? line : {...line, cursor, lastEdit: 'other'};
 
-function deleteRange(line: Line, from: number, to: number): Line {
-	if (from === to) return line;
-	return withText(line, line.text.slice(0, from) + line.text.slice(to), from);
-}
+/** Replaces a part of the text as one undoable edit, and puts the cursor behind the new part. */
+export const replaceRange = (line: Line, from: number, to: number, text: string): Line =>
+	withText(line, line.text.slice(0, from) + text + line.text.slice(to), from + text.length);
+
+const deleteRange = (line: Line, from: number, to: number): Line =>
+	from === to ? line : replaceRange(line, from, to, '');
 
 function killRange(line: Line, from: number, to: number): Line {
 	if (from === to) return line;
 	const text = line.text.slice(from, to);
-	const [newest = '', ...older] = line.killRing;
-	const isForward = from === line.cursor;
-	const joined = isForward ? newest + text : text + newest;
-	const killed = line.lastEdit === 'killed' ? [joined, ...older] : [text, ...line.killRing];
-	return {...deleteRange(line, from, to), killRing: killed.slice(0, maxKillRing), lastEdit: 'killed'};
+	const earlier = line.lastEdit === 'killed' ? line.killed : '';
+	const killed = from === line.cursor ? earlier + text : text + earlier;
+	return {...deleteRange(line, from, to), killed, lastEdit: 'killed'};
 }
 
 /** Replaces the whole text as one undoable edit. */

@@ -40,7 +40,7 @@ const draft = {
 	...emptyLine,
 	text: 'one two\nthree four',
 	cursor: 10,
-	killRing: ['cut'],
+	killed: 'cut',
 	undoStack: [{text: 'one', cursor: 3}],
 };
 const fullState = uiStateOf({

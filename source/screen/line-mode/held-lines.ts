@@ -1,3 +1,4 @@
+import {keptTextOf} from '../input-history.ts';
 import {refersToMessage, sharedCommandOf} from './commands.ts';
 import type {TypedLine} from './draft.ts';
 
@@ -15,10 +16,6 @@ type Group = Pick<KeptLines, 'conversation'> & {
 	/** Set if an earlier window has left the lines. */
 	readonly origin?: Pick<KeptLines, 'cluster'>;
 };
-
-/** A pasted slash is doubled, so that the message does not come back as a command. */
-export const keptTextOf = ({text, isPasted}: TypedLine): string =>
-	isPasted && text.startsWith('/') ? `/${text}` : text;
 
 /** The lines that wait for /send or /drop, in numbered groups. A number is never used twice. */
 export class HeldLines {

@@ -13,6 +13,7 @@ import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
+import {keptTextOf} from '../input-history.ts';
 import {adviceOnDeparted} from '../presence.ts';
 import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
 import {withRoomChanges} from '../update/read-marks.ts';
@@ -33,7 +34,7 @@ import {
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
 import {adviceOnHeld, adviceOnKept, refusalOfMoved, refusalOfUnknown} from './held-advice.ts';
-import {HeldLines, type KeptLines, keptTextOf} from './held-lines.ts';
+import {HeldLines, type KeptLines} from './held-lines.ts';
 
 /** A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`). */
 export type ShownMessage = ChatMessage & {readonly room: string};

@@ -1,8 +1,8 @@
 import type {ScreenInput} from '../cluster-view.ts';
-import {acceptCompletion, completionsFor} from '../completion.ts';
+import {completionsFor} from '../completion.ts';
 import {historyMatches} from '../input-history.ts';
 import {layoutOf} from '../layout.ts';
-import {type Edit, edits, moveRow, withText} from '../line-editor.ts';
+import {type Edit, edits, moveRow, replaceRange, withText} from '../line-editor.ts';
 import {
 	current,
 	type InMode,
@@ -59,7 +59,8 @@ export function completeInput(state: UiState, input: ScreenInput): UpdateResult 
 	const {mode} = state.mode.type === 'popup' ? state : withPopup(state, input, true);
 	if (mode.type !== 'popup' || (mode !== state.mode && mode.choices.length > 1))
 		return withEffects({...state, mode});
-	const line = acceptCompletion(current(state).line, mode.start, mode.choices[mode.index]!);
+	const typed = current(state).line;
+	const line = replaceRange(typed, mode.start, typed.cursor, mode.choices[mode.index]!.text);
 	const completed = withLine(state, line);
 	const hasMore = line.text.startsWith('/') && line.text.endsWith(' ');
 	return withEffects(hasMore ? withPopup(completed, input, false) : completed);
