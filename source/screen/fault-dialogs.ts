@@ -41,14 +41,14 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 		return {title: `${replicaNames(fault.ids)} cannot be restarted from here`, lines, confirmLabel: null};
 	}
 
+	const confirmation =
+		fault.kind === 'skip' ? confirmationForSkip(fault, input) : confirmationForReplicas(fault, input);
 	const pending = undecidedMessages(input.client).length;
-	const retried =
-		pending === 0
-			? []
-			: [
-					`${pending} of your messages ${pending === 1 ? 'has' : 'have'} no result yet, and will be sent again.`,
-				];
-	if (fault.kind !== 'skip') return confirmationForReplicas(fault, input, retried);
+	const retried = `${pending} of your messages ${pending === 1 ? 'has' : 'have'} no result yet, and will be sent again.`;
+	return pending === 0 ? confirmation : {...confirmation, lines: [...confirmation.lines, retried]};
+}
+
+function confirmationForSkip(fault: Fault & {kind: 'skip'}, input: ScreenInput): Confirmation {
 	const {id, view} = currentLeader(input.monitor);
 	const slot = fault.slot === null ? 'its next free slot' : `slot ${fault.slot}`;
 	return {
@@ -56,7 +56,6 @@ export function confirmationOf(fault: Fault, input: ScreenInput): Confirmation |
 		lines: [
 			`r${id}, the leader of view ${viewName(view!)}, skips ${slot}.`,
 			`Later messages are decided, but not applied until a no-op fills the hole: r${id} fills it if you heal, and the next leader does if r${id} is killed or times out.`,
-			...retried,
 		],
 		confirmLabel: 'skip it',
 	};
@@ -184,11 +183,7 @@ function effectOf(
 }
 
 /** Builds the confirmation dialog for injecting or healing a fault on specific replicas. */
-function confirmationForReplicas(
-	fault: FaultOfReplicas,
-	input: ScreenInput,
-	more: readonly string[],
-): Confirmation {
+function confirmationForReplicas(fault: FaultOfReplicas, input: ScreenInput): Confirmation {
 	const {monitor, info} = input;
 	const ids = fault.ids.filter(id => refusalForReplica(fault, id, input) === null);
 	const {one, several, areUp} = effectOf(fault, ids, input);
@@ -203,11 +198,8 @@ function confirmationForReplicas(
 	const roleOf = (id: ReplicaId) => {
 		const replica = replicaOf(monitor, id)!;
 		if (id === leader) return `the LEADER of view ${viewName(view!)}`;
-		return !isUp(replica)
-			? stateOf(replica)
-			: isNonVoting(replica)
-				? 'a replica without a vote'
-				: 'a follower';
+		if (!isUp(replica)) return stateOf(replica);
+		return isNonVoting(replica) ? 'a replica without a vote' : 'a follower';
 	};
 	const [first = 0] = ids;
 	const isOne = ids.length === 1;
@@ -223,7 +215,6 @@ function confirmationForReplicas(
 			...fault.ids.filter(id => !ids.includes(id)).map(id => refusalForReplica(fault, id, input)!),
 			`Up now: ${before.length} of ${info.replicaCount} (${replicaNames(before)}). After: ${after.length} of ${info.replicaCount}, ${after.length >= needed ? 'quorum OK' : 'NO QUORUM'}.`,
 			...(stopsService ? ['Nothing can be decided until enough replicas are back.'] : []),
-			...more,
 		],
 		confirmLabel: `${verb} ${isOne ? names : `${ids.length} replicas`}`,
 		...(stopsService ? {stopsService} : {}),

@@ -86,10 +86,7 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 				? [{...entry, group: null, refusal: null, run: {...entry.run, given}}]
 				: [],
 		);
-	const words = filter
-		.toLowerCase()
-		.split(/\s+/)
-		.filter(word => word !== '');
+	const words = wordsOf(filter);
 	if (words.length > 0)
 		return [...commands.toSorted((one, other) => orderOf(one) - orderOf(other)), ...keys]
 			.map(entry => ({entry, distance: Math.max(...words.map(word => distanceOf(entry, word)))}))
@@ -111,15 +108,14 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 		.map(entry => ({...entry, group: groupOf(entry)}));
 }
 
+const wordsOf = (filter: string): readonly string[] => filter.toLowerCase().match(/\S+/g) ?? [];
+
 /** Tie-breaker for equal matches: the order in which completion offers the commands. */
 const orderOf = ({run}: MenuEntry): number => ('name' in run ? slashNames.indexOf(run.name) : 0);
 
 /** Whether the filter matches a command's name, as opposed to only its description. */
 export const isNamed = (filter: string, name: SlashName): boolean =>
-	filter
-		.toLowerCase()
-		.split(/\s+/)
-		.some(word => word !== '' && isSubsequence(word, name));
+	wordsOf(filter).some(word => isSubsequence(word, name));
 
 /** Ranks a match, lower being better: name matches, then description matches, then fuzzy name matches. */
 function distanceOf({usage, keys, description, run}: MenuEntry, word: string): number {

@@ -16,7 +16,6 @@ import type {SearchState, UiState} from './state.ts';
 const pageResults = 50;
 const pageOfThread = 2000;
 
-/** The criteria of a search. */
 export type SearchQuery = {
 	/** The words and quoted phrases that a message must all contain, normalized by `searchable`. */
 	readonly words: readonly string[];
@@ -47,15 +46,8 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 		.filter(term => !/^(?:from|in|after|before):|^thread:#?\d*$/i.test(term))
 		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
 	if (words.length === 0 && [from, place, thread, ...dates].every(value => value === undefined)) return null;
-	if (place === undefined)
-		return {words, from, period, thread, conversation: shown === loadRoom ? loadRoom : undefined};
-	return {
-		words,
-		from,
-		period,
-		thread,
-		conversation: place.startsWith('@') ? privateRoom(typedNames(place)) : foldName(`#${place}`),
-	};
+	const named = place && (place.startsWith('@') ? privateRoom(typedNames(place)) : foldName(`#${place}`));
+	return {words, from, period, thread, conversation: named ?? (shown === loadRoom ? loadRoom : undefined)};
 }
 
 /** Returns the filter with which a replica finds a query's matches, or null if its room or a date cannot exist. */

@@ -13,8 +13,12 @@ export type Setting = {
 	readonly set: (state: UiState, value: string) => Partial<UiState>;
 };
 
-const onOff = ['on', 'off'] as const;
-const switchText = (isOn: boolean) => (isOn ? 'on' : 'off');
+const onOff = (field: 'hasNotices' | 'hasSidebar' | 'isMouseOn', description: string): Setting => ({
+	description,
+	values: ['on', 'off'],
+	get: state => (state[field] ? 'on' : 'off'),
+	set: (_, value) => ({[field]: value === 'on'}),
+});
 
 /** All settings: `/set`, its completion and docs/keys.md are derived from this table. */
 const settings = {
@@ -24,18 +28,8 @@ const settings = {
 		get: ({theme}) => theme,
 		set: (_, value) => ({theme: value as ThemeChoice}),
 	},
-	notices: {
-		description: 'show joins, leaves and server incidents in the chat',
-		values: onOff,
-		get: ({hasNotices}) => switchText(hasNotices),
-		set: (_, value) => ({hasNotices: value === 'on'}),
-	},
-	sidebar: {
-		description: 'list rooms and people beside the chat, if the window is wide enough',
-		values: onOff,
-		get: ({hasSidebar}) => switchText(hasSidebar),
-		set: (_, value) => ({hasSidebar: value === 'on'}),
-	},
+	notices: onOff('hasNotices', 'show joins, leaves and server incidents in the chat'),
+	sidebar: onOff('hasSidebar', 'list rooms and people beside the chat, if the window is wide enough'),
 	notify: {
 		description: 'which messages ring the bell and notify you; set per room',
 		values: notifyLevels,
@@ -51,12 +45,7 @@ const settings = {
 		get: ({notifier}) => notifier ?? 'off',
 		set: (_, value) => ({notifier: value === 'off' ? null : value}),
 	},
-	mouse: {
-		description: 'the wheel scrolls, and text is selected with Shift',
-		values: onOff,
-		get: ({isMouseOn}) => switchText(isMouseOn),
-		set: (_, value) => ({isMouseOn: value === 'on'}),
-	},
+	mouse: onOff('isMouseOn', 'the wheel scrolls, and text is selected with Shift'),
 } as const satisfies Readonly<Record<string, Setting>>;
 
 export type SettingName = keyof typeof settings;

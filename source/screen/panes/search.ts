@@ -21,7 +21,7 @@ import {
 	truncateName,
 	widthOf,
 } from '../text-rows.ts';
-import {nickTone} from '../theme.ts';
+import {nickTone, type Tone} from '../theme.ts';
 import {isComplete} from '../update/search.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 
@@ -56,16 +56,11 @@ export function searchPane(search: SearchState, state: UiState, input: ScreenInp
 	const queryRow = [span(' > ', 'dim'), ...sliceRow(typed, end - (width - 3), end).row];
 	const title = [span('Search', 'bold')];
 	const query = parseQuery(search.query, state.conversation);
-	if (query === null) {
-		const previous = state.lastSearch ? [`Ctrl+S             back to "${state.lastSearch.query}"`] : [];
-		const help = [...helpLines, ...previous].map(line => [span(`   ${line}`, 'dim')]);
-		return createPane(size, [queryRow, [], ...help], {title}, 'accent');
-	}
-
-	if (query.period === null) {
-		const help = dateHelpLines.map(line => [span(`   ${line}`, 'warn')]);
-		return createPane(size, [queryRow, [], ...help], {title}, 'accent');
-	}
+	const helpPane = (lines: readonly string[], tone: Tone) =>
+		createPane(size, [queryRow, [], ...lines.map(line => [span(`   ${line}`, tone)])], {title}, 'accent');
+	const previous = state.lastSearch ? [`Ctrl+S             back to "${state.lastSearch.query}"`] : [];
+	if (query === null) return helpPane([...helpLines, ...previous], 'dim');
+	if (query.period === null) return helpPane(dateHelpLines, 'warn');
 
 	const results = resultsOf(search, state, input);
 	const selected = selectedIndex(search, results);
@@ -177,12 +172,12 @@ export function searchRow(state: UiState, input: ScreenInput): Row {
 /** Describes the progress of the running history search; empty if there is none. */
 function searchProgress({search}: UiState, {info}: ScreenInput): string {
 	if (search === null) return '';
-	const {goal, by, reached} = search;
+	const {goal, reached} = search;
 	if (goal.type === 'position')
 		return `loading ${info.isMember ? 'the message' : `#${goal.position}`}; Esc stops`;
 	if (goal.type === 'slot') return `looking for slot ${goal.slot}; Esc stops`;
 	if (goal.type === 'first') return 'looking for the first message; Esc stops';
 	return reached === null || info.isMember
 		? 'looking for a mention; Esc stops'
-		: `searched ${by < 0 ? 'back' : 'forward'} to #${reached}: no mention yet; Esc stops`;
+		: `searched back to #${reached}: no mention yet; Esc stops`;
 }

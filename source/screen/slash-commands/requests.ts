@@ -11,7 +11,6 @@ const maxLoadMessages = 1_000_000;
 const maxLoadClients = 1000;
 const defaultLoad = {messages: 2000, clients: 8};
 
-/** Commands that generate load. */
 export const loadCommands = {
 	batch: {
 		description: `send ${defaultLoad.messages} messages from ${defaultLoad.clients} clients, unless you specify otherwise`,

@@ -14,21 +14,15 @@ import {startSelection} from '../update/select-message.ts';
 import {choice, wholeNumber} from './arguments.ts';
 import type {SlashCommand} from './command.ts';
 
-const viewCommand = (
-	view: ScreenView,
-	description: string,
-	more?: Pick<SlashCommand, 'aliases'>,
-): SlashCommand => ({
+const viewCommand = (view: ScreenView, description: string): SlashCommand => ({
 	description,
 	...(view !== 'chat' && {isAboutCluster: true}),
-	...more,
 	refusal: ({state, input}) => refusalOfView(view, state, input),
 	run: ({state}) => withEffects(showView(state, view)),
 });
 
-/** Commands that switch views. */
 export const viewCommands = {
-	monitor: viewCommand('monitor', 'the state of all replicas', {aliases: ['mon', 'replicas']}),
+	monitor: {...viewCommand('monitor', 'the state of all replicas'), aliases: ['mon', 'replicas']},
 	log: {
 		description: 'the logs of all replicas, slot by slot',
 		isAboutCluster: true,
@@ -100,7 +94,7 @@ export const searchCommands = {
 			const next = nextUnread(state, input)!;
 			return typeof next === 'string'
 				? showConversation(state, next, input)
-				: find(state, input, {type: 'position', position: next}, -1);
+				: find(state, input, {type: 'position', position: next});
 		},
 	},
 	mention: {
@@ -124,7 +118,7 @@ export const searchCommands = {
 		description: 'the message with this number',
 		arguments: [{name: 'number', number: wholeNumber}],
 		example: '/goto 12',
-		run: ({state, input, numbers}) => find(state, input, {type: 'position', position: numbers.number!}, -1),
+		run: ({state, input, numbers}) => find(state, input, {type: 'position', position: numbers.number!}),
 	},
 	select: {
 		description: 'select a message to reply, edit, delete or react',

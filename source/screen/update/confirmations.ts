@@ -88,12 +88,6 @@ export function chooseReplicas(
 	return fault === null || chosen.length === 0 ? null : confirmFault(state, {...fault, ids: chosen}, input);
 }
 
-function startFault(state: UiState, asked: Fault, input: ScreenInput): UpdateResult {
-	const fault = applicablePart(asked, input);
-	const next = withCommandEvent({...state, followsLeader: true}, describeFault(fault), input);
-	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
-}
-
 /**
  * Handles Ctrl+C: moves a draft to the history, cancels a reply or an edit, or else quits if pressed twice
  * within `quitConfirmMs`.
@@ -180,7 +174,8 @@ function quitDialog(state: UiState, input: ScreenInput): ActionDialog {
 }
 
 export function runConfirmed(state: UiState, confirmed: ConfirmedAction, input: ScreenInput): UpdateResult {
-	return confirmed.type === 'fault'
-		? startFault(state, confirmed.fault, input)
-		: withEffects(state, confirmed);
+	if (confirmed.type !== 'fault') return withEffects(state, confirmed);
+	const fault = applicablePart(confirmed.fault, input);
+	const next = withCommandEvent({...state, followsLeader: true}, describeFault(fault), input);
+	return withEffects(withToast(next, `${describeFault(fault)} …`, input), {type: 'fault', fault});
 }

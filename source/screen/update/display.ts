@@ -1,7 +1,7 @@
 import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
 import {type ScreenView, showsChat} from '../screen-size.ts';
 import {current, normalMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
-import {showError, withEffects, withToast} from './results.ts';
+import {showError, withEffects} from './results.ts';
 
 export const openList = (state: UiState, type: 'menu' | 'history'): UiState => ({
 	...state,
@@ -53,13 +53,3 @@ export const togglePause = (state: UiState, {monitor, now}: ScreenInput): UiStat
 	...state,
 	paused: state.paused === null ? {monitor, at: now} : null,
 });
-
-export const setMouse = (state: UiState, isOn: boolean, input: ScreenInput): UpdateResult =>
-	withEffects(
-		withToast(
-			{...state, isMouseOn: isOn},
-			isOn ? 'the wheel scrolls; text is selected with Shift' : 'the terminal handles the mouse again',
-			input,
-		),
-		{type: 'mouse', isOn},
-	);

@@ -4,7 +4,6 @@ import {MessageList} from '../panes/message-list.ts';
 import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 
-/** Toggles whether the long message at `position` is folded. */
 export function toggleFold(state: UiState, position: number): UiState {
 	const expanded = new Set(state.expanded);
 	if (!expanded.delete(position)) expanded.add(position);

@@ -78,7 +78,7 @@ export function toggleIrregularOnly(state: UiState, input: ScreenInput): UiState
 
 /** Handles Enter in the log view: jumps to the first message of the selected slot. */
 export const openSlot = (state: UiState, input: ScreenInput): UpdateResult =>
-	find(state, input, {type: 'slot', slot: state.log.slot ?? lastSlot(input)}, -1);
+	find(state, input, {type: 'slot', slot: state.log.slot ?? lastSlot(input)});
 
 /** Handles Enter in the events view: opens the log view at the slot of the last visible event. */
 export function openEvent(state: UiState, input: ScreenInput): UpdateResult {

@@ -3,7 +3,7 @@ import {repliedPosition} from '../../chat/model/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';
 import {messageArea} from '../layout.ts';
-import {type HistorySearch, matches, type SearchGoal} from '../message-search.ts';
+import {matches, type SearchGoal} from '../message-search.ts';
 import {MessageList} from '../panes/message-list.ts';
 import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showConversation} from './conversations.ts';
@@ -17,7 +17,7 @@ export function scroll(state: UiState, input: ScreenInput, by: number, isPage: b
 	const list = new MessageList(state, input, size.width);
 	if (by === Number.NEGATIVE_INFINITY) {
 		if (!input.info.browser && isUnloaded(entriesIn(state, input)[0]))
-			return find(state, input, {type: 'first'}, 1, 0);
+			return find(state, input, {type: 'first'});
 		const anchor = list.scroll({position: 0, hiddenRows: 0}, 0, size.height);
 		return withEffects(withCurrent(state, {anchor}));
 	}
@@ -63,7 +63,7 @@ function jumpTo(state: UiState, position: number, input: ScreenInput): UpdateRes
 }
 
 export const jumpToMention = (state: UiState, input: ScreenInput): UpdateResult =>
-	find(state, input, {type: 'mention', nicks: state.ownNicks, ownClient: input.info.client}, -1);
+	find(state, input, {type: 'mention', nicks: state.ownNicks, ownClient: input.info.client});
 
 /**
  * Returns the position of the first unread message if it is off screen. Otherwise returns the name of another
@@ -82,23 +82,19 @@ export function nextUnread(state: UiState, input: ScreenInput): number | string 
 }
 
 /**
- * Scrolls to the next message that matches `goal`. If the scan reaches messages that are not loaded, it
- * starts an asynchronous search of the full history, which ends with a `found` event.
+ * Scrolls to the message that matches `goal`; for a mention, to the one before the last match. If the scan reaches
+ * messages that are not loaded, it starts an asynchronous search of the full history, which ends with a `found` event.
  */
-export function find(
-	state: UiState,
-	input: ScreenInput,
-	goal: SearchGoal,
-	by: -1 | 1,
-	from = current(state).foundPosition,
-): UpdateResult {
+export function find(state: UiState, input: ScreenInput, goal: SearchGoal): UpdateResult {
+	const by = goal.type === 'first' ? 1 : -1;
 	const {lastPosition} = input.client;
 	if (!isChatKnown(input.client))
 		return withEffects({...state, search: {goal, by, from: 0, reached: null, isWaiting: true}});
 	if (goal.type === 'position' && (goal.position < 1 || goal.position > lastPosition))
-		return showError(state, notFoundText({goal, from: 0, by}, lastPosition), input);
+		return showError(state, notFoundText(goal, lastPosition), input);
 	const isExact = goal.type === 'position' || goal.type === 'slot';
-	const start = isExact || from === null ? (by < 0 ? lastPosition + 1 : 0) : from;
+	const previous = isExact ? null : current(state).foundPosition;
+	const start = by > 0 ? 0 : (previous ?? lastPosition + 1);
 	const {room, includes} = searchedPart(state, goal);
 	const entries = isExact || room === undefined ? input.client.entries : entriesIn(state, input);
 	const ordered = by < 0 ? entries.toReversed() : entries;
@@ -110,26 +106,23 @@ export function find(
 		// A lookup by position or slot also searches ranges that the replica omitted.
 		if (isUnloaded(entry) || (isExact && isOmission(entry))) {
 			// Key repeat must not restart the search, or it would never finish.
-			if (isSearching(state, goal, by)) return withEffects(state);
-			const search = {goal, by, from: last};
+			if (isSearching(state, goal)) return withEffects(state);
+			const search = {goal, by, from: last} as const;
 			return withEffects({...state, search: {...search, reached: null}}, {type: 'search', search});
 		}
 
 		last = by < 0 && isOmission(entry) ? entry.first : entry.position;
 	}
 
-	return showNotFound(state, {goal, from: start, by}, input);
+	return showNotFound(state, goal, input);
 }
 
-const isSearching = ({search}: UiState, goal: SearchGoal, by: -1 | 1): boolean =>
-	search !== null &&
-	!search.isWaiting &&
-	search.by === by &&
-	JSON.stringify(search.goal) === JSON.stringify(goal);
+const isSearching = ({search}: UiState, goal: SearchGoal): boolean =>
+	search !== null && !search.isWaiting && JSON.stringify(search.goal) === JSON.stringify(goal);
 
 /** Reports a search without a match. This is not an error, so the command is cleared from the input line. */
-const showNotFound = (state: UiState, search: HistorySearch, input: ScreenInput): UpdateResult =>
-	withEffects(withToast(state, notFoundText(search, input.client.lastPosition), input));
+const showNotFound = (state: UiState, goal: SearchGoal, input: ScreenInput): UpdateResult =>
+	withEffects(withToast(state, notFoundText(goal, input.client.lastPosition), input));
 
 /** Whether the newest messages have loaded, or the chat is known to be empty. */
 const isChatKnown = ({entries, lastPosition, connection}: ScreenInput['client']): boolean =>
@@ -138,7 +131,7 @@ const isChatKnown = ({entries, lastPosition, connection}: ScreenInput['client'])
 /** Starts a search that was deferred until the first messages had loaded. */
 export const beginWaitingSearch = (state: UiState, input: ScreenInput): UpdateResult =>
 	state.search?.isWaiting && isChatKnown(input.client)
-		? find({...state, search: null}, input, state.search.goal, state.search.by)
+		? find({...state, search: null}, input, state.search.goal)
 		: withEffects(state);
 
 /** Handles the result of a history search: jumps to `position`, or reports no match if it is null. */
@@ -146,14 +139,13 @@ export function endSearch(state: UiState, position: number | null, input: Screen
 	const {search} = state;
 	if (search === null) return withEffects(state);
 	const ended: UiState = {...state, search: null};
-	return position === null ? showNotFound(ended, search, input) : jumpTo(ended, position, input);
+	return position === null ? showNotFound(ended, search.goal, input) : jumpTo(ended, position, input);
 }
 
-function notFoundText({goal, by}: HistorySearch, lastPosition: number): string {
-	const which = by < 0 ? 'earlier' : 'later';
+function notFoundText(goal: SearchGoal, lastPosition: number): string {
 	switch (goal.type) {
 		case 'mention':
-			return `no ${which} mention`;
+			return 'no earlier mention';
 		case 'slot':
 			return `no message is in slot ${goal.slot}`;
 		case 'first':

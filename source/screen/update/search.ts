@@ -105,5 +105,5 @@ export function showResult(state: InMode<'search'>, input: ScreenInput): UpdateR
 	const {query} = mode;
 	const searchText = parseQuery(query, state.conversation)!.words.join(' ');
 	const closed = {...leaveMode(state), searchText, lastSearch: {query, selected: position}};
-	return find(closed, input, {type: 'position', position}, -1);
+	return find(closed, input, {type: 'position', position});
 }

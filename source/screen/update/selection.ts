@@ -87,7 +87,7 @@ function showOriginal({message, state, input}: Selection): UpdateResult {
 	if (position === undefined) return showError(state, 'this message is not a reply', input);
 	return messageAt(input.client.entries, position)
 		? select(state, position, input)
-		: find(state, input, {type: 'position', position}, -1);
+		: find(state, input, {type: 'position', position});
 }
 
 const reactionsOf = (selection: Selection) => emojiNames.filter(emoji => canReact(selection, emoji));

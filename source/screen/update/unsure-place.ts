@@ -40,7 +40,6 @@ function placeLeftOpen(text: string, parsed: ParsedInput): UnsurePlace | null {
 export const mayMeanPrivate = ({unsure}: UiState): boolean =>
 	unsure !== null && unsure.type !== 'refusedRoom';
 
-/** Records that a line was refused. */
 export function withRefusedLine(state: UiState, text: string, parsed: ParsedInput): UiState {
 	const unsure = placeLeftOpen(text, parsed);
 	return unsure === null || (unsure.type === 'refusedRoom' && state.unsure !== null)
