@@ -106,14 +106,8 @@ function clusterSizes(
 	const hasMonitor = height - monitorHeight >= ownHeight;
 	const rest = height - (hasMonitor ? monitorHeight : 0);
 	const monitor = hasMonitor ? {monitor: {width, height: monitorHeight}} : {};
-	const eventsHeight =
-		view === 'batch'
-			? rest < 15
-				? 0
-				: Math.max(4, Math.floor(rest / 4))
-			: view === 'log'
-				? rest - ownHeight
-				: 0;
+	const eventsBelowLoad = rest < 15 ? 0 : Math.max(4, Math.floor(rest / 4));
+	const eventsHeight = {log: rest - ownHeight, events: 0, batch: eventsBelowLoad}[view];
 	const hasEvents = eventsHeight >= 4;
 	return {
 		...monitor,

@@ -2,22 +2,7 @@
  * The semantic role of a piece of text, which a theme maps to a style. Colour is never the only cue, and the
  * colours of `good`, `warn` and `bad` are reserved for those roles.
  */
-export type Tone =
-	| 'plain'
-	| 'bold'
-	| 'italic'
-	| 'boldItalic'
-	| 'code'
-	| 'link'
-	| 'dim'
-	| 'accent'
-	| 'good'
-	| 'warn'
-	| 'bad'
-	| 'alarm'
-	| 'inverse'
-	| 'selected'
-	| (typeof nickTones)[number];
+export type Tone = keyof typeof dark;
 
 const nickTones = ['nick0', 'nick1', 'nick2', 'nick3', 'nick4', 'nick5', 'nick6'] as const;
 
@@ -41,7 +26,7 @@ export type Background = Extract<ThemeName, 'dark' | 'light'>;
  * The theme for dark backgrounds. It uses the terminal's own 16-colour palette, except for nicks, which need
  * more hues.
  */
-const dark: Theme = {
+const dark = {
 	plain: {},
 	bold: {bold: true},
 	italic: {italic: true},
@@ -63,7 +48,7 @@ const dark: Theme = {
 	nick4: {color: '#af87ff'},
 	nick5: {color: '#d7d787'},
 	nick6: {color: '#d7afaf'},
-};
+} satisfies Readonly<Record<string, TextStyle>>;
 
 /**
  * The theme for light backgrounds. It avoids yellow and bright colours, which are hard to read on white.
@@ -100,7 +85,7 @@ const contrast: Theme = {
 };
 
 const mono = Object.fromEntries(
-	Object.entries(dark).map(([tone, {color, ...look}]) => [
+	Object.entries<TextStyle>(dark).map(([tone, {color, ...look}]) => [
 		tone,
 		tone === 'alarm' || tone === 'selected' ? {inverse: true, bold: tone === 'alarm'} : look,
 	]),

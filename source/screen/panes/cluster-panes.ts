@@ -1,11 +1,10 @@
-import type {ScreenInput} from '../cluster-view.ts';
+import {isUp, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
 import type {ClusterPaneName, PaneSizes} from '../layout.ts';
-import {showsChat} from '../screen-size.ts';
 import type {UiState} from '../state.ts';
 import {type Row, span} from '../text-rows.ts';
 import {eventRows} from './events.ts';
-import {eventsDuringLoad, loadEventRows, loadRows} from './load.ts';
+import {eventsDuringLoad, loadRows} from './load.ts';
 import {briefLegend, lastSlot, logRows} from './log-grid.ts';
 import {createPane, innerSize, labelMargin, type PaneContent, type Size} from './pane.ts';
 import {agreementRow, replicaTable, throughputRow, warningRows} from './replicas.ts';
@@ -31,8 +30,7 @@ const borderOf = (isFocused: boolean) => (isFocused ? 'accent' : 'dim');
 
 function monitorPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
 	const {width, height} = innerSize(size);
-	const hasSelection = !showsChat(state.view) && state.view !== 'events';
-	const table = replicaTable(state, input, width, Math.max(3, height - 1), hasSelection);
+	const table = replicaTable(state, input, {width, height: Math.max(3, height - 1)});
 	const left = height - table.length;
 	const warnings = warningRows(input, width - 2, Math.min(maxWarningRows, left));
 	const summary = [...(left > warnings.length ? [throughputRow(input, width - 2)] : []), ...warnings];
@@ -46,16 +44,8 @@ function monitorPane(state: UiState, input: ScreenInput, size: Size): PaneConten
 }
 
 function logPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
-	const {width, height} = innerSize(size);
-	const {replicaCount} = input.info;
-	const isFocused = state.view === 'log';
-	const hasDetails = height > replicaCount + (isFocused ? 4 : 5);
-	const labels = {
-		title: titleOf('Log'),
-		status: logStatus(state, input),
-		footer: briefLegend(input),
-	};
-	return createPane(size, logRows(state, input, width, height, hasDetails), labels, borderOf(isFocused));
+	const labels = {title: titleOf('Log'), status: logStatus(state, input), footer: briefLegend(input)};
+	return createPane(size, logRows(state, input, innerSize(size)), labels, borderOf(state.view === 'log'));
 }
 
 function logStatus({log, view}: UiState, input: ScreenInput): Row {
@@ -70,28 +60,29 @@ function logStatus({log, view}: UiState, input: ScreenInput): Row {
 }
 
 function eventsPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
-	const {width, height} = innerSize(size);
 	if (state.view === 'batch' && state.load !== null) {
-		const rows = loadEventRows(eventsDuringLoad(state, state.load, input), input, width, height);
+		const emptyText = input.monitor.replicas.some(isUp)
+			? 'nothing happened to the replicas'
+			: `no replica is up; ${input.info.startAdvice}`;
+		const rows = eventRows(eventsDuringLoad(state, state.load, input), 0, emptyText, input, innerSize(size));
 		return createPane(size, rows, {title: titleOf('Events during the load')});
 	}
 
 	const {filter, offset} = state.events;
+	const events = eventsOf(state, input);
 	const status = [
 		...(offset > 0 ? [span(`↓ ${offset} more  `, 'accent')] : []),
 		...(filter === '' ? [] : [span(`only "${filter}"  `, 'accent')]),
-		span(`${eventsOf(state, input).length} in all`, 'dim'),
+		span(`${events.length} in all`, 'dim'),
 	];
-	const labels = {title: titleOf('Events'), status};
-	return createPane(size, eventRows(state, input, width, height), labels, borderOf(state.view === 'events'));
+	const emptyText = filter === '' ? 'the replicas have reported no events' : `nothing matches "${filter}"`;
+	const rows = eventRows(events, offset, emptyText, input, innerSize(size));
+	return createPane(size, rows, {title: titleOf('Events'), status}, borderOf(state.view === 'events'));
 }
 
 function loadPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
-	const {width, height} = innerSize(size);
 	const {load} = state;
 	const status = [span(`${load?.messages ?? 0} messages, ${load?.clients ?? 0} at a time`, 'dim')];
-	return createPane(size, load ? loadRows(state, load, input, width, height) : [], {
-		title: titleOf('Load'),
-		status,
-	});
+	const rows = load ? loadRows(state, load, input, innerSize(size)) : [];
+	return createPane(size, rows, {title: titleOf('Load'), status});
 }

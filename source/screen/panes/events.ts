@@ -1,9 +1,9 @@
 import {formatTime, formatTimeMs, type ScreenInput} from '../cluster-view.ts';
-import {eventsOf, type FeedEvent, sourceLabel} from '../event-feed.ts';
-import type {UiState} from '../state.ts';
+import {type FeedEvent, sourceLabel} from '../event-feed.ts';
 import {fill, type Row, rowWidth, span, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {firstRows} from './lists.ts';
+import type {Size} from './pane.ts';
 
 const kindTones: Readonly<Record<string, Tone>> = {
 	suspect: 'warn',
@@ -21,31 +21,16 @@ const maxEventRows = 4;
 /** Width of the column of kinds, enough for `reproposal`. */
 const kindWidth = 10;
 
-/** Renders the newest events that fit, or older ones if the user has scrolled back. */
-export function eventRows(state: UiState, input: ScreenInput, width: number, height: number): readonly Row[] {
-	const events = eventsOf(state, input);
-	if (events.length === 0)
-		return [
-			[
-				span(
-					state.events.filter === ''
-						? '  the replicas have reported no events'
-						: `  nothing matches "${state.events.filter}"`,
-					'dim',
-				),
-			],
-		];
-	return lastRows(events, events.length - state.events.offset, input, width, height);
-}
-
-/** Renders as many events as fit in `height` rows, ending just before index `end`. */
-export function lastRows(
+/** Renders as many events as fit, leaving out the `offset` newest ones. Without any, it shows `emptyText`. */
+export function eventRows(
 	events: readonly FeedEvent[],
-	end: number,
+	offset: number,
+	emptyText: string,
 	input: ScreenInput,
-	width: number,
-	height: number,
+	{width, height}: Size,
 ): readonly Row[] {
+	if (events.length === 0) return [[span(`  ${emptyText}`, 'dim')]];
+	const end = events.length - offset;
 	const rows: Row[] = [];
 	for (let index = Math.min(events.length, end) - 1; index >= 0 && rows.length < height; index--)
 		// If the topmost event does not fit, its first rows are shown.

@@ -1,11 +1,11 @@
 import {type LoadMetrics, latencyBucketsMs} from '../../load/load-metrics.ts';
-import {formatDuration, formatTime, isUp, type ScreenInput} from '../cluster-view.ts';
+import {formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf, type FeedEvent} from '../event-feed.ts';
 import {glyphs} from '../glyphs.ts';
 import type {LoadState, UiState} from '../state.ts';
 import {fill, justify, type Row, rowWidth, span, widthOf} from '../text-rows.ts';
 import {barChart, downsample} from './charts.ts';
-import {lastRows} from './events.ts';
+import type {Size} from './pane.ts';
 
 const maxChartRows = 12;
 const maxBarRows = 6;
@@ -18,13 +18,8 @@ const barWidth = 4;
 const barGap = 2;
 
 /** Renders the progress, throughput and latency of a load run. */
-export function loadRows(
-	state: UiState,
-	load: LoadState,
-	input: ScreenInput,
-	width: number,
-	height: number,
-): readonly Row[] {
+export function loadRows(state: UiState, load: LoadState, input: ScreenInput, size: Size): readonly Row[] {
+	const {width, height} = size;
 	const events = eventsDuringLoad(state, load, input);
 	const summary = load.summary === null ? [] : load.summary.split('\n');
 	const summaryRows = summary.length === 0 ? 0 : summary.length + 1;
@@ -44,24 +39,6 @@ export function loadRows(
 		latencyRow(load.metrics),
 		...(hasBars ? histogram(load.metrics, barRows) : []),
 		...(summaryRows === 0 ? [] : [[], ...summary.map((line): Row => [span(` ${line}`, 'bold')])]),
-	];
-}
-
-export function loadEventRows(
-	events: readonly FeedEvent[],
-	input: ScreenInput,
-	width: number,
-	height: number,
-): readonly Row[] {
-	if (events.length > 0) return lastRows(events, events.length, input, width, height);
-	const isAnyUp = input.monitor.replicas.some(isUp);
-	return [
-		[
-			span(
-				isAnyUp ? '  nothing happened to the replicas' : `  no replica is up; ${input.info.startAdvice}`,
-				'dim',
-			),
-		],
 	];
 }
 
@@ -112,29 +89,17 @@ function countsRow({metrics}: LoadState): Row {
 
 function throughputRow({metrics, startedAt, endedAt}: LoadState, {setBackMs}: ScreenInput): Row {
 	const {currentRate, acknowledged, elapsedMs, longestPause, sinceLastAckMs, progress} = metrics;
+	const label = span(' throughput ', 'dim');
+	if (endedAt === null && sinceLastAckMs >= stalledMs) {
+		const reason = progress?.description ?? 'connecting';
+		return [label, span(`nothing for ${formatDuration(sinceLastAckMs)}: ${reason}`, 'bad')];
+	}
+
 	const mean = Math.round((acknowledged * 1000) / Math.max(1, elapsedMs));
-	const isOver = endedAt !== null;
-	const isStalled = sinceLastAckMs >= stalledMs && !isOver;
-	return [
-		span(' throughput ', 'dim'),
-		span(isOver ? `mean ${mean}/s` : isStalled ? '' : `now ${currentRate}/s  mean ${mean}/s`),
-		...(longestPause !== null && longestPause.durationMs >= 100 && !isStalled
-			? [
-					span(
-						`  longest pause ${formatMs(longestPause.durationMs)} at ${formatTime(startedAt - setBackMs + longestPause.startedAfterMs)}`,
-						'warn',
-					),
-				]
-			: []),
-		...(isStalled
-			? [
-					span(
-						`nothing for ${formatDuration(sinceLastAckMs)}: ${progress?.description ?? 'connecting'}`,
-						'bad',
-					),
-				]
-			: []),
-	];
+	const rates = span(endedAt === null ? `now ${currentRate}/s  mean ${mean}/s` : `mean ${mean}/s`);
+	if (longestPause === null || longestPause.durationMs < 100) return [label, rates];
+	const time = formatTime(startedAt - setBackMs + longestPause.startedAfterMs);
+	return [label, rates, span(`  longest pause ${formatMs(longestPause.durationMs)} at ${time}`, 'warn')];
 }
 
 /** Charts throughput since the start of the load, with a marker below each event. */
@@ -166,12 +131,8 @@ function throughputChart(
 
 function latencyRow({latency}: LoadMetrics): Row {
 	const {p50, p95, p99, max} = latency;
-	return max === 0
-		? [span(' latency    ', 'dim'), span('no answers yet', 'dim')]
-		: [
-				span(' latency    ', 'dim'),
-				span(`p50 ${formatMs(p50)}  p95 ${formatMs(p95)}  p99 ${formatMs(p99)}  max ${formatMs(max)}`),
-			];
+	const times = `p50 ${formatMs(p50)}  p95 ${formatMs(p95)}  p99 ${formatMs(p99)}  max ${formatMs(max)}`;
+	return [span(' latency    ', 'dim'), max === 0 ? span('no answers yet', 'dim') : span(times)];
 }
 
 /** Draws the latency histogram. Each bar is labelled with its bucket's upper bound. */
