@@ -91,10 +91,5 @@ export function decodeLink(fragment: string): Link {
 	const json = Buffer.from(text.replaceAll('-', '+').replaceAll('_', '/'), 'base64').toString();
 	const result = v.safeParse(v.pipe(v.string(), v.parseJson(), linkSchema), json);
 	if (!result.success) throw new Error('This link does not describe a valid run.');
-	const {script, ...rest} = result.output;
-	// JSON has no undefined, so a missing target has to be restored.
-	const actions = script.actions.map(
-		([atMs, each]) => [atMs, each.type === 'say' ? {...each, target: each.target} : each] as const,
-	);
-	return {...rest, script: {...script, actions}};
+	return result.output;
 }

@@ -57,21 +57,16 @@ export async function* readLines(
 
 function decodeLine(number: number, parts: readonly Buffer[], bytes: number, maxBytes: number): ReadLine {
 	const line = Buffer.concat(parts);
-	const start = () => line.toString('utf8', 0, startBytes);
+	const invalid = (problem: string) => ({number, start: line.toString('utf8', 0, startBytes), problem});
 	const hasReturn = bytes === line.length && line.at(-1) === carriageReturn;
 	const length = hasReturn ? bytes - 1 : bytes;
-	if (length > maxBytes)
-		return {number, start: start(), problem: `is ${length} bytes long, but the limit is ${maxBytes}`};
+	if (length > maxBytes) return invalid(`is ${length} bytes long, but the limit is ${maxBytes}`);
 	if (line.includes(0))
-		return {
-			number,
-			start: start(),
-			problem: 'contains a NUL byte, as binary files and UTF-16 without a byte order mark do',
-		};
+		return invalid('contains a NUL byte, as binary files and UTF-16 without a byte order mark do');
 	try {
 		return {number, text: utf8Decoder.decode(line.subarray(0, length))};
 	} catch {
-		return {number, start: start(), problem: 'is not UTF-8'};
+		return invalid('is not UTF-8');
 	}
 }
 

@@ -19,7 +19,6 @@ export type DemoScreenOptions = {
 	readonly input: TerminalInput;
 	readonly theme: ThemeChoice;
 	readonly isAscii: boolean;
-	/** Called when the user quits the demo. */
 	readonly onQuit: () => void;
 	/** Aborted when the demo ends, which cancels all pauses. */
 	readonly signal: AbortSignal;
@@ -183,7 +182,6 @@ export class DemoScreen implements Presenter, Screen {
 		}, 1000);
 		await promise;
 		clearInterval(timer);
-		this.#advance = () => {};
 		this.#update({secondsLeft: null});
 	}
 

@@ -32,6 +32,9 @@ type Run = {readonly moves: readonly Move[]; readonly played: number};
 
 const playedMoves = ({moves, played}: Run): readonly Move[] => moves.slice(0, played);
 
+const disclosure = (summary: string, content: HTMLElement): HTMLDetailsElement =>
+	createElement('details', {}, createElement('summary', {}, summary), content);
+
 /**
  * The reader's attempt at one challenge, with undo and redo. The URL always holds the reader's own run, and a run
  * that is replaced stays on a list.
@@ -142,10 +145,8 @@ export class ChallengePage {
 
 	#showOpen(sandbox: Sandbox, notices: readonly HTMLElement[]): void {
 		const {premise, goal, method} = this.#challenge;
-		const details = createElement(
-			'details',
-			{},
-			createElement('summary', {}, 'What this page tampers with'),
+		const details = disclosure(
+			'What this page tampers with',
 			paragraph('small', `The consensus code is unmodified. ${method} ${simplifications}`),
 		);
 		const lead = paragraph('lead', `${premise} **${goals[goal]}**`);
@@ -169,12 +170,7 @@ export class ChallengePage {
 			.filter(({moves}) => !whole.startsWith(moves))
 			.map(({href, label}) => createElement('li', {}, createElement('a', {href}, label)));
 		if (items.length === 0) return [];
-		const details = createElement(
-			'details',
-			{},
-			createElement('summary', {}, 'Earlier runs'),
-			createElement('ul', {className: 'small'}, ...items),
-		);
+		const details = disclosure('Earlier runs', createElement('ul', {className: 'small'}, ...items));
 		details.open = this.#shown.played === 0;
 		return [details];
 	}

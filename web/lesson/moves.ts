@@ -29,18 +29,11 @@ export const crash = (replica: ReplicaId): Move => ({type: 'crash', replica});
 export const restart = (replica: ReplicaId): Move => ({type: 'restart', replica});
 export const catchUp = (from: ReplicaId, to: ReplicaId): Move => ({type: 'catchUp', from, to});
 
-export const deliver = (kind: MessageKind, from: ReplicaId, to: ReplicaId): Move => ({
-	type: 'deliver',
-	kind,
-	from,
-	to,
-});
-export const drop = (kind: MessageKind, from: ReplicaId, to: ReplicaId): Move => ({
-	type: 'drop',
-	kind,
-	from,
-	to,
-});
+const messageMove =
+	(type: 'deliver' | 'drop') =>
+	(kind: MessageKind, from: ReplicaId, to: ReplicaId): Move => ({type, kind, from, to});
+export const deliver = messageMove('deliver');
+export const drop = messageMove('drop');
 
 /** Delivers a `prepare` and the promise that answers it. */
 export const phase1 = (leader: ReplicaId, acceptor: ReplicaId): readonly Move[] => [

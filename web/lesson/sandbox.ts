@@ -92,6 +92,7 @@ function findConflict<Entry extends {readonly slot: Slot; readonly value: string
 export class Sandbox {
 	trace = new Trace();
 	inFlight: InFlight[] = [];
+	moveCount = 0;
 	readonly choices = new Choices();
 	/** The views whose leaders have gathered promises and proposed a value. */
 	readonly proposingViews = new Set<View>();
@@ -107,7 +108,6 @@ export class Sandbox {
 	/** Messages of the current move that have not been routed yet. */
 	readonly #outbox: Envelope[] = [];
 	#proposalCount = 0;
-	#moveCount = 0;
 
 	constructor(
 		{replicas = 3, slots = 1, showsViews = true, tampering = {}}: SandboxOptions = {},
@@ -127,12 +127,8 @@ export class Sandbox {
 		this.#route();
 		while (this.inFlight[0]) this.play({type: 'deliver', ...this.inFlight[0].selector});
 		this.trace = new Trace();
-		this.#moveCount = 0;
+		this.moveCount = 0;
 		for (const move of moves) this.play(move);
-	}
-
-	get moveCount(): number {
-		return this.#moveCount;
 	}
 
 	core(id: ReplicaId): Replica<string> {
@@ -191,7 +187,7 @@ export class Sandbox {
 
 	/** Plays a move. An impossible move, as in a replay under other rules, only leaves a note in the trace. */
 	play(move: Move): void {
-		this.#moveCount++;
+		this.moveCount++;
 		switch (move.type) {
 			case 'propose':
 				this.#propose(move.replica, move.value);

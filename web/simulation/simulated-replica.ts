@@ -1,4 +1,5 @@
 import type {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
+import {systemClock} from '../../source/chat/client/system-clock.ts';
 import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {createRejection} from '../../source/chat/model/protocol/client-codec.ts';
 import type {CommandResult, FaultRequest, Rejection} from '../../source/chat/model/protocol/events.ts';
@@ -30,14 +31,7 @@ type Cluster = {
 const log = () => {};
 
 /** Status reports and commands keep the viewer's time, even in slow motion. */
-const browserClock = {
-	now: () => performance.now(),
-	time: () => Date.now(),
-	schedule(run: () => void, ms: number) {
-		const timer = setTimeout(run, ms);
-		return () => clearTimeout(timer);
-	},
-};
+const browserClock = {...systemClock, time: () => Date.now()};
 
 /**
  * One run of a production replica. It serves simulated clients and the monitor, as `ChatClients` serves real
