@@ -34,25 +34,17 @@ export type ReplicaReport = {
 	readonly epoch: Epoch | null;
 	/** The view number, counted from 0 within `epoch`. */
 	readonly view: number | null;
-	readonly leader: ReplicaId | null;
-	readonly role: Status['role'] | null;
-	/** The current voters, according to this replica's log. */
-	readonly voters: readonly ReplicaId[] | null;
-	readonly accepted: Slot | null;
-	readonly decided: Slot | null;
+	/** The replica's `appliedSlot`. */
 	readonly executed: Slot | null;
-	readonly messages: number | null;
 	/** The log hash after `hashSlot`, in hex. If the replica was compared, `hashSlot` equals `comparedAt`. */
 	readonly hash: string | null;
 	readonly hashSlot: Slot | null;
-	readonly holes: readonly Slot[] | null;
-	readonly waiting: number | null;
-	readonly skips: readonly Slot[] | null;
-	readonly clients: number | null;
+	/** The replica's `connectedPeers`. */
 	readonly hears: readonly ReplicaId[] | null;
-	readonly faults: Status['faults'];
-	readonly counts: Status['counts'] | null;
-};
+} & FromStatus<'leader' | 'role' | 'voters' | 'clients' | 'faults' | 'counts'> &
+	FromStatus<'accepted' | 'decided' | 'messages' | 'holes' | 'waiting' | 'skips'>;
+
+type FromStatus<Key extends keyof Status> = {readonly [Each in Key]: Status[Each] | null};
 
 /**
  * Returns a chat length, in messages, that covers everything acknowledged before the report was requested (a

@@ -87,20 +87,11 @@ export const keptEvents = 2000;
 const minClockStepMs = 1000;
 const keptSeconds = 60;
 
-type ReplicaRecord = {
-	readonly id: ReplicaId;
-	readonly address: string;
-	status: Status | null;
-	lastSeenAt: number | null;
+type Derived = 'roundTripMs' | 'isConnected' | 'isDenied' | 'isStopped';
+type ReplicaRecord = {-readonly [Key in Exclude<keyof MonitoredReplica, Derived>]: MonitoredReplica[Key]} & {
 	roundTrip: RoundTrip;
-	state: MonitoredReplica['state'];
-	sinceMs: number;
-	reachedBy: readonly ReplicaId[];
-	description: string;
 	/** Why the replica is disconnected, or null while it is connected. */
 	failure: ConnectionFailure | null;
-	killedBy: string | null;
-	isStarting: boolean;
 };
 
 /**

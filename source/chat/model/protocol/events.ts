@@ -1,9 +1,8 @@
 import type {InferOutput} from 'valibot';
-import type {Slot} from '../../../consensus/index.ts';
 import type {PeerHello, peersPath} from '../../../replication/index.ts';
 import type {Contact} from '../state/contacts.ts';
 import {latestLogVersion} from '../state/log-version.ts';
-import type {ChatMessage, RequestResult} from '../state/types.ts';
+import type {ChatMessage, RequestResult, ResultId} from '../state/types.ts';
 import type {ChangeEvent} from './changes.ts';
 import type {Schema} from './schema-parts.ts';
 import type {clientEvents, deviceReadMarks, memberList, peerPeople, serverEvents} from './schemas.ts';
@@ -56,22 +55,15 @@ export type ResultRow = FromServer['results'][number];
  * The result of a request that was not proposed. `busy` means retry later; `refused` means that it is
  * invalid.
  */
-export type Rejection = {
+export type Rejection = ResultId & {
 	readonly status: 'busy' | 'refused';
-	readonly client: string;
-	readonly session: Slot;
-	readonly sequence: number;
 	/** A `Denial` code or a human-readable reason. */
 	readonly reason: string;
 	/** See `Objection`. */
 	readonly name?: string;
 };
 /** A result whose status comes from a later release. The request may or may not have been applied. */
-type UnrecognizedResult = {
-	readonly status: 'unrecognized';
-	readonly session: Slot;
-	readonly sequence: number;
-};
+type UnrecognizedResult = ResultId & {readonly status: 'unrecognized'};
 /** A decoded `ResultRow`, which identifies the client by its index on the connection. */
 export type IndexedResult = Without<RequestResult | Rejection | UnrecognizedResult, 'client'> & {
 	readonly sessionIndex: number;

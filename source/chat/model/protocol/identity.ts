@@ -8,8 +8,7 @@ import {
 	sign,
 	verify,
 } from 'node:crypto';
-import type {ReplicaId} from '../../../consensus/index.ts';
-import type {ClusterIdentity} from '../../../replication/index.ts';
+import type {ClusterIdentity, Handshake} from '../../../replication/index.ts';
 
 /**
  * A device's identity across connections: an Ed25519 key pair derived from a secret word. Anyone
@@ -29,15 +28,10 @@ export type Identity = {
  * The fields that a hello signature covers. The replica's nonce is new for every connection, which prevents
  * replay.
  */
-export type SignedHello = ClusterIdentity & {
-	/** The protocol version. */
-	readonly version: number;
-	/** The replica that was dialed, and the nonce of its challenge. */
-	readonly server: ReplicaId;
-	readonly serverNonce: string;
-	/** The pin of the TLS certificate; see `Handshake`. */
-	readonly certificate?: string | undefined;
-};
+export type SignedHello = Pick<
+	Handshake,
+	keyof ClusterIdentity | 'version' | 'server' | 'serverNonce' | 'certificate'
+>;
 
 const base32 = 'abcdefghijklmnopqrstuvwxyz234567';
 

@@ -124,67 +124,54 @@ const reported = {
 	suppressed: v.exactOptional(count),
 };
 
+const event = <const Type extends string, Fields extends v.ObjectEntries>(type: Type, fields: Fields) =>
+	v.object({...reported, type: v.literal(type), ...fields});
+
 /** The core's `ProtocolEvent`s, followed by the events of the chat. */
 export const replicaEvent = variant('type', [
-	v.object({...reported, type: v.literal('viewEntered'), reason: viewChangeReason}),
-	v.object({...reported, type: v.literal('leaderSuspected'), reason: suspicionReason}),
-	v.object({...reported, type: v.literal('electionStarted'), fromSlot: count}),
-	v.object({...reported, type: v.literal('promiseReceived'), promises: count, needed: count}),
-	v.object({...reported, type: v.literal('leading'), fromSlot: count, promises: count}),
-	v.object({...reported, type: v.literal('following'), leader: id}),
-	v.object({...reported, type: v.literal('holeFound'), slot: count, highestDecidedSlot: count}),
+	event('viewEntered', {reason: viewChangeReason}),
+	event('leaderSuspected', {reason: suspicionReason}),
+	event('electionStarted', {fromSlot: count}),
+	event('promiseReceived', {promises: count, needed: count}),
+	event('leading', {fromSlot: count, promises: count}),
+	event('following', {leader: id}),
+	event('holeFound', {slot: count, highestDecidedSlot: count}),
 	v.object({
 		...reported,
 		type: v.picklist(['holeFilled', 'noOpProposed', 'slotSkipped', 'skipMissed', 'snapshotInstalled']),
 		slot: count,
 	}),
-	v.object({...reported, type: v.literal('reproposed'), slot: count, previousView: view}),
-	v.object({...reported, type: v.literal('snapshotNeeded'), slot: count, peer: id, compactedThrough: count}),
-	v.object({...reported, type: v.literal('votersProposed'), slot: count, voters: ids}),
-	v.object({...reported, type: v.literal('queueFull'), pending: count}),
+	event('reproposed', {slot: count, previousView: view}),
+	event('snapshotNeeded', {slot: count, peer: id, compactedThrough: count}),
+	event('votersProposed', {slot: count, voters: ids}),
+	event('queueFull', {pending: count}),
 	v.object({...reported, type: v.picklist(['backlogFull', 'diskFast'])}),
-	v.object({...reported, type: v.literal('messagesAccepted')}),
+	event('messagesAccepted', {}),
 	// The replica's disk has become slow, or much slower.
-	v.object({...reported, type: v.literal('diskSlow'), ...slowSync}),
+	event('diskSlow', {...slowSync}),
 	// The replica's clock differs from the majority's, whose time is used instead. 0 clears the warning.
-	v.object({...reported, type: v.literal('clockDiffers'), differenceMs: v.pipe(v.number(), v.safeInteger())}),
+	event('clockDiffers', {differenceMs: v.pipe(v.number(), v.safeInteger())}),
 	// New messages are refused before a disk fills up; see `DiskSpace`.
-	v.object({...reported, type: v.literal('diskSpaceLow'), freeBytes: count, reserveBytes: count}),
-	v.object({...reported, type: v.literal('inodesLow'), freeInodes: count}),
-	v.object({...reported, type: v.literal('diskSpaceFreed'), freeBytes: count}),
+	event('diskSpaceLow', {freeBytes: count, reserveBytes: count}),
+	event('inodesLow', {freeInodes: count}),
+	event('diskSpaceFreed', {freeBytes: count}),
 	// Connections from a network are being refused or closed. The replica's log gives the reason.
-	v.object({
-		...reported,
-		type: v.literal('connectionRefused'),
-		network: matching(/^[\w.:%/-]{0,64}$/),
-	}),
+	event('connectionRefused', {network: matching(/^[\w.:%/-]{0,64}$/)}),
 	// A client has too many open requests, or its user or network exceeds the write rate.
-	v.object({
-		...reported,
-		type: v.literal('clientLimited'),
-		nick: checkedName,
-		reason: v.picklist(['openRequests', 'person', 'network']),
-	}),
+	event('clientLimited', {nick: checkedName, reason: v.picklist(['openRequests', 'person', 'network'])}),
 	// Messages are refused unless more than `f` replicas have free space.
-	v.object({
-		...reported,
-		type: v.literal('messagesRefused'),
+	event('messagesRefused', {
 		fullDisks: ids,
 		f: count,
 		/** True if only strangers are refused, while members and holders of the secret can still write. */
 		isForStrangers: v.boolean(),
 	}),
 	// In injected faults, `by` is the nick that the administrator supplied.
-	v.object({
-		...reported,
-		type: v.literal('faultInjected'),
-		by: checkedName,
-		fault: v.picklist(['kill', 'isolate', 'heal']),
-	}),
-	v.object({...reported, type: v.literal('lossInjected'), by: checkedName, probability: fraction}),
-	v.object({...reported, type: v.literal('skipRequested'), by: checkedName, slot: count}),
+	event('faultInjected', {by: checkedName, fault: v.picklist(['kill', 'isolate', 'heal'])}),
+	event('lossInjected', {by: checkedName, probability: fraction}),
+	event('skipRequested', {by: checkedName, slot: count}),
 	// `ownSlot` is the last slot found on the replica's own disk.
-	v.object({...reported, type: v.literal('started'), ownSlot: count}),
+	event('started', {ownSlot: count}),
 	// The replica has caught up to `appliedSlot`, which the leader had reached at first contact.
-	v.object({...reported, type: v.literal('recovered'), ownSlot: count, appliedSlot: count}),
+	event('recovered', {ownSlot: count, appliedSlot: count}),
 ]);

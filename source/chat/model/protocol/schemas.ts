@@ -58,29 +58,16 @@ import {
 /** A list on the hot path, whose items client-codec.ts decodes by hand. */
 const rows = <Row>() => v.custom<readonly Row[]>(Array.isArray);
 
+type ResultHead = readonly [sessionIndex: number, session: Slot, sequence: number];
 /** The wire form of a result: the message's position and slot, or a status with its details. */
 type ResultRow =
-	| readonly [sessionIndex: number, session: Slot, sequence: number, position: number, slot: Slot]
-	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'opened', nonce: string]
+	| readonly [...ResultHead, position: number, slot: Slot]
+	| readonly [...ResultHead, status: 'opened', nonce: string]
 	| readonly [sessionIndex: number, session: 0, sequence: 0, status: 'denied', nonce: string, denial: Denial]
-	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'expired', unknownThrough: Slot]
-	| readonly [
-			sessionIndex: number,
-			session: Slot,
-			sequence: number,
-			status: 'declined',
-			denial: Denial,
-			name?: string,
-	  ]
-	| readonly [sessionIndex: number, session: Slot, sequence: number, status: 'gap']
-	| readonly [
-			sessionIndex: number,
-			session: Slot,
-			sequence: number,
-			status: 'busy' | 'refused',
-			reason: string,
-			name?: string,
-	  ];
+	| readonly [...ResultHead, status: 'expired', unknownThrough: Slot]
+	| readonly [...ResultHead, status: 'declined', denial: Denial, name?: string]
+	| readonly [...ResultHead, status: 'gap']
+	| readonly [...ResultHead, status: 'busy' | 'refused', reason: string, name?: string];
 
 const nick = v.pipe(v.string(), v.check(nickPattern.test));
 const clusterId = text(128, 1);

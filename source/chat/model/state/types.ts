@@ -344,66 +344,39 @@ export type ChatMessage = Revisions & {
 	readonly target?: Target;
 };
 
-/** The result of a request, identified by its session and sequence number. */
-export type RequestResult =
-	| {
-			readonly status: 'ok';
-			readonly client: string;
-			readonly session: Slot;
-			readonly sequence: number;
-			readonly position: number;
-			readonly slot: Slot;
-	  }
+/** Identifies a request in its result; see `resultIdOf`. */
+export type ResultId = Pick<MessageRequest, 'client' | 'session' | 'sequence'>;
+
+export type RequestResult = ResultId & Outcome;
+
+type Outcome =
+	| {readonly status: 'ok'; readonly position: number; readonly slot: Slot}
 	/**
 	 * The request with this nonce succeeded: slot `session` opened its session or applied its administrative
 	 * change. `sequence` is the last sequence number that the client has used.
 	 */
-	| {
-			readonly status: 'opened';
-			readonly client: string;
-			readonly nonce: string;
-			readonly session: Slot;
-			readonly sequence: number;
-	  }
+	| {readonly status: 'opened'; readonly nonce: string}
 	/** The request with this nonce was denied, and had no effect. */
 	| {
 			readonly status: 'denied';
-			readonly client: string;
 			readonly nonce: string;
 			readonly session: 0;
 			readonly sequence: 0;
 			readonly denial: Denial;
 	  }
-	/** The message has an invalid target. It is not in the chat, but has used up its sequence number. */
-	| {
-			readonly status: 'declined';
-			readonly client: string;
-			readonly session: Slot;
-			readonly sequence: number;
-			readonly denial: Denial;
-			/** See `Objection`. */
-			readonly name?: string;
-	  }
+	/**
+	 * The message has an invalid target. It is not in the chat, but has used up its sequence number. For `name`, see
+	 * `Objection`.
+	 */
+	| {readonly status: 'declined'; readonly denial: Denial; readonly name?: string}
 	/**
 	 * The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier.
 	 */
-	| {
-			readonly status: 'expired';
-			readonly client: string;
-			readonly session: Slot;
-			readonly sequence: number;
-			readonly unknownThrough: Slot;
-	  }
+	| {readonly status: 'expired'; readonly unknownThrough: Slot}
 	/**
 	 * The request refers to a message that its replica did not have yet. It was not applied, and can be sent
 	 * again under the same sequence number.
 	 */
-	| {
-			readonly status: 'busy';
-			readonly client: string;
-			readonly session: Slot;
-			readonly sequence: number;
-			readonly reason: 'replicaBehind';
-	  }
+	| {readonly status: 'busy'; readonly reason: 'replicaBehind'}
 	/** An earlier sequence number of the session is missing, so the request was not applied. */
-	| {readonly status: 'gap'; readonly client: string; readonly session: Slot; readonly sequence: number};
+	| {readonly status: 'gap'};

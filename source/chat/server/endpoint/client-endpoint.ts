@@ -9,7 +9,6 @@ import {
 	createRejection,
 	decodeDeviceReadMarks,
 	decodeOtherHello,
-	decodeRequests,
 	type EndpointHello,
 	encodeResult,
 	type OtherHello,
@@ -32,14 +31,8 @@ import {nameKeyOf} from '../../model/protocol/names.ts';
 import type {LoggedFounding} from '../../model/state/foundings.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
-import type {
-	ChatMessage,
-	ClientRequest,
-	Denial,
-	RequestResult,
-	SubmittedRequest,
-} from '../../model/state/types.ts';
-import {Admission, mayMultiplex, type Visitor} from './admission.ts';
+import type {ChatMessage, ClientRequest, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
+import {Admission, type AdmissionOptions, mayMultiplex, type Visitor} from './admission.ts';
 import {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
@@ -57,7 +50,7 @@ import {SubscriberGroups} from './subscriber-groups.ts';
 import {WorkScheduler} from './work-scheduler.ts';
 
 /** The endpoint's interface to its replica. Handlers must not throw on client input; doing so is a bug. */
-export type EndpointHandlers = LogHandlers & {
+export type EndpointHandlers = {
 	/** Submits validated requests from authenticated clients. */
 	readonly submit: (requests: readonly SubmittedRequest[], connection: ClientConnection) => void;
 	readonly hash: (slot: Slot) => HashResponse;
@@ -66,10 +59,6 @@ export type EndpointHandlers = LogHandlers & {
 	/** Returns the time in Unix milliseconds with which this replica would stamp a message. */
 	readonly clusterTime: () => number;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
-	/** See `AdmissionOptions.readDenial`. */
-	readonly readDenial: (device: string, invitation: string | null) => Denial | undefined;
-	/** See `AdmissionOptions.isUpToDate`. */
-	readonly isUpToDate: () => boolean;
 	/** Returns the parts of the replicated state that the endpoint reads. */
 	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms' | 'writerOf'>;
 	readonly serviceState: () => ServiceState;
@@ -81,20 +70,15 @@ export type EndpointHandlers = LogHandlers & {
 	readonly saveReadMarks: (marks: DeviceReadMarks) => Promise<void>;
 	/** Reports a bug that `MessageGate` has contained. Unlike `onError`, it does not stop the replica. */
 	readonly onPrivacyViolation: (line: string) => void;
-};
+} & LogHandlers &
+	Pick<AdmissionOptions, 'readDenial' | 'isUpToDate'>;
 
-export type EndpointOptions = {
-	readonly id: ReplicaId;
+export type EndpointOptions = Pick<AdmissionOptions, 'id' | 'secret' | 'isOpen' | 'certificate'> & {
 	readonly identity: Pick<Challenge, keyof ClusterIdentity | 'directory'>;
-	/** The cluster secret, which administrators must prove they know. */
-	readonly secret: Buffer;
-	/** Whether anyone may read and write without an invitation. */
-	readonly isOpen: boolean;
-	/** Whether the programs that prove `accountKey` may do so. */
+	/** Whether the programs that prove `accountKey` may read and write without an invitation. */
 	readonly isPersonal?: boolean | undefined;
 	/** The key with which this replica proves its account to local clients; see `keyForListener`. */
 	readonly accountKey?: Buffer | undefined;
-	readonly certificate?: string | undefined;
 	/** Whether fault commands are accepted. */
 	readonly hasFaultInjection: boolean;
 	readonly host: Pick<Host, 'clock' | 'randomBytes'>;
@@ -183,7 +167,7 @@ export class ClientEndpoint {
 			),
 			submit: createEventHandler(
 				['client'],
-				(rows, {sessionIds}) => decodeRequests(rows, sessionIds),
+				(rows, {sessionIds}) => clientDecoders.submit(rows, sessionIds),
 				(connection, requests) => this.#onSubmit(connection, requests),
 			),
 			subscribe: createEventHandler(

@@ -2,38 +2,32 @@ import {maxReaders, maxSessionsPerConnection} from '../../model/protocol/limits.
 import type {NetworkLimits} from './client-network.ts';
 import type {SubscriptionLimits} from './subscriptions.ts';
 
+const ownLimits = {
+	/** Number of events that the connection's role may not send, after which it is closed. */
+	protocolErrors: 10,
+	/** Maximum number of clients attached to one connection. */
+	clientsPerConnection: maxSessionsPerConnection,
+	/** Maximum number of pending requests per connection. */
+	requestsPerConnection: 8192,
+	/** Maximum number of log bytes scanned for one read request. The default takes about 200 ms. */
+	searchedBytes: 16_777_216,
+	/** Interval between checks for slow and silent connections. */
+	sweepIntervalMs: 1000,
+	/** Capacity of a write budget, in seconds of refill. It allows bursts such as a pasted file. */
+	writeBurstSeconds: 1024,
+	/** Bandwidth for each broadcast list that strangers can inflate. Updates are delayed to stay within it. */
+	listCharactersPerMs: 10_000,
+	/** Maximum number of devices whose read marks are kept. Peers accept no more than the default. */
+	readers: maxReaders,
+};
+
 /** Limits on the resources that client connections may consume. */
-export type EndpointLimits = NetworkLimits &
-	SubscriptionLimits & {
-		/** Number of events that the connection's role may not send, after which it is closed. */
-		readonly protocolErrors: number;
-		/** Maximum number of clients attached to one connection. */
-		readonly clientsPerConnection: number;
-		/** Maximum number of pending requests per connection. */
-		readonly requestsPerConnection: number;
-		/** Maximum number of log bytes scanned for one read request. The default takes about 200 ms. */
-		readonly searchedBytes: number;
-		/** Interval between checks for slow and silent connections. */
-		readonly sweepIntervalMs: number;
-		/** Capacity of a write budget, in seconds of refill. It allows bursts such as a pasted file. */
-		readonly writeBurstSeconds: number;
-		/** Bandwidth for each broadcast list that strangers can inflate. Updates are delayed to stay within it. */
-		readonly listCharactersPerMs: number;
-		/** Maximum number of devices whose read marks are kept. Peers accept no more than the default. */
-		readonly readers: number;
-	};
+export type EndpointLimits = Readonly<typeof ownLimits> & NetworkLimits & SubscriptionLimits;
 
 export const defaultEndpointLimits: EndpointLimits = {
+	...ownLimits,
 	packetBytes: 1_048_576,
 	helloTimeoutMs: 5000,
-	protocolErrors: 10,
-	clientsPerConnection: maxSessionsPerConnection,
-	requestsPerConnection: 8192,
-	searchedBytes: 16_777_216,
-	sweepIntervalMs: 1000,
-	writeBurstSeconds: 1024,
-	listCharactersPerMs: 10_000,
-	readers: maxReaders,
 	softPackets: 256,
 	softBytes: 1_048_576,
 	hardPackets: 1000,

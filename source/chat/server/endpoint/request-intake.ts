@@ -4,6 +4,7 @@ import {createRejection} from '../../model/protocol/client-codec.ts';
 import type {ClientLimitedEvent, Rejection} from '../../model/protocol/events.ts';
 import {requestFunctions} from '../../model/state/requests.ts';
 import type {Request, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
+import type {ChatReplica} from '../chat-replica.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {FairQueue} from './fair-queue.ts';
@@ -14,11 +15,7 @@ import {WriteRateLimiter} from './write-rate-limiter.ts';
 export type RequestIntakeOptions = {
 	readonly cluster: Pick<ClusterConfig, 'batchBytes' | 'queueRequests' | 'writeBytesPerSecond'>;
 	readonly limits: Pick<EndpointLimits, 'writeBurstSeconds'>;
-	/** See `ChatReplica.submit`. */
-	submit(
-		requests: readonly Request[],
-		refusal?: string,
-	): {readonly results: readonly RequestResult[]; readonly refused: readonly Request[]};
+	readonly submit: ChatReplica['submit'];
 	/** The consensus core's queue of pending requests. */
 	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
 	/** The requests that have been submitted but are not in `queue` yet; see `ReferenceLookups`. */
@@ -36,7 +33,6 @@ export type RequestIntakeOptions = {
 	readonly onLimited: (address: string, person: string, reason: ClientLimitedEvent['reason']) => void;
 	/** Returns the last slot that this replica has applied. */
 	readonly appliedSlot: () => Slot;
-	/** Returns the members from the replicated state. */
 	readonly members: () => Standings;
 	/** Returns the time in milliseconds on a monotonic clock. */
 	readonly now: () => number;

@@ -3,7 +3,7 @@ import {StorageError, storageLostError, UsageError, UserError} from '../../../co
 import type {Logger} from '../../../common/logger.ts';
 import {isDiskError, isInaccessible} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
-import type {Disk, Host, ReplicaIdentity, Unlock} from '../../../replication/index.ts';
+import type {Disk, Host, Unlock} from '../../../replication/index.ts';
 import {
 	checkReplicaIdentity,
 	createStorage,
@@ -169,8 +169,6 @@ export async function refuseOtherFormat(directory: string): Promise<void> {
 	});
 }
 
-type ExpectedIdentity = Omit<ReplicaIdentity, 'storageId'>;
-
 async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}: ReplicaDirectoryOptions) {
 	const location = {data: dataDirectory, secretFile};
 	const secret = await readSecret(location, disk);
@@ -178,8 +176,7 @@ async function readExpectedIdentity(disk: Disk, {dataDirectory, secretFile, id}:
 		throw new UsageError(
 			`there is no ${secretPath(location)}: specify the replicas' directory with --data and their cluster.json with --config, or ${enrollAdvice}`,
 		);
-	const expected: ExpectedIdentity = {cluster: clusterIdOf(secret), id};
-	return {secret, expected};
+	return {secret, expected: {cluster: clusterIdOf(secret), id}};
 }
 
 /** Rejects with a StorageError if the data directory holds storage of a different cluster. */

@@ -14,25 +14,19 @@ import type {ConnectionLimits} from './connection-limits.ts';
  */
 const handshakeMs = 0.25;
 
-export type ReplicaHttpServer = {
-	readonly httpServer: Server;
-	/** The quota for all connections that have not authenticated with the cluster secret. */
-	readonly quota: ConnectionQuota;
-};
-
 /** A plain-text response to an ordinary (non-WebSocket) HTTP request. */
 export type PlainAnswer = {readonly status: number; readonly text: string};
 
 /**
  * Creates a replica's HTTP server, using TLS if a certificate is given. `answer` serves ordinary HTTP
- * requests and returns undefined for a 404.
+ * requests and returns undefined for a 404. The quota covers all connections that have not proved the cluster secret.
  */
 export function createReplicaHttpServer(
 	{untrusted, total}: ConnectionLimits,
 	certificate?: {readonly key: string; readonly cert: string},
 	accessLog?: AccessLog,
 	answer: (request: IncomingMessage) => PlainAnswer | undefined = () => undefined,
-): ReplicaHttpServer {
+): {readonly httpServer: Server; readonly quota: ConnectionQuota} {
 	const respond: RequestListener = (request, response) => {
 		const {status, text} = answer(request) ?? {status: 404, text: ''};
 		const headers = {
