@@ -135,7 +135,7 @@ export class Client {
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onServerEvent: event => this.#onServerEvent(event),
 		});
-		this.#failover.start();
+		this.#failover.selector.start();
 	}
 
 	/**
@@ -182,12 +182,12 @@ export class Client {
 	 * is known by the time a replica that is not empty accepts the client, and never changes.
 	 */
 	get clusterId(): string | undefined {
-		return this.#failover.clusterId;
+		return this.#failover.selector.clusterId;
 	}
 
 	/** The chat's foundings, which are known before its first message arrives. */
 	get foundings(): readonly LoggedFounding[] {
-		return this.#failover.foundings;
+		return this.#failover.selector.foundings;
 	}
 
 	/**
@@ -263,7 +263,7 @@ export class Client {
 
 	/** Whether any replica has ever accepted a connection from this client. */
 	get wasReached(): boolean {
-		return this.#failover.wasReached;
+		return this.#failover.selector.wasReached;
 	}
 
 	/** The number of retried requests, including session openings. */
@@ -370,8 +370,8 @@ export class Client {
 		if (profile) this.#profiles.onProfile(profile);
 		// Attach other users' sessions before subscribing, so that the replica includes their private messages.
 		this.#requests.onConnected(connection);
-		this.#subscription?.onConnected(this.#failover.highestPosition);
-		this.#freshStart?.onConnected(connection, this.#failover.highestPosition);
+		this.#subscription?.onConnected(this.#failover.selector.highestPosition);
+		this.#freshStart?.onConnected(connection, this.#failover.selector.highestPosition);
 		const seen = Math.min(this.#subscription?.position ?? 0, this.store.lastPosition);
 		this.#reads.onConnected(connection, () => this.#failover.position < seen);
 		if (foundings !== null) this.outbox?.onConnected(this.clusterId!);
@@ -448,7 +448,7 @@ export class Client {
 		this.#pendingSince ??= this.#ticker.now;
 		if (this.#ticker.now - Math.max(this.#pendingSince, this.#requests.answeredAt) < timeoutMs) return;
 		this.#hasTimedOut = true;
-		onTimeout?.(this.#failover.wasReached ? 'no quorum' : 'unreachable');
+		onTimeout?.(this.#failover.selector.wasReached ? 'no quorum' : 'unreachable');
 	}
 
 	#createFreshStart(clock: Clock): FreshStart {

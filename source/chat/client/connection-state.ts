@@ -79,15 +79,8 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 		cluster.f,
 	);
 	const mayPass = isServing && outage?.code !== 'fullDisk';
-	if (outage && !mayPass)
-		return [
-			...stateDuring(
-				outage,
-				connectedTo,
-				others.every(id => attempts.has(id)),
-			),
-			outage,
-		];
+	const hasTriedOthers = others.every(id => attempts.has(id));
+	if (outage && !mayPass) return [...stateDuring(outage, connectedTo, hasTriedOthers), outage];
 	const slowDisk = warnings.find(warning => warning.code === 'slowDisk');
 	if (slowDisk && isDelayed) return ['waiting', describeOutage(slowDisk), slowDisk];
 	const lag = warnings.find(({code}) => code === 'catchingUp');

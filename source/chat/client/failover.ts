@@ -1,16 +1,13 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import {type ClusterConfig, withReplicas} from '../model/configuration/cluster.ts';
-import type {Credentials} from '../model/people/credentials.ts';
 import type {HashResponse, KnownReplicas, ServiceState, Welcome} from '../model/protocol/events.ts';
 import {maxBacklogMs, minBytesPerMs} from '../model/protocol/slow-links.ts';
-import type {LoggedFounding} from '../model/state/foundings.ts';
-import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientError} from './client-error.ts';
 import type {ClientOptions} from './client-options.ts';
 import type {ClientStore, ConnectionStatus} from './client-store.ts';
 import type {ReplicaConnection, ServerEvent} from './connection.ts';
 import {describeConnection, isStalled} from './connection-state.ts';
-import {ReplicaSelector} from './replica-selector.ts';
+import {type ReplicaCriteria, ReplicaSelector} from './replica-selector.ts';
 import type {RequestsInFlight} from './requests-in-flight.ts';
 import {RoundTrip} from './round-trip.ts';
 import type {Ticker} from './ticker.ts';
@@ -19,23 +16,17 @@ const probeIntervalMs = 1000;
 /** How long a hole, a lag or a missing leader must persist before it is reported. */
 const minReportedMs = 300;
 
-type FailoverOptions = Pick<
-	ClientOptions,
-	'cluster' | 'via' | 'minSlot' | 'withGroups' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'
-> & {
-	readonly environment: ClientEnvironment;
-	readonly ticker: Ticker;
-	readonly credentials: Credentials;
-	readonly resumedCluster: string | undefined;
-	readonly needsEnd: boolean;
-	/** Milliseconds without a sign of life after which a probed replica counts as silent. */
-	readonly silenceMs: number;
-	readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
-	readonly requests: Pick<RequestsInFlight, 'hasOverdueRequest' | 'resendAll' | 'onDisconnected'>;
-	readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
-	/** Called with the events that are not about the state of the cluster. */
-	readonly onServerEvent: (event: ServerEvent) => void;
-};
+type FailoverOptions = ReplicaCriteria &
+	Pick<ClientOptions, 'cluster' | 'onReplicas' | 'onConnectionStatus' | 'onDenied'> & {
+		readonly ticker: Ticker;
+		/** Milliseconds without a sign of life after which a probed replica counts as silent. */
+		readonly silenceMs: number;
+		readonly store: Pick<ClientStore, 'setConnection' | 'setServiceState'>;
+		readonly requests: Pick<RequestsInFlight, 'hasOverdueRequest' | 'resendAll' | 'onDisconnected'>;
+		readonly onConnected: (connection: ReplicaConnection, welcome: Welcome) => void;
+		/** Called with the events that are not about the state of the cluster. */
+		readonly onServerEvent: (event: ServerEvent) => void;
+	};
 
 /**
  * Judges the connected replica, and has the selector look for another one if it is silent, slow or without a
@@ -44,8 +35,9 @@ type FailoverOptions = Pick<
 export class Failover {
 	readonly #options: FailoverOptions;
 	readonly #ticker: Ticker;
-	readonly #selector: ReplicaSelector;
-	#cluster: ClusterConfig;
+	readonly selector: ReplicaSelector;
+	/** The cluster configuration, with the current replica list. */
+	cluster: ClusterConfig;
 	/** The slot of the last known change to the replica list. */
 	#replicasSlot = 0;
 	#seenEventCount = 0;
@@ -60,8 +52,10 @@ export class Failover {
 	#probe: {readonly slot: number; readonly at: number; readonly carriedBytes: number} | null = null;
 	#probedAt = Number.NEGATIVE_INFINITY;
 	#roundTrip = new RoundTrip();
-	#isSilent = false;
-	#status: ConnectionStatus | null = null;
+	/** Whether the connected replica has stopped showing signs of life. */
+	isSilent = false;
+	/** The state of the connection, or null until the selector has started. */
+	status: ConnectionStatus | null = null;
 	/**
 	 * When the next round of connection attempts starts, in the ticker's time. `#retryAt` is the same in Unix
 	 * time.
@@ -72,16 +66,10 @@ export class Failover {
 	constructor(options: FailoverOptions) {
 		this.#options = options;
 		this.#ticker = options.ticker;
-		this.#cluster = options.cluster;
-		this.#selector = new ReplicaSelector({
-			environment: options.environment,
-			cluster: () => this.#cluster,
-			credentials: options.credentials,
-			withGroups: options.withGroups,
-			via: options.via ?? 0,
-			minSlot: options.minSlot ?? (() => 0),
-			needsEnd: options.needsEnd,
-			resumedCluster: options.resumedCluster,
+		this.cluster = options.cluster;
+		this.selector = new ReplicaSelector({
+			...options,
+			cluster: () => this.cluster,
 			onConnected: (connection, welcome) => this.#onConnected(connection, welcome),
 			onDisconnected: () => this.#onDisconnected(),
 			onServerEvent: event => this.#onServerEvent(event),
@@ -90,31 +78,13 @@ export class Failover {
 		});
 	}
 
-	/** The cluster configuration, with the current replica list. */
-	get cluster(): ClusterConfig {
-		return this.#cluster;
-	}
-
-	get clusterId(): string | undefined {
-		return this.#selector.clusterId;
-	}
-
-	get foundings(): readonly LoggedFounding[] {
-		return this.#selector.foundings;
-	}
-
 	get connection(): ReplicaConnection | null {
-		return this.#selector.connection;
-	}
-
-	/** The state of the connection, or null before `start`. */
-	get status(): ConnectionStatus | null {
-		return this.#status;
+		return this.selector.connection;
 	}
 
 	/** Why the replicas turn the client away, or null if they do not. */
 	get denial(): ClientError | null {
-		return this.#status?.isDenied ? this.#selector.denial : null;
+		return this.status?.isDenied ? this.selector.denial : null;
 	}
 
 	/** The position of the last message that the connected replica has reported. */
@@ -122,23 +92,9 @@ export class Failover {
 		return this.#serviceState?.position ?? 0;
 	}
 
-	/** See `ReplicaSelector.highestPosition`. */
-	get highestPosition(): number {
-		return this.#selector.highestPosition;
-	}
-
-	get wasReached(): boolean {
-		return this.#selector.wasReached;
-	}
-
-	/** Whether the connected replica has stopped showing signs of life. */
-	get isSilent(): boolean {
-		return this.#isSilent;
-	}
-
 	/** Whether the replica is healthy, and has answered every probe from before this tick. */
 	get isQuiet(): boolean {
-		return this.#status?.state === 'online' && (this.#probe === null || this.#probedAt === this.#ticker.now);
+		return this.status?.state === 'online' && (this.#probe === null || this.#probedAt === this.#ticker.now);
 	}
 
 	/**
@@ -160,23 +116,19 @@ export class Failover {
 		return this.#options.requests.hasOverdueRequest(this.backlogMs);
 	}
 
-	start(): void {
-		this.#selector.start();
-	}
-
 	switchTo(id?: ReplicaId): void {
-		this.#selector.switchTo(id);
+		this.selector.switchTo(id);
 		this.#ticker.wake();
 	}
 
 	tick(): void {
-		this.#selector.tick(this.#ticker.now);
+		this.selector.tick(this.#ticker.now);
 		if (this.connection !== null) this.#checkConnection(this.connection);
 		this.#updateStatus();
 	}
 
 	close(): void {
-		this.#selector.close();
+		this.selector.close();
 		this.#options.requests.onDisconnected();
 	}
 
@@ -184,7 +136,7 @@ export class Failover {
 		this.#seenEventCount = 0;
 		this.#seenBytes = 0;
 		this.#lastBacklogMs = 0;
-		this.#isSilent = false;
+		this.isSilent = false;
 		this.#lastSeenAt = this.#ticker.now;
 		this.#probe = null;
 		this.#probedAt = Number.NEGATIVE_INFINITY;
@@ -199,7 +151,7 @@ export class Failover {
 		this.#ticker.wake();
 		this.#options.requests.onDisconnected();
 		this.#probe = null;
-		this.#isSilent = false;
+		this.isSilent = false;
 	}
 
 	#onNoBetterReplica(): void {
@@ -218,8 +170,8 @@ export class Failover {
 		// Ignore an outdated list from a replica that is lagging or was removed.
 		if (known.slot < this.#replicasSlot) return;
 		this.#replicasSlot = known.slot;
-		this.#cluster = withReplicas(this.#options.cluster, known);
-		this.#selector.onReplicasChanged();
+		this.cluster = withReplicas(this.#options.cluster, known);
+		this.selector.onReplicasChanged();
 		this.#options.onReplicas?.(known);
 	}
 
@@ -256,10 +208,10 @@ export class Failover {
 
 		if (this.#probe === null && this.#ticker.now - this.#probedAt >= probeIntervalMs)
 			this.#sendProbe(connection);
-		this.#isSilent = this.#probe !== null && this.#ticker.now - this.#lastSeenAt > this.#options.silenceMs;
-		if (this.#isSilent) this.#selector.search(true);
-		else if (this.#serviceState?.hasQuorum === false || this.#hasOverdueRequest) this.#selector.search(false);
-		else this.#selector.keepCurrent();
+		this.isSilent = this.#probe !== null && this.#ticker.now - this.#lastSeenAt > this.#options.silenceMs;
+		if (this.isSilent) this.selector.search(true);
+		else if (this.#serviceState?.hasQuorum === false || this.#hasOverdueRequest) this.selector.search(false);
+		else this.selector.keepCurrent();
 	}
 
 	#sendProbe(connection: ReplicaConnection): void {
@@ -273,8 +225,7 @@ export class Failover {
 	}
 
 	#updateStatus(): void {
-		const selector = this.#selector;
-		const last = this.#status;
+		const {selector, status: last} = this;
 		const {nextRoundAt} = selector;
 		if (nextRoundAt !== this.#nextRoundAt) {
 			this.#nextRoundAt = nextRoundAt;
@@ -287,9 +238,9 @@ export class Failover {
 		const hasSlowDisk = Boolean(this.#serviceState?.slowDisks.length);
 		const connection = describeConnection(
 			{
-				cluster: this.#cluster,
+				cluster: this.cluster,
 				connectedTo: selector.connection?.id ?? null,
-				isSilent: this.#isSilent,
+				isSilent: this.isSilent,
 				roundTripMs: this.#roundTrip.ms,
 				serviceState: this.#serviceState,
 				isStallPersistent:
@@ -307,7 +258,7 @@ export class Failover {
 		const isSame = connection.state === last?.state && connection.description === last.description;
 		const details = ['roundTripMs', 'retryAt', 'isHeldBySkip'] as const;
 		if (isSame && details.every(key => connection[key] === last[key])) return;
-		this.#status = connection;
+		this.status = connection;
 		this.#options.store.setConnection(connection);
 		if (isSame) return;
 		this.#options.onConnectionStatus?.(connection);

@@ -139,12 +139,6 @@ export class MessageHistory {
 			this.#entries[indexOfPosition(this.#entries, message.position)] = message;
 	}
 
-	/** Marks a loaded message as deleted. */
-	delete(position: number): void {
-		const message = messageAt(this.#entries, position);
-		if (message) this.replace({...withoutContent(message), isDeleted: true});
-	}
-
 	/** Applies an edit, a deletion or a reaction to its message, if that is loaded. */
 	amend(amendment: ChatMessage): void {
 		const {position} = amendment.target!.reference!;

@@ -53,8 +53,9 @@ export class RequestsInFlight {
 	#batch: Entry[] = [];
 	#isFlushScheduled = false;
 	#timeoutFactor = 1;
-	#retries = 0;
-	#answeredAt = 0;
+	retries = 0;
+	/** When the last final result arrived, in the ticker's time. */
+	answeredAt = 0;
 
 	constructor(options: RequestsOptions) {
 		this.#options = options;
@@ -67,15 +68,6 @@ export class RequestsInFlight {
 
 	get sessionCount(): number {
 		return this.#byId.size;
-	}
-
-	get retries(): number {
-		return this.#retries;
-	}
-
-	/** When the last final result arrived, in the ticker's time. */
-	get answeredAt(): number {
-		return this.#answeredAt;
 	}
 
 	/** Adds a session and returns it, or returns the one that already has its id. */
@@ -146,7 +138,7 @@ export class RequestsInFlight {
 			if (result.status === 'ok' && request?.type === 'message')
 				this.#options.onAcknowledged(request, result.position);
 			// Any final result shows that the cluster works.
-			this.#answeredAt = this.#ticker.now;
+			this.answeredAt = this.#ticker.now;
 			this.#timeoutFactor = 1;
 			if (session.request === null) entry.sentAt = null;
 		}
@@ -237,7 +229,7 @@ export class RequestsInFlight {
 				});
 			else rows.push(encodeRequest(index, request));
 			entry.sentAt ??= this.#ticker.now;
-			if (session.onSent(connection.id)) this.#retries++;
+			if (session.onSent(connection.id)) this.retries++;
 		}
 
 		connection.submit(rows);

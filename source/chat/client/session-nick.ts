@@ -3,34 +3,30 @@ import {maxNickLength} from '../model/text/name-characters.ts';
 
 /** The nick under which a session writes. It follows the log, which decides who owns a name. */
 export class SessionNick {
-	#nick: string;
-	/** The slot as of which `#nick` is known. Profiles and results may arrive in either order. */
+	current: string;
+	/** The slot as of which `current` is known. Profiles and results may arrive in either order. */
 	#slot: Slot = 0;
-	/** The nick originally requested, while `#nick` is a fallback being tried in its place. */
+	/** The nick originally requested, while `current` is a fallback being tried in its place. */
 	#takenNick: string | null = null;
 
 	constructor(nick: string) {
-		this.#nick = nick;
-	}
-
-	get current(): string {
-		return this.#nick;
+		this.current = nick;
 	}
 
 	/** Takes the nick that the person has after `slot`, unless a later one is known. Returns whether it has changed. */
 	adopt(nick: string, slot: Slot): boolean {
 		if (slot < this.#slot) return false;
 		this.#slot = slot;
-		if (nick === this.#nick) return false;
-		this.#nick = nick;
+		if (nick === this.current) return false;
+		this.current = nick;
 		this.#takenNick = null;
 		return true;
 	}
 
 	/** Switches to a similar nick, because the current one belongs to somebody else. */
 	trySimilar(): void {
-		this.#takenNick ??= this.#nick;
-		this.#nick = similarNick(this.#nick);
+		this.#takenNick ??= this.current;
+		this.current = similarNick(this.current);
 	}
 
 	/**
@@ -38,13 +34,13 @@ export class SessionNick {
 	 * Returns whether the nick has changed, and the taken nick for which it is a fallback.
 	 */
 	onOpened(slot: Slot, requestedNick: string | undefined): {isChanged: boolean; takenNick: string | null} {
-		// `#nick` may have been adopted while the session was opening. Only a name requested later replaces it.
+		// `current` may have been adopted while the session was opening. Only a name requested later replaces it.
 		const requested = slot > this.#slot ? requestedNick : undefined;
 		if (requested !== undefined) this.#slot = slot;
-		const wanted = requested ?? this.#nick;
-		const [isChanged, takenNick] = [wanted !== this.#nick, this.#takenNick];
+		const wanted = requested ?? this.current;
+		const [isChanged, takenNick] = [wanted !== this.current, this.#takenNick];
 		this.#takenNick = null;
-		this.#nick = wanted;
+		this.current = wanted;
 		return {isChanged, takenNick};
 	}
 }

@@ -11,7 +11,8 @@ export class Ticker {
 	readonly #clock: Clock;
 	readonly #onTick: () => 'idle' | 'busy';
 	#state: 'idle' | 'busy' | 'stopped' = 'busy';
-	#now = 0;
+	/** Milliseconds from the start to the last tick, excluding time during which the process was suspended. */
+	now = 0;
 	#advancedAt: number;
 	#cancel: Cancel;
 
@@ -20,11 +21,6 @@ export class Ticker {
 		this.#onTick = onTick;
 		this.#advancedAt = clock.now();
 		this.#cancel = this.#schedule();
-	}
-
-	/** Milliseconds from the start to the last tick, excluding time during which the process was suspended. */
-	get now(): number {
-		return this.#now;
 	}
 
 	/** Returns to the short interval, because there is new work. */
@@ -57,7 +53,7 @@ export class Ticker {
 
 	#advance(): void {
 		const now = this.#clock.now();
-		this.#now += Math.min(maxTickMs, now - this.#advancedAt);
+		this.now += Math.min(maxTickMs, now - this.#advancedAt);
 		this.#advancedAt = now;
 	}
 }
