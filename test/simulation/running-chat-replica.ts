@@ -187,7 +187,7 @@ export class RunningChatReplica {
 				'a journal leads to the epoch of its view',
 				`r${id} cannot vote in any epoch`,
 			);
-		if (!simulation.hasVoterPolicy) chat.voters.quiesce();
+		if (!simulation.hasVoterPolicy) chat.replica.voters.pause();
 		chat.replica.observe({
 			onEvents: events => this.#onEvents(events),
 			onRejected: requests => {

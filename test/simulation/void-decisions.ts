@@ -24,7 +24,7 @@ export async function leaveVoidDecisions(simulation: Simulation): Promise<void> 
 	};
 
 	// Otherwise the chat fills slots with stale votes so quickly that a snapshot seldom ends below them.
-	for (const {currentRun} of machines) currentRun!.chat.voters.quiesce();
+	for (const {currentRun} of machines) currentRun!.chat.replica.voters.pause();
 
 	// The first leader is alone with its vote for a slot far ahead.
 	const first = await leaderAfter(simulation.highestView - 1);

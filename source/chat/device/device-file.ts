@@ -1,5 +1,5 @@
 /** Keeps a device's files, such as its drafts, from being misread or overwritten by a release that cannot read them. */
-import {createHash} from 'node:crypto';
+import {hash} from 'node:crypto';
 import {join, parse} from 'node:path';
 import {TooNewError} from '../../common/errors.ts';
 import {readSmallFile} from '../../common/small-file.ts';
@@ -26,10 +26,7 @@ export function refuseNewerFormat(path: string, text: string): void {
  */
 export function keepAside(path: string, content: Buffer): string {
 	const {dir, name, ext} = parse(path);
-	const copy = join(
-		dir,
-		`${name}.damaged-${createHash('sha256').update(content).digest('hex').slice(0, 8)}${ext}`,
-	);
+	const copy = join(dir, `${name}.damaged-${hash('sha256', content).slice(0, 8)}${ext}`);
 	writeUserFile(copy, content, {replaceLink: true});
 	return copy;
 }

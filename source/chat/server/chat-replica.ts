@@ -26,7 +26,6 @@ import {ReferenceLookups} from './reference-lookups.ts';
 import {stateDiverged} from './server-errors.ts';
 import {StaleVotes} from './stale-votes.ts';
 
-/** Options for `startChatReplica`. */
 export type ChatReplicaOptions = Pick<
 	ReplicaSetup<Request, LogTransfer>,
 	'skipSlots' | 'sleptMs' | 'traceCore' | 'log'
@@ -182,7 +181,7 @@ export class ChatReplica {
 			onReport: () => {
 				this.voters.check();
 				// New storage learns the voters from its peers, and passes through earlier ones while it catches up.
-				const error = replica.voters.hasQuorum && !replica.voters.isBehind && this.voters.configError;
+				const error = this.voters.isUpToDate && this.voters.configError;
 				if (error) replica.fail(error);
 			},
 			onSlowSync: sync =>

@@ -5,7 +5,7 @@ import type {RunningReplica} from '../../replication/index.ts';
 import {wrongConfigAdvice} from '../model/advice.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
 import {addressOf} from '../model/configuration/cluster.ts';
-import {describeFounding} from '../model/protocol/event-text.ts';
+import {describeFounding, listOf} from '../model/protocol/event-text.ts';
 import type {LogTransfer} from '../model/protocol/messages.ts';
 import type {Request} from '../model/state/types.ts';
 import type {ChatMachine} from '../storage/log/chat-machine.ts';
@@ -51,9 +51,9 @@ export class ChatVoters {
 		const isOtherSize =
 			Math.floor(ids.length / 2) !== f && machine.state.state().sessions.some(({slot}) => slot > restoredAt);
 		if (!isOtherSize && ids.every(id => addressOf(this.#cluster, id))) return undefined;
-		const voters = namesOf(ids.toSorted((one, other) => one - other));
+		const voters = listOf(ids.toSorted((one, other) => one - other));
 		return new UsageError(
-			`cluster.json lists ${namesOf(replicas.map(({id}) => id))}, but the chat's voters are ${voters}: ${wrongConfigAdvice}`,
+			`cluster.json lists ${listOf(replicas.map(({id}) => id))}, but the chat's voters are ${voters}: ${wrongConfigAdvice}`,
 		);
 	}
 
@@ -75,7 +75,7 @@ export class ChatVoters {
 		const {replicasToStart} = this;
 		return replicasToStart
 			? describeFounding(replicasToStart, this.#cluster.f)
-			: `too few replicas have a vote: waiting for ${namesOf(this.#replica.voters.missing)}`;
+			: `too few replicas have a vote: waiting for ${listOf(this.#replica.voters.missing)}`;
 	}
 
 	/** See `ServiceState.replicasToStart`. It is null on a replica that has not yet heard from the founder. */
@@ -95,16 +95,6 @@ export class ChatVoters {
 		const {core, voters} = this.#replica;
 		const changes = Math.min(voters.missing.length, this.#cluster.f + 1);
 		return changes === 0 ? 2 : Math.max(1, core.learner.deliveredSlot) + changes + 1;
-	}
-
-	/** Stops changing the voters and the log version, so that all logs are identical when the cluster stops. */
-	quiesce(): void {
-		this.#replica.voters.pause();
-	}
-
-	/** Undoes `quiesce`. */
-	resume(): void {
-		this.#replica.voters.resume();
 	}
 
 	/** Logs advice for the operator. Call periodically. */
@@ -142,7 +132,7 @@ export class ChatVoters {
 			return 'is leaving the cluster: keep it running until it reports that it may be switched off';
 		if (this.replicasToStart) return this.refusalReason;
 		if (proposer.phase === 'leading' && missing.length > 0)
-			return `waiting for ${namesOf(missing)}: a replica gets its vote once it is reachable and has caught up`;
+			return `waiting for ${listOf(missing)}: a replica gets its vote once it is reachable and has caught up`;
 		// Founding is right only if no replica has a log, which takes an answer from every one of them.
 		const {livePeers} = this.#replica.voters;
 		const isEmpty = ({id}: {readonly id: ReplicaId}) =>
@@ -156,5 +146,3 @@ export class ChatVoters {
 			: `has no vote because different storage holds the vote of r${options.id}; to use this storage, add your usual --data and --config, and run: paxos-chat replace ${options.id}`;
 	}
 }
-
-const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

@@ -1,5 +1,6 @@
 import type {ReplicaId} from '../../consensus/index.ts';
 import type {Clock, Host, RunningReplica} from '../../replication/index.ts';
+import {listOf} from '../model/protocol/event-text.ts';
 import type {CommandResult, OperatorCommand} from '../model/protocol/events.ts';
 import type {LogTransfer} from '../model/protocol/messages.ts';
 import {nameKeyOf} from '../model/protocol/names.ts';
@@ -76,8 +77,8 @@ export class OperatorCommands {
 			return {ok: false, reason: `r${core.options.id} is no longer the leader`};
 		const {active} = voters;
 		const absent = core.voters.ids.filter(voter => !active.includes(voter));
-		if (absent.length > 0) return {ok: false, reason: `${namesOf(absent)} does not vote`};
-		if (active.length === 2) return {ok: false, reason: `only ${namesOf(active)} vote, and both are needed`};
+		if (absent.length > 0) return {ok: false, reason: `${listOf(absent)} does not vote`};
+		if (active.length === 2) return {ok: false, reason: `only ${listOf(active)} vote, and both are needed`};
 		const now = this.#host.clock.now();
 		const held = this.#reservation;
 		if (held && held.id !== id && now < held.untilMs && peers.senderOf(held.id)?.run === held.run)
@@ -98,10 +99,8 @@ export class OperatorCommands {
 		if (hasLog || machine.appliedSlot > 0) return {ok: false, reason: 'the cluster has already been founded'};
 		if (core.options.id !== first) return {ok: false, reason: `only r${first} can found the cluster`};
 		const absent = others.filter(id => !livePeers.has(id));
-		if (absent.length > 0) return {ok: false, reason: `r${first} cannot reach ${namesOf(absent)}`, absent};
+		if (absent.length > 0) return {ok: false, reason: `r${first} cannot reach ${listOf(absent)}`, absent};
 		this.#replica.found([createFoundingRequest(newFoundingId(this.#host))]);
 		return {ok: true};
 	}
 }
-
-const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');

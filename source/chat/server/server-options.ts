@@ -3,7 +3,6 @@ import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import type {Disk} from '../../replication/index.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
 
-/** Options for `startServer`. */
 export type ServerOptions = {
 	readonly cluster: ClusterConfig;
 	readonly id: ReplicaId;

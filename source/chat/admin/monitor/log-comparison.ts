@@ -1,4 +1,5 @@
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
+import {listOf} from '../../model/protocol/event-text.ts';
 import type {HashResponse} from '../../model/protocol/events.ts';
 import type {Agreement} from './monitor-store.ts';
 
@@ -62,10 +63,9 @@ export async function compareLogs(
 }
 
 function createAgreement(slot: Slot, hashes: Agreement['hashes'], leftOut: readonly ReplicaId[]): Agreement {
-	const names = (ids: readonly ReplicaId[]) => ids.map(id => `r${id}`).join(' ');
 	const [first] = hashes;
 	const other = hashes.find(({hash}) => hash !== first?.hash);
-	const rest = leftOut.length === 0 ? '' : `; left out, too far behind: ${names(leftOut)}`;
+	const rest = leftOut.length === 0 ? '' : `; left out, too far behind: ${listOf(leftOut)}`;
 	const facts = {comparedAt: slot, hashes, leftOut};
 	if (other !== undefined)
 		return {
@@ -73,7 +73,7 @@ function createAgreement(slot: Slot, hashes: Agreement['hashes'], leftOut: reado
 			state: 'diverged',
 			description: `DIVERGENCE r${first!.id} != r${other.id} at slot <= ${slot}${rest}`,
 		};
-	const compared = names(hashes.map(({id}) => id).toSorted((a, b) => a - b));
+	const compared = listOf(hashes.map(({id}) => id).toSorted((a, b) => a - b));
 	return {...facts, state: 'identical', description: `identical up to slot ${slot} on ${compared}${rest}`};
 }
 

@@ -57,7 +57,7 @@ const maxReconnectMs = 500;
 export class Monitor {
 	readonly store: MonitorStore;
 	/** The cluster configuration, updated with the current replica list. */
-	#cluster: ClusterConfig;
+	cluster: ClusterConfig;
 	/** The replica list according to the log. */
 	known: KnownReplicas = {slot: 0, places: [], nextId: 0};
 	readonly #credentials: Credentials;
@@ -76,7 +76,7 @@ export class Monitor {
 	#isClosed = false;
 
 	constructor({cluster, credentials = newCredentials(), compareIntervalMs = 1000}: MonitorOptions) {
-		this.#cluster = cluster;
+		this.cluster = cluster;
 		this.#credentials = credentials;
 		this.#compareIntervalMs = compareIntervalMs;
 		this.store = new MonitorStore(cluster.replicas, steadyTime());
@@ -94,7 +94,7 @@ export class Monitor {
 			this.#replicas.every(({state}) => state !== 'unknown'),
 		);
 		const mark = this.store.appliedSlot;
-		const hole = this.#findHole();
+		const hole = this.leader?.hole ?? null;
 		const deadline = steadyTime() + behindMs;
 		const [freshThrough] = await Promise.all([
 			this.#confirm(deadline),
@@ -106,7 +106,7 @@ export class Monitor {
 						({status, state}) => status!.appliedSlot >= mark || state === 'behind',
 					) &&
 					!this.#isSettling() &&
-					(hole === null || hole !== this.#findHole()),
+					(hole === null || hole !== this.leader?.hole),
 			),
 		]);
 		const agreement = await this.#compare();
@@ -161,14 +161,9 @@ export class Monitor {
 		return reported !== clusterId || this.#replicaMonitors.get(id)?.hasOtherCertificate === true;
 	}
 
-	/** The cluster configuration, updated with the current replica list. */
-	get cluster(): ClusterConfig {
-		return this.#cluster;
-	}
-
 	#watch(address: ReplicaAddress): ReplicaMonitor {
 		return new ReplicaMonitor(address, this.#credentials, this.store, {
-			needsOwnAccount: () => needsOwnAccount(this.#cluster, this.#credentials),
+			needsOwnAccount: () => needsOwnAccount(this.cluster, this.#credentials),
 			onStatus: () => {
 				this.#followNewestList();
 				if (steadyTime() - this.#scannedAt >= scanMs) this.#scan();
@@ -228,10 +223,10 @@ export class Monitor {
 
 	#setReplicas(known: KnownReplicas): void {
 		this.known = known;
-		this.#cluster = withReplicas(this.#cluster, known);
-		const {replicas} = this.#cluster;
+		this.cluster = withReplicas(this.cluster, known);
+		const {replicas} = this.cluster;
 		for (const [id, monitor] of this.#replicaMonitors) {
-			const address = addressOf(this.#cluster, id);
+			const address = addressOf(this.cluster, id);
 			if (address && formatAddress(address) === formatAddress(monitor.address)) continue;
 			monitor.close();
 			this.#replicaMonitors.delete(id);
@@ -303,11 +298,6 @@ export class Monitor {
 		);
 	}
 
-	/** Returns the hole that is blocking the leader, or null. */
-	#findHole(): Slot | null {
-		return this.leader?.hole ?? null;
-	}
-
 	/** Whether the cluster is in a state that usually passes within moments. */
 	#isSettling(): boolean {
 		const {outage, warnings} = diagnoseCluster(this.#replicas);
@@ -320,7 +310,7 @@ export class Monitor {
 	}
 
 	get #replicas(): readonly MonitoredReplica[] {
-		return this.#cluster.replicas.map(({id}) => this.store.replica(id)!);
+		return this.cluster.replicas.map(({id}) => this.store.replica(id)!);
 	}
 
 	#liveReplicas(): readonly MonitoredReplica[] {

@@ -8,7 +8,6 @@ import {isLoopback} from '../../../common/local-address.ts';
 import {FileTooLongError, maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
 import {suggestion} from '../../../common/suggestion.ts';
 import {attempt} from '../../../common/system-errors.ts';
-import type {ReplicaId} from '../../../consensus/index.ts';
 import {builtInConfigPath, readBundledFile} from '../../../program/installation.ts';
 import {programName} from '../../../program/program-name.ts';
 import {maxReplicaId, nickPattern, nickRule} from '../protocol/limits.ts';
@@ -221,19 +220,14 @@ function findContradiction(
 	const count = 2 * f + 1;
 	if (replicas.length !== count)
 		return ['replicas', `must be ${count} (2f + 1) with "f": ${f}, got ${replicas.length}`];
-	const indexByAddress = new Map<string, number>();
-	const indexById = new Map<ReplicaId, number>();
-	for (const [index, {id, host, port}] of replicas.entries()) {
-		if (indexById.has(id))
-			return [`replicas[${index}].id`, `${id} is also the id of replicas[${indexById.get(id)}]`];
-		const address = `${host}:${port}`;
-		if (indexByAddress.has(address))
-			return [
-				`replicas[${index}]`,
-				`${address} is also the address of replicas[${indexByAddress.get(address)}]`,
-			];
-		indexById.set(id, index);
-		indexByAddress.set(address, index);
+	const ids = replicas.map(({id}) => id);
+	const addresses = replicas.map(({host, port}) => `${host}:${port}`);
+	for (const [index, address] of addresses.entries()) {
+		const [sameId, sameAddress] = [ids.indexOf(ids[index]!), addresses.indexOf(address)];
+		if (sameId < index)
+			return [`replicas[${index}].id`, `${ids[index]} is also the id of replicas[${sameId}]`];
+		if (sameAddress < index)
+			return [`replicas[${index}]`, `${address} is also the address of replicas[${sameAddress}]`];
 	}
 
 	return undefined;

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import {attempt} from '../../../common/system-errors.ts';
 import {count, createDecoder} from './schema-parts.ts';
 
 /** The events that a replica sends whole once per connection, each with the event that then carries its changes. */
@@ -61,13 +62,8 @@ function partsOf(before: readonly unknown[], after: readonly unknown[]): readonl
 }
 
 /** The inverse of `changesBetween`. Returns undefined if the changes do not fit, and does not validate the result. */
-export function applyChanges(before: unknown, changes: unknown): unknown {
-	try {
-		return withChanges(before, changes);
-	} catch {
-		return undefined;
-	}
-}
+export const applyChanges = (before: unknown, changes: unknown): unknown =>
+	attempt(() => withChanges(before, changes));
 
 function withChanges(before: unknown, changes: unknown): unknown {
 	if (!hasFields(changes)) return changes;

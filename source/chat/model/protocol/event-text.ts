@@ -150,7 +150,8 @@ function describeRecovery(ownSlot: Slot, appliedSlot: Slot, isPlural: boolean): 
 		: `${has} recovered ${slotRange(1, ownSlot)} from ${ownDisk(isPlural)}, ${others} from the others`;
 }
 
-const listOf = (replicas: readonly ReplicaId[]): string => replicas.map(id => `r${id}`).join(' ');
+/** Names replicas, as in `r0 r2`. */
+export const listOf = (replicas: readonly ReplicaId[]): string => replicas.map(id => `r${id}`).join(' ');
 
 const slotRange = (first: Slot, last: Slot): string =>
 	first === last ? `slot ${first}` : `slots ${first} to ${last}`;

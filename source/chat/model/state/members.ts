@@ -1,5 +1,4 @@
 import {type Asker, authorize, maxDevices} from './authorize.ts';
-import type {Contact} from './contacts.ts';
 import {DeviceTable, type DeviceTableState, type LinkedDevice, noDevices} from './device-table.ts';
 import {
 	InvitationTable,
@@ -107,6 +106,8 @@ export class Members {
 	readonly #members: Map<string, Person>;
 	readonly #strangers: Map<string, Person>;
 	readonly #names: NameTable;
+	/** Tells for whom a name has stood. */
+	readonly nameHistory: Pick<NameTable, 'mayHaveChangedHands' | 'formerOwnersOf' | 'droppedContactsOf'>;
 	readonly #invitations: InvitationTable;
 	readonly #gateways: Set<string>;
 	readonly #denials: Map<string, Denial>;
@@ -127,6 +128,7 @@ export class Members {
 		this.#renamed = new Set(from.renamed);
 		this.#devices = new DeviceTable(from.devices);
 		this.#names = new NameTable(from.names);
+		this.nameHistory = this.#names;
 		this.#invitations = new InvitationTable(from.invitations);
 		this.#members = new Map(from.members.map(fromRow));
 		this.#strangers = new Map(from.strangers.map(fromRow));
@@ -198,21 +200,6 @@ export class Members {
 		return this.#names.ownerOf(nameKey);
 	}
 
-	/** See `NameTable.mayHaveChangedHands`. */
-	mayHaveChangedHands(name: Name): boolean {
-		return this.#names.mayHaveChangedHands(name);
-	}
-
-	/** See `NameTable.formerOwnersOf`. */
-	formerOwnersOf(nick: string): readonly string[] {
-		return this.#names.formerOwnersOf(nick);
-	}
-
-	/** See `NameTable.droppedContactsOf`. */
-	droppedContactsOf(nick: string): readonly Contact[] {
-		return this.#names.droppedContactsOf(nick);
-	}
-
 	/**
 	 * Returns the owned, retired or else invited names that differ from `nick` at most in case and Unicode form.
 	 * This depends on the version of Unicode, so it must not be used while applying a slot.
@@ -264,7 +251,6 @@ export class Members {
 		return this.#members.has(person) || (this.#strangers.get(person)?.messages ?? 0) >= regularMessages;
 	}
 
-	/** Counts a message written by the person. */
 	countMessage(person: string): void {
 		const known = this.#find(person);
 		if (known && known.messages < regularMessages) known.messages++;

@@ -1,5 +1,5 @@
-import {type CommandFunctions, type Slot, sizeOfValue} from '../../../consensus/index.ts';
-import type {ChatValue, ClientRequest, MessageRequest, Request} from './types.ts';
+import type {CommandFunctions, Slot} from '../../../consensus/index.ts';
+import type {ClientRequest, MessageRequest, Request} from './types.ts';
 
 /**
  * Caches the deduplication key of each client's latest message. The leader looks it up three times, and V8
@@ -33,9 +33,6 @@ export const requestFunctions: CommandFunctions<Request> = {
 	// The constants approximate the size of the bounded fields.
 	sizeOf: request => (request.type === 'message' ? Buffer.byteLength(request.text) + 100 : 132),
 };
-
-/** Estimates the encoded size of a value, in bytes. */
-export const sizeOf = (value: ChatValue): number => sizeOfValue(value, requestFunctions);
 
 /**
  * Returns the session and sequence number that identify a request in results. Both are 0 unless it is a

@@ -61,14 +61,18 @@ export function ownersOf(
 ): Pick<MessageRange, 'onlyOwner' | 'formerOwners' | 'droppedContacts'> {
 	const onlyOwner = onlyOwnerOf(nick, members);
 	if (onlyOwner !== undefined) return {onlyOwner};
-	const droppedContacts = members.droppedContactsOf(nick).filter(([user]) => isAsking(user));
-	return {formerOwners: members.formerOwnersOf(nick), ...(droppedContacts.length > 0 && {droppedContacts})};
+	const {nameHistory} = members;
+	const droppedContacts = nameHistory.droppedContactsOf(nick).filter(([user]) => isAsking(user));
+	return {
+		formerOwners: nameHistory.formerOwnersOf(nick),
+		...(droppedContacts.length > 0 && {droppedContacts}),
+	};
 }
 
 /** See `MessageRange.onlyOwner`. */
 export function onlyOwnerOf(nick: string, members: Members): MessageRange['onlyOwner'] {
 	const key = resolveNameKey({key: nameKeyOf(nick), nick}, members);
-	if (members.mayHaveChangedHands({key, nick})) return undefined;
+	if (members.nameHistory.mayHaveChangedHands({key, nick})) return undefined;
 	const owner = members.ownerOf(key);
 	return owner !== undefined && isNickOf(members.namesOf(owner), nick) ? owner : null;
 }

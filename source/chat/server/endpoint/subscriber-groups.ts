@@ -23,7 +23,6 @@ export class SubscriberGroups {
 		return this.#groupOf.keys();
 	}
 
-	/** See `Subscriptions.subscribe`. */
 	subscribe(connection: ClientConnection, after: number, hasLoads?: boolean, bytes?: number): void {
 		const group = this.#groupOf.get(connection) ?? this.#groupWithRoom();
 		this.#groupOf.set(connection, group);
@@ -53,12 +52,10 @@ export class SubscriberGroups {
 		this.#messages = isNext ? [...this.#messages, ...messages].slice(-bufferedMessages) : messages;
 	}
 
-	/** See `Subscriptions.flush`. */
 	flush(connection: ClientConnection): void {
 		this.#groupOf.get(connection)?.flush(connection);
 	}
 
-	/** See `Subscriptions.sweep`. */
 	sweep(): void {
 		for (const group of this.#groups) group.sweep();
 	}

@@ -20,6 +20,7 @@ import {systemDisk} from '../../../replication/index.ts';
 import {wrongConfigAdvice} from '../../model/advice.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';
 import {knownReplicasPath, readKnownReplicas} from '../../model/configuration/known-replicas.ts';
+import {listOf} from '../../model/protocol/event-text.ts';
 import {hasMarker, hasStorage} from './local-storage.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
@@ -35,7 +36,6 @@ type Selection = {readonly data: string; readonly config: string};
 
 const setupPath = (directory: string): string => join(directory, 'setup');
 const idsOf = (replicas: ClusterConfig['replicas']): ReplicaId[] => replicas.map(({id}) => id);
-const namesOf = (ids: readonly ReplicaId[]): string => ids.map(id => `r${id}`).join(' ');
 const usesTls = ({replicas}: ClusterConfig): boolean => replicas[0]!.certificate !== undefined;
 
 /** Returns undefined if the file is missing or unusable. The replica then writes it again. */
@@ -93,7 +93,7 @@ export async function refuseOtherSetup(file: ClusterConfig, selection: Selection
 	const known = readKnownReplicas(knownReplicasPath(data));
 	if (known && ids.every(id => id < known.nextId)) return;
 	const current = known?.places.map(({id}) => id) ?? lists.at(-1)!;
-	throw wrongFile(selection, `lists ${namesOf(ids)}, but the chat in ${data} has ${namesOf(current)}`);
+	throw wrongFile(selection, `lists ${listOf(ids)}, but the chat in ${data} has ${listOf(current)}`);
 }
 
 /**
@@ -107,7 +107,7 @@ export async function refuseMissingReplicas(cluster: ClusterConfig, selection: S
 	const hasRun = ids.some(id => hasMarker(data, id));
 	if (missing.length === 0 || !hasRun || cluster.listed || usesTls(cluster)) return;
 	if ((await readSetups(data)).length > 0) return;
-	throw wrongFile(selection, `lists ${namesOf(missing)}, which the chat in ${data} has never run here`);
+	throw wrongFile(selection, `lists ${listOf(missing)}, which the chat in ${data} has never run here`);
 }
 
 const wrongFile = ({config}: Selection, problem: string, more = ''): UsageError =>

@@ -210,7 +210,7 @@ test.each([9, 1])(
 		expect(readFileSync(log, 'utf8')).not.toContain('givenUp');
 		await restoreFrom(log, join(parent, 'next'));
 		const {members} = await start(0, join(parent, 'next'));
-		expect(['alice', 'eve'].map(nick => members.mayHaveChangedHands({key: nick, nick}))).toEqual([
+		expect(['alice', 'eve'].map(nick => members.nameHistory.mayHaveChangedHands({key: nick, nick}))).toEqual([
 			false,
 			true,
 		]);
@@ -879,7 +879,7 @@ test('remembers whom people knew by a name in dropped messages, also when trimme
 	for (const data of [target, again]) {
 		await expectSnapshot(data);
 		const {members} = await start(0, data);
-		expect(members.droppedContactsOf('bob')).toEqual([['', 'bob', bob, -1]]);
+		expect(members.nameHistory.droppedContactsOf('bob')).toEqual([['', 'bob', bob, -1]]);
 	}
 });
 

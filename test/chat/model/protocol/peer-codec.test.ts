@@ -4,9 +4,9 @@ import type {ChatPeerMessage} from '../../../../source/chat/model/protocol/messa
 import {chatCodecs} from '../../../../source/chat/model/protocol/peer-codec.ts';
 import {encodeValue} from '../../../../source/chat/model/protocol/value-codec.ts';
 import {createVersionRequest} from '../../../../source/chat/model/state/log-version.ts';
-import {sizeOf} from '../../../../source/chat/model/state/requests.ts';
+import {requestFunctions} from '../../../../source/chat/model/state/requests.ts';
 import type {ChatValue, MessageRequest, Request} from '../../../../source/chat/model/state/types.ts';
-import {noOp} from '../../../../source/consensus/index.ts';
+import {noOp, sizeOfValue} from '../../../../source/consensus/index.ts';
 import {createPacketCodec} from '../../../../source/replication/wire/packet-codec.ts';
 import {createValueCodec} from '../../../../source/replication/wire/value-codec.ts';
 
@@ -39,7 +39,7 @@ test('an encoded value is not much larger than its estimated size, whatever it c
 		{type: 'openSession' as const, client: request.client, nonce: '0'.repeat(32), nick: 'zoë', opener},
 	]) {
 		const large: ChatValue = {at: 1, requests: Array<Request>(100).fill(each)};
-		expect(encodeValue(large).length).toBeLessThan(7 * sizeOf(large));
+		expect(encodeValue(large).length).toBeLessThan(7 * sizeOfValue(large, requestFunctions));
 	}
 });
 
