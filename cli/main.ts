@@ -19,7 +19,7 @@ async function run(argv: readonly string[]): Promise<number> {
 			return exitCodes.success;
 		case 'run':
 			if ('limitsHeap' in commands[command.name]) restartWithHeapFlags();
-			return commands[command.name].run(command.args, command.flags);
+			return (await commands[command.name].run(command.args, command.flags)) ?? exitCodes.success;
 	}
 }
 

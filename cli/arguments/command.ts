@@ -23,9 +23,10 @@ export type Command = {
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];
 	/**
-	 * Runs the command and resolves with its exit code. Imports the code lazily, so that `--help` stays fast.
+	 * Runs the command, and resolves with its exit code, or with nothing for success. Imports the code lazily, so that
+	 * `--help` stays fast.
 	 */
-	run(args: readonly string[], flags: Flags): Promise<number>;
+	run(args: readonly string[], flags: Flags): Promise<number> | Promise<void>;
 };
 
 /** Returns the flags that a command accepts in addition to its own. */

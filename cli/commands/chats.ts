@@ -6,14 +6,13 @@ import {
 } from '../../source/chat/device/config-path.ts';
 import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {messageOf} from '../../source/common/errors.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {programName} from '../../source/program/program-name.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable} from '../table.ts';
 
 /** `paxos-chat chats [NAME]`: lists the joined chats, after making NAME the default. */
-export function chats([wanted]: readonly string[]): number {
+export function chats([wanted]: readonly string[]): void {
 	if (wanted !== undefined) setDefaultChat(wanted);
 	const defaultName = findDefaultName();
 	const rows = joinedChats().map(({name, config}) => {
@@ -28,7 +27,6 @@ export function chats([wanted]: readonly string[]): number {
 		log(
 			`the default does not apply here: ${choice.chosenBy === 'directory' ? 'this directory has a' : 'the environment selects'} ${choice.config}`,
 		);
-	return exitCodes.success;
 }
 
 /** Warns if the default cannot be read, since the list is still needed to choose another. */

@@ -1,7 +1,6 @@
 import {chatNamed, chooseConfig, joinedChats} from '../../source/chat/device/config-path.ts';
 import {type ArgumentType, oneOf, parseValue, path} from '../../source/chat/model/argument-types.ts';
 import {readConfig} from '../../source/chat/model/configuration/config.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {argumentsOf, type Command, describeFlag, flagsOf} from '../arguments/command.ts';
 import {type FlagName, flagsBySpelling, flagTable, spellingOf} from '../arguments/flags.ts';
@@ -19,16 +18,11 @@ type Candidates = 'files' | ReadonlyArray<readonly [word: string, description: s
 export async function completion(
 	[shell = '', ...words]: readonly string[],
 	commands: CommandTable,
-): Promise<number> {
+): Promise<void> {
 	const script = scripts[parseValue('SHELL', shellName, shell)];
-	if (words.length === 0) {
-		printLines(script.trimEnd().split('\n'));
-		return exitCodes.success;
-	}
-
+	if (words.length === 0) return printLines(script.trimEnd().split('\n'));
 	const candidates = await candidatesFor(words, commands);
 	printLines(candidates === 'files' ? ['<files>'] : candidates.map(line => line.join('\t')));
-	return exitCodes.success;
 }
 
 /** Returns the completions for the last word, which may be empty. */

@@ -7,7 +7,6 @@ import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identi
 import type {LinkedDevice} from '../../source/chat/model/state/device-table.ts';
 import {withoutFounding} from '../../source/chat/model/state/foundings.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
@@ -18,7 +17,7 @@ import {log, printLine, printLines} from '../output.ts';
 import {formatTable, formatUtc} from '../table.ts';
 
 /** `paxos-chat link`: prints an invitation for the user's own next device. */
-export function link(_: readonly string[], flags: Flags): Promise<number> {
+export function link(_: readonly string[], flags: Flags): Promise<void> {
 	return withProfile(flags, async ({nick}, client, withTimeout) => {
 		const word = newWord();
 		const change = {type: 'link', invitation: invitationHashOf(word)} as const;
@@ -40,7 +39,7 @@ export function link(_: readonly string[], flags: Flags): Promise<number> {
 }
 
 /** `paxos-chat devices`: lists the user's devices. */
-export function devices(_: readonly string[], flags: Flags): Promise<number> {
+export function devices(_: readonly string[], flags: Flags): Promise<void> {
 	return withProfile(flags, async profile => {
 		const rows = profile.devices.map(each => [
 			shortIdOf(each),
@@ -53,7 +52,7 @@ export function devices(_: readonly string[], flags: Flags): Promise<number> {
 }
 
 /** `paxos-chat unlink DEVICE`: removes one of the user's devices, given its id or its name. */
-export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<number> {
+export function unlink([wanted = '']: readonly string[], flags: Flags): Promise<void> {
 	return withProfile(flags, async (profile, client, withTimeout) => {
 		const device = findDevice(profile.devices, wanted);
 		const removal = client.administer({type: 'removeDevice', removed: device.id}, profile.nick);
@@ -88,7 +87,7 @@ async function withProfile(
 		client: Client,
 		withTimeout: WithTimeout,
 	) => Promise<void>,
-): Promise<number> {
+): Promise<void> {
 	const context = await loadContext(flags);
 	await withClient(context, await selectPerson(context), async (client, withTimeout) => {
 		const profile = await withTimeout(client.untilProfile(), 'no replica answered');
@@ -96,5 +95,4 @@ async function withProfile(
 		if (nick === null) throw new UserError(describeDenial(person === '' ? 'deviceRemoved' : 'noName'));
 		await use({...profile, nick}, client, withTimeout);
 	});
-	return exitCodes.success;
 }

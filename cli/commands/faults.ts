@@ -1,7 +1,5 @@
 import {parseValue, probability} from '../../source/chat/model/argument-types.ts';
 import type {FaultCommand} from '../../source/chat/model/protocol/events.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
-import type {Command} from '../arguments/command.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {errorFromOutcome, openAdminClient} from '../cluster/administration.ts';
 import {loadContext} from '../cluster/context.ts';
@@ -9,19 +7,20 @@ import {parseReplicaIds} from '../cluster/replica-ids.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat kill ID…`: tells each replica to send itself SIGKILL. */
-export const kill: Command['run'] = (ids, flags) => execute(flags, {kind: 'kill'}, ids, 'was killed');
+export const kill = (ids: readonly string[], flags: Flags): Promise<void> =>
+	execute(flags, {kind: 'kill'}, ids, 'was killed');
 
-export const isolate: Command['run'] = (ids, flags) =>
+export const isolate = (ids: readonly string[], flags: Flags): Promise<void> =>
 	execute(flags, {kind: 'isolate'}, ids, 'is isolated from its peers');
 
-export const heal: Command['run'] = (ids, flags) =>
+export const heal = (ids: readonly string[], flags: Flags): Promise<void> =>
 	execute(flags, {kind: 'heal'}, ids, 'has no injected faults');
 
-export const loss: Command['run'] = async ([share = '', ...ids], flags) => {
+export async function loss([share = '', ...ids]: readonly string[], flags: Flags): Promise<void> {
 	const command = {kind: 'loss', probability: parseValue('P', probability, share)} as const;
 	const percent = Number((command.probability * 100).toPrecision(6));
 	return execute(flags, command, ids, `drops ${percent}% of the messages from its peers`);
-};
+}
 
 /**
  * Runs a fault command on the given replicas (all by default), prints `done` for each success and logs the
@@ -32,7 +31,7 @@ async function execute(
 	command: FaultCommand,
 	idTexts: readonly string[],
 	done: string,
-): Promise<number> {
+): Promise<void> {
 	const context = await loadContext(flags, {needsData: true});
 	const ids = parseReplicaIds(context.cluster, idTexts.length === 0 ? ['all'] : idTexts);
 	const client = await openAdminClient(context, command.kind);
@@ -45,5 +44,4 @@ async function execute(
 	}
 
 	if (failed !== undefined) throw errorFromOutcome(failed);
-	return exitCodes.success;
 }

@@ -1,7 +1,6 @@
 import {describeDevice} from '../../source/chat/client/describe-devices.ts';
 import type {MemberList} from '../../source/chat/model/protocol/events.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {openAdminClient, requireLeader} from '../cluster/administration.ts';
 import {clusterError} from '../cluster/advice.ts';
@@ -13,7 +12,7 @@ import {printJson, printLines} from '../output.ts';
 import {formatTable, formatUtc} from '../table.ts';
 
 /** `paxos-chat members`: lists the members with their devices, and the open invitations. */
-export async function showMembers(flags: Flags): Promise<number> {
+export async function showMembers(flags: Flags): Promise<void> {
 	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'members');
 	const result = await withMonitor(context, async monitor => {
@@ -25,7 +24,6 @@ export async function showMembers(flags: Flags): Promise<number> {
 	if (!result.list) throw new UserError('the leader sent no list; check that it runs this version');
 	if (flags.json) printJson(result.list);
 	else printLines(formatList(result.list));
-	return exitCodes.success;
 }
 
 function formatList({members, invitations}: MemberList): readonly string[] {

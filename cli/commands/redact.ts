@@ -4,7 +4,6 @@ import {listFormer} from '../../source/chat/admin/backup/set-aside.ts';
 import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
 import {integer, parseValue} from '../../source/chat/model/argument-types.ts';
 import {addressOf} from '../../source/chat/model/configuration/cluster.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer, withMonitor} from '../cluster/cluster-access.ts';
 import {loadContext, nickOf} from '../cluster/context.ts';
@@ -12,7 +11,7 @@ import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat redact POSITION`: erases a message's text from all replicas' logs. Accepts `123` or `#123`. */
-export async function redact([text = '']: readonly string[], flags: Flags): Promise<number> {
+export async function redact([text = '']: readonly string[], flags: Flags): Promise<void> {
 	const position = parseValue('POSITION', integer(1, Number.MAX_SAFE_INTEGER), text.replace(/^#/, ''));
 	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'redact');
@@ -25,7 +24,6 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	if (leftovers.length > 0)
 		log(`these unused directories may still contain it; delete them: ${leftovers.join(', ')}`);
 	log('it may already have been read or copied: if it was a password, change it');
-	return exitCodes.success;
 }
 
 /**

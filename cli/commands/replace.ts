@@ -26,7 +26,7 @@ const pollMs = 500;
  * `paxos-chat replace ID…`: transfers the given replicas' votes to their current storage (rule R12). For a
  * local replica that is not running, creates new storage first.
  */
-export async function replace(idTexts: readonly string[], flags: Flags): Promise<number> {
+export async function replace(idTexts: readonly string[], flags: Flags): Promise<void> {
 	const context = await loadContext(flags, {needsData: true});
 	const {cluster} = context;
 	const ids = [...new Set(idTexts.map(text => parseReplicaId(cluster, 'ID', text)))];
@@ -64,7 +64,6 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 	if (obstacle !== undefined) throw new UserError(withLastResort(obstacle, flags), exitCodes.unavailable);
 	const subject = ids.length === 1 ? names : `each of ${names}`;
 	printLine(`${subject} ${hadVote ? 'is already running and voting' : 'now votes with its new storage'}`);
-	return exitCodes.success;
 }
 
 const withLastResort = (obstacle: string, flags: Flags): string =>

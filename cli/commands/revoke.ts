@@ -1,6 +1,5 @@
 import {nick as nickType, parseValue} from '../../source/chat/model/argument-types.ts';
 import {includesName} from '../../source/chat/model/people/names.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../source/common/join-with-and.ts';
 import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -20,7 +19,7 @@ import {readLink, removeLink, viewersName} from '../cluster/web-link.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat revoke NAME`: removes the person who has or had this name, with their names and invitations. */
-export async function revoke([text = '']: readonly string[], flags: Flags): Promise<number> {
+export async function revoke([text = '']: readonly string[], flags: Flags): Promise<void> {
 	const name = parseValue('NAME', nickType, text);
 	const context = await loadContext(flags, {needsData: true});
 	const isViewers = includesName([viewersName], name);
@@ -36,12 +35,12 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 
 	if (isLinkVoid && !(await canAdminister(context))) {
 		log(`if a person is named ${name} too, repeat this command in the folder of the running chat`);
-		return exitCodes.success;
+		return;
 	}
 
 	await requireSecret(context, 'revoke');
 	const holders = await findHolders(context, name);
-	if (isLinkVoid && holders?.owner === 'nobody' && holders.invitations.length === 0) return exitCodes.success;
+	if (isLinkVoid && holders?.owner === 'nobody' && holders.invitations.length === 0) return;
 	if (holders) refuseOthers(context, name, holders);
 	else
 		log('warning: invitations for former nicks stay open; `members` lists them, and `revoke` cancels them');
@@ -65,8 +64,6 @@ export async function revoke([text = '']: readonly string[], flags: Flags): Prom
 		});
 		printLine(step.outcome);
 	}
-
-	return exitCodes.success;
 }
 
 /** Whether the secret is at hand, and a replica answers. */

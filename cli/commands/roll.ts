@@ -18,7 +18,7 @@ import {log, printLine} from '../output.ts';
  * `paxos-chat roll`: performs a rolling restart of this machine's replicas, leader last, waiting for each to
  * vote again. The chat stays available while they pick up a new version or new settings.
  */
-export async function roll(flags: Flags): Promise<number> {
+export async function roll(flags: Flags): Promise<void> {
 	const context = await loadContext(flags, {needsData: true});
 	return withMonitor(context, async monitor => {
 		const {replicas} = await monitor.once();
@@ -48,7 +48,6 @@ export async function roll(flags: Flags): Promise<number> {
 			printLine(
 				`the log requires protocol ${raised.version} as of slot ${raised.slot}: older releases can no longer participate`,
 			);
-		return exitCodes.success;
 	});
 }
 

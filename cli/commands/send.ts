@@ -6,7 +6,6 @@ import {loadRoom, mainRoom, targetOf} from '../../source/chat/model/state/rooms.
 import {CredentialFinder} from '../../source/chat/model/text/invitations.ts';
 import {splitMessage} from '../../source/chat/model/text/split-message.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import {suggestion} from '../../source/common/suggestion.ts';
 import {parseConversation} from '../arguments/conversation-argument.ts';
 import type {Flags} from '../arguments/flags.ts';
@@ -21,7 +20,7 @@ import {untilShutdown} from '../shutdown.ts';
  * `paxos-chat send ROOM [TEXT…]`: posts one text, in as many messages as it needs. It stops at the first one that is not
  * stored, so the chat always has a prefix of the text, and the error says how long that is.
  */
-export async function send([name = '', ...words]: readonly string[], flags: Flags): Promise<number> {
+export async function send([name = '', ...words]: readonly string[], flags: Flags): Promise<void> {
 	let parts: readonly string[] = [];
 	const submitted: Array<Promise<SubmitResult>> = [];
 	try {
@@ -52,7 +51,6 @@ export async function send([name = '', ...words]: readonly string[], flags: Flag
 				withGroups: true,
 			},
 		);
-		return exitCodes.success;
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
 		// The client is closed by now, so every message has its result.

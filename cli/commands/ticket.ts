@@ -1,13 +1,12 @@
 import {encodeTicket, ticketFromFiles} from '../../source/chat/admin/enrollment/ticket.ts';
 import {serverCertificate} from '../../source/chat/model/configuration/certificate.ts';
-import {exitCodes} from '../../source/common/exit-codes.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext, refuseJoined} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {log, printLine} from '../output.ts';
 
 /** `paxos-chat ticket`: prints the line from which `enroll` sets up another machine. */
-export async function ticket(flags: Flags): Promise<number> {
+export async function ticket(flags: Flags): Promise<void> {
 	const context = await loadContext(flags, {needsData: true});
 	await requireSecret(context, 'ticket');
 	refuseJoined(context.cluster, flags);
@@ -16,5 +15,4 @@ export async function ticket(flags: Flags): Promise<number> {
 	if (process.stdout.isTTY)
 		log("the next line contains the cluster's secret: give it to `paxos-chat enroll` only");
 	printLine(encodeTicket((await ticketFromFiles(flags))!));
-	return exitCodes.success;
 }

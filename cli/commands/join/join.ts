@@ -28,10 +28,9 @@ import {DeniedError, type Redeemed, redeem} from './requests.ts';
  * `paxos-chat join`: redeems an invitation, and adds its chat to this device. The invitation is read from standard
  * input, because command-line arguments are visible to other users.
  */
-export async function join(_: readonly string[], flags: Flags): Promise<number> {
+export async function join(_: readonly string[], flags: Flags): Promise<void> {
 	const text = await readTokenText('invitation', decodeInvitation);
 	printLines(await acceptInvitation(decodeInvitation(text), flags));
-	return exitCodes.success;
 }
 
 /**
