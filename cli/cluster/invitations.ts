@@ -6,10 +6,9 @@ import type {OpenInvitation} from '../../source/chat/model/protocol/events.ts';
 import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';
 import type {Invite} from '../../source/chat/model/state/types.ts';
 import {UserError} from '../../source/common/errors.ts';
-import {isLoopback} from '../../source/common/local-address.ts';
 import {log} from '../output.ts';
 import {withClient} from './cluster-access.ts';
-import {type Context, nickOf} from './context.ts';
+import {type Context, isOnOneMachine, nickOf} from './context.ts';
 import {credentialsOf} from './credentials.ts';
 import {requireForce} from './name-holders.ts';
 import {warnIfStillOpen} from './open-chat.ts';
@@ -32,10 +31,10 @@ export const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
  * Says what the recipient of an invitation, who may have nothing installed, has to do with it. Warns if it
  * cannot work on other machines.
  */
-export function explainJoining({replicas}: ClusterConfig): void {
+export function explainJoining(cluster: ClusterConfig): void {
 	log('to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat');
 	log('for a machine without paxos-chat, also send the single executable (`npm run executable`)');
-	if (replicas.every(({host}) => isLoopback(host)))
+	if (isOnOneMachine(cluster))
 		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');
 }
 

@@ -11,8 +11,6 @@ import {isTerminal, log, printJson, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
 
-/** The exit code for SIGINT, also used when Ctrl+C arrives as a keypress in the TUI. */
-
 /**
  * `paxos-chat demo [SCENARIO[:ROUNDS]…]`: runs each scenario on its own cluster. The default is the
  * assignment's four cases plus recovery. `--watch` presents them in the TUI.

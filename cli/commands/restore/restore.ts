@@ -12,7 +12,6 @@ import {listMembers} from '../../../source/chat/server/list-members.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../../source/common/join-with-and.ts';
-import {isLoopback} from '../../../source/common/local-address.ts';
 import {localTime} from '../../../source/common/local-time.ts';
 import {shellQuote} from '../../../source/common/platform.ts';
 import {pathExists} from '../../../source/common/regular-file.ts';
@@ -21,7 +20,7 @@ import {attempt} from '../../../source/common/system-errors.ts';
 import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {clusterFlags, enrollmentFlags} from '../../cluster/cluster-flags.ts';
-import {refuseJoined} from '../../cluster/context.ts';
+import {isOnOneMachine, refuseJoined} from '../../cluster/context.ts';
 import {kindLabels} from '../../cluster/invitations.ts';
 import {log, printLine, printLines} from '../../output.ts';
 import {restoreInPlace} from './in-place.ts';
@@ -160,7 +159,7 @@ async function nextSteps({replicas, founders}: RestoredChat, flags: Flags): Prom
 		]);
 	const [here, there] = [clusterFlags(flags), enrollmentFlags(flags)];
 	const notes: string[] = [];
-	if (replicas.every(({host}) => isLoopback(host))) steps.push(['start it', `${programName}${here}`]);
+	if (isOnOneMachine({replicas})) steps.push(['start it', `${programName}${here}`]);
 	else {
 		// The steps name every host, because an address does not reveal whether it is this machine's.
 		const {id, host} = replicas.find(({id}) => id === founders[0])!;
