@@ -10,7 +10,7 @@ import {monotonicMs} from '../common/monotonic.ts';
 import {steadyTime} from '../common/steady-time.ts';
 import {type ReplicaId, type View, viewsBetween} from '../consensus/index.ts';
 import {LoadMeter} from './load-meter.ts';
-import type {LoadMetrics} from './load-metrics.ts';
+import type {Latency, LoadMetrics} from './load-metrics.ts';
 import type {Operation} from './operation-log.ts';
 
 export type LoadOptions = {
@@ -60,12 +60,7 @@ export type LoadReport = {
 	 * Time from submission to acknowledgement. For the first message of a session, this includes opening the
 	 * session.
 	 */
-	readonly latencyMs: {
-		readonly p50: number | null;
-		readonly p95: number | null;
-		readonly p99: number | null;
-		readonly max: number | null;
-	};
+	readonly latencyMs: Readonly<Record<Exclude<keyof Latency, 'counts'>, number | null>>;
 	/** The number of view changes since the first acknowledgement. */
 	readonly viewChanges: number;
 };

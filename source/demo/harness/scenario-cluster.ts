@@ -2,8 +2,7 @@ import type {ReplicaEvent, Status} from '../../chat/model/protocol/events.ts';
 import {monotonicMs} from '../../common/monotonic.ts';
 import {type ReplicaId, type Slot, type View, viewName, viewsBetween} from '../../consensus/index.ts';
 import type {Operation} from '../../load/operation-log.ts';
-import {Deadline, type WatchProcessors} from './deadline.ts';
-import {assume, expect} from './expectations.ts';
+import {assume, expect, NoVerdictError} from './expectations.ts';
 import type {Answer, LoadClientsOptions} from './load-clients.ts';
 import type {Caption} from './presenter.ts';
 
@@ -16,7 +15,12 @@ type WaitOptions = {
 	readonly progress?: () => unknown;
 };
 
+/** Starts measuring CPU usage. The returned function reports whether the CPUs have been saturated since. */
+export type WatchProcessors = () => () => boolean;
+
 const pollMs = 20;
+/** A longer gap between two polls means that this process was suspended, for example by Ctrl+Z. */
+const maxPauseMs = 1000;
 
 /** A group of load-generating clients, as seen by a scenario. */
 export type ClientGroup = {
@@ -32,7 +36,8 @@ export type Witness = {
 
 /** The actions, waits and assertions available to a scenario. Subclasses run real or simulated replicas. */
 export abstract class ScenarioCluster {
-	readonly #outagesMs: number[] = [];
+	/** The outages that `outageAfter` has measured, in milliseconds. */
+	readonly outagesMs: number[] = [];
 	readonly #watchProcessors: WatchProcessors;
 	readonly #wasMachineBusy: () => boolean;
 
@@ -80,11 +85,6 @@ export abstract class ScenarioCluster {
 	/** Throws if a background error has made it impossible to continue the phase. */
 	protected abstract checkErrors(): void;
 
-	/** The outages that `outageAfter` has measured, in milliseconds. */
-	get outagesMs(): readonly number[] {
-		return this.#outagesMs;
-	}
-
 	/**
 	 * The leader of the highest view among the running replicas, or undefined if that view has no leader yet.
 	 */
@@ -96,22 +96,32 @@ export abstract class ScenarioCluster {
 
 	/**
 	 * Polls `condition` until it returns a value other than false or undefined, and resolves with that value.
-	 * @throws Error on timeout.
+	 * The timeout restarts if this process is suspended.
+	 * @throws Error on timeout, or `NoVerdictError` if an overloaded machine may be the cause.
 	 */
 	async waitUntil<Value>(
 		what: string,
 		condition: () => Value,
 		{seconds = 20, progress = () => undefined}: WaitOptions = {},
 	): Promise<Exclude<Value, false | undefined>> {
-		const deadline = new Deadline(seconds, this.#watchProcessors);
+		const newDeadline = () => ({at: monotonicMs() + seconds * 1000, wasMachineBusy: this.#watchProcessors()});
+		let deadline = newDeadline();
+		let polledAt = monotonicMs();
 		for (let last = progress(); ; ) {
 			this.checkErrors();
 			const value = condition();
 			if (value !== undefined && value !== false) return value as Exclude<Value, false | undefined>;
 			const current = progress();
-			if (current !== last) deadline.restart();
+			if (current !== last || monotonicMs() - polledAt > maxPauseMs) deadline = newDeadline();
 			last = current;
-			deadline.check(what);
+			polledAt = monotonicMs();
+			if (polledAt > deadline.at) {
+				const reason = `timeout after ${seconds} s, waiting until ${what}`;
+				throw deadline.wasMachineBusy()
+					? new NoVerdictError(`${reason}; the machine was too busy`)
+					: new Error(reason);
+			}
+
 			await new Promise(resolve => setTimeout(resolve, pollMs));
 		}
 	}
@@ -163,7 +173,7 @@ export abstract class ScenarioCluster {
 		const inFlight = this.answersSince(faultAt).filter(({start}) => start < faultAt).length;
 		assume('requests were in flight at the fault, and answered later', inFlight > 0, 'none');
 		const outageMs = Math.round(end - faultAt);
-		this.#outagesMs.push(outageMs);
+		this.outagesMs.push(outageMs);
 		return outageMs;
 	}
 

@@ -11,7 +11,6 @@ import type {Operation} from '../../load/operation-log.ts';
 import {ReplicaProcess} from '../../supervisor/replica-process.ts';
 import {stopReplicas} from '../../supervisor/stop-replicas.ts';
 import type {ClusterFiles, ClusterFilesOptions} from './cluster-files.ts';
-import type {WatchProcessors} from './deadline.ts';
 import {expect} from './expectations.ts';
 import {IrcWitness} from './irc-witness.ts';
 import {type Answer, LoadClients, type LoadClientsOptions} from './load-clients.ts';
@@ -19,7 +18,7 @@ import {checkLogs} from './log-check.ts';
 import type {Caption, Presenter} from './presenter.ts';
 import {watchProcessors} from './processors.ts';
 import {Programs} from './programs.ts';
-import {ScenarioCluster} from './scenario-cluster.ts';
+import {ScenarioCluster, type WatchProcessors} from './scenario-cluster.ts';
 import {StatusMonitor} from './status-monitor.ts';
 
 export type TestClusterOptions = ClusterFilesOptions & {
