@@ -7,11 +7,10 @@ import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
 import {addClient, type Device, setRoom} from './devices.ts';
-import type {History} from './history.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {formatLine} from './line.ts';
 import {formatMsgid, lineIdOf} from './line-id.ts';
-import {MentionNotices} from './mention-notices.ts';
+import {MentionNotices, type MentionsHost} from './mention-notices.ts';
 import {
 	type Envelope,
 	groupEnvelopeOf,
@@ -51,9 +50,8 @@ export type Speaker = {
 };
 
 /** The gateway's interface for `Delivery`. */
-export type DeliveryHost = {
+export type DeliveryHost = MentionsHost & {
 	readonly renames: Renames;
-	readonly history: History;
 	/** See `IrcGatewayOptions.maxMissed`. */
 	readonly maxMissed: number;
 	/** The log position up to which the gateway has received every message. */
@@ -64,8 +62,6 @@ export type DeliveryHost = {
 	recipientsOf(message: ChatMessage): readonly string[];
 	/** Returns the current nick of the owner of `name`, as they spell it if that is known. */
 	currentNickOf(name: string): string;
-	/** Returns a client's nick, and the other nicks of its person. */
-	nicksOf(connection: IrcConnection): readonly string[];
 	/** Persists the changed state of these devices. */
 	save(devices: Iterable<Device>): void;
 };
@@ -222,7 +218,7 @@ export class Delivery {
 		if (this.#state === 'closed') return;
 		const {pings, rooms} = this.#connection;
 		// Ping now, so that the messages sent so far are acknowledged for the previous device.
-		void pings.confirmed();
+		void pings.ping();
 		for (const room of rooms) {
 			const progress = earlier.device.rooms.get(room);
 			if (progress) setRoom(this.device.rooms, room, progress.clone());

@@ -11,7 +11,7 @@ import {excerptOf, ircText} from './line.ts';
 /** How much of a message is quoted in the notice about a mention. */
 const maxExcerptBytes = 300;
 
-type MentionsHost = {
+export type MentionsHost = {
 	readonly history: History;
 	/** Returns a client's nick, and the other nicks of its person. */
 	nicksOf(connection: IrcConnection): readonly string[];

@@ -61,7 +61,7 @@ export class Pings {
 
 	/** Sends the first ping after login. Its round-trip time determines how the replay is paced. */
 	begin(): void {
-		if (this.#host.isQuick) void this.#ping();
+		if (this.#host.isQuick) void this.ping();
 	}
 
 	/** Records a sign of life: input has arrived or is waiting to be processed. */
@@ -98,7 +98,7 @@ export class Pings {
 
 	/** Sends a keepalive ping if one is due. Call periodically. */
 	tick(): void {
-		if (this.#asked.length === 0 && performance.now() - this.#askedAt >= idleMs) void this.#ping();
+		if (this.#asked.length === 0 && performance.now() - this.#askedAt >= idleMs) void this.ping();
 	}
 
 	/** False if a ping is overdue, in which case the client may not have received later output. */
@@ -139,8 +139,8 @@ export class Pings {
 	/** Resolves when the client is ready for more replayed messages or has disconnected. */
 	async ready(): Promise<void> {
 		if (!this.#isQuick) await this.onTime();
-		else if (this.#roundTripMs !== null) await this.confirmed();
-		else await Promise.race([this.confirmed(), sleep(answerMs, undefined, {ref: false})]);
+		else if (this.#roundTripMs !== null) await this.ping();
+		else await Promise.race([this.ping(), sleep(answerMs, undefined, {ref: false})]);
 	}
 
 	/** Waits for the oldest ping to be answered if it is late. Also resolves if the client disconnects. */
@@ -148,15 +148,10 @@ export class Pings {
 		if (this.isLate) await this.#asked[0]?.answer.promise;
 	}
 
-	/** Resolves when the client has acknowledged all output so far or has disconnected. */
-	confirmed(): Promise<void> {
-		return this.#ping();
-	}
-
 	/** Probes the client, and resolves to whether it shows a sign of life within `answerMs`. */
 	answers(): Promise<boolean> {
 		if (this.#isClosed || !this.isAnswering) return Promise.resolve(false);
-		void this.#ping();
+		void this.ping();
 		return new Promise(resolve => {
 			const timer = setTimeout(() => resolve(false), answerMs);
 			this.#waiting.push(isPresent => {
@@ -175,10 +170,11 @@ export class Pings {
 		if (!this.#hasNewMessages || this.#asked.length > 0 || this.#timer || this.#isClosed) return;
 		const intervalMs = this.#intervalMs;
 		const waitMs = Math.max(intervalMs / 10, this.#askedAt + intervalMs - performance.now());
-		this.#timer = setTimeout(() => this.#ping(), waitMs);
+		this.#timer = setTimeout(() => this.ping(), waitMs);
 	}
 
-	#ping(): Promise<void> {
+	/** Sends a ping. Resolves when the client has acknowledged all output so far or has disconnected. */
+	ping(): Promise<void> {
 		if (this.#isClosed) return Promise.resolve();
 		clearTimeout(this.#timer);
 		this.#timer = undefined;
