@@ -1,8 +1,7 @@
+import {lazy} from './lazy.ts';
+
 /** Created on first use, because that loads locale data. */
-let listFormat: Intl.ListFormat | undefined;
+const listFormat = lazy(() => new Intl.ListFormat('en-GB'));
 
 /** Formats a list for use in a sentence: `a`, `a and b`, `a, b and c`. */
-export function joinWithAnd(items: readonly string[]): string {
-	listFormat ??= new Intl.ListFormat('en-GB');
-	return listFormat.format(items);
-}
+export const joinWithAnd = (items: readonly string[]): string => listFormat().format(items);

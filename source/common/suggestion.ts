@@ -1,8 +1,9 @@
 /**
- * Returns the candidate that best matches a mistyped word, by prefix or by edit distance. At most a third of
- * the candidate's letters may be wrong, missing, extra or swapped.
+ * Returns `; did you mean KEY?` for the end of an error message, or an empty string. KEY is the candidate that best
+ * matches a mistyped word, by prefix or by edit distance. At most a third of its letters may be wrong, missing, extra
+ * or swapped.
  */
-function closestMatch(word: string, candidates: Iterable<string>): string | undefined {
+export function suggestion(word: string, candidates: Iterable<string>): string {
 	const given = word.toLowerCase();
 	let best: {readonly candidate: string; readonly distance: number} | undefined;
 	for (const candidate of candidates) {
@@ -12,13 +13,7 @@ function closestMatch(word: string, candidates: Iterable<string>): string | unde
 		if (isClose && (best === undefined || distance < best.distance)) best = {candidate, distance};
 	}
 
-	return best?.candidate;
-}
-
-/** Returns `; did you mean KEY?` for the end of an error message, or an empty string. */
-export function suggestion(word: string, candidates: Iterable<string>): string {
-	const candidate = closestMatch(word, candidates);
-	return candidate === undefined ? '' : `; did you mean ${candidate}?`;
+	return best ? `; did you mean ${best.candidate}?` : '';
 }
 
 /** Damerau-Levenshtein distance in which no letter is swapped twice (optimal string alignment). */

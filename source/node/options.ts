@@ -281,23 +281,12 @@ export function checkOptions<Command, Result, State>(options: NodeOptions<Comman
 
 	if (join && !Array.isArray(join)) throw new TypeError("`join` must be an array, such as ['HOST:PORT']");
 	for (const other of join ?? []) parseAddress(other);
-	const reachable = findReachableHost(options);
+	const {host} = parseAddress(options.address);
+	const reachable = [host, options.bind ?? host].find(each => !isLoopback(each));
 	if (!secret && reachable !== undefined)
 		throw new TypeError(
 			`${reachable} can be reached from other machines: give all nodes the same \`secret\``,
 		);
-}
-
-/** Returns the host of `address`, or else `bind`, if other machines can reach it. Throws a TypeError for a bad address. */
-function findReachableHost({
-	address,
-	bind,
-}: {
-	readonly address: string;
-	readonly bind?: string;
-}): string | undefined {
-	const {host} = parseAddress(address);
-	return [host, bind ?? host].find(each => !isLoopback(each));
 }
 
 /** Throws a TypeError unless the argument `name` is a path. An empty one would mean the working directory. */

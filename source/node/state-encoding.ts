@@ -4,6 +4,7 @@
  */
 
 import {messageOf} from '../common/errors.ts';
+import {attempt} from '../common/system-errors.ts';
 import {canEncodeBinary, decodeBinary, encodeBinary, isBinary} from './binary-encoding.ts';
 import {refusal} from './node-errors.ts';
 import {deserialize, serialize} from './serialization.ts';
@@ -14,21 +15,13 @@ export const maxStateBytes = 500_000_000;
 
 /** Returns `prefix` followed by the encoded state. Throws if that cannot be serialized, or is too large. */
 export function encodeSnapshotState(prefix: Buffer, state: unknown): Buffer {
-	const binary = tryBinary(prefix, state);
+	// V8 refuses some values that `serialize` accepts, such as proxies.
+	const binary = attempt(() => canEncodeBinary && suitsBinary(state) && encodeBinary(prefix, state));
 	if (binary && binary.length - prefix.length <= maxStateBytes) return binary;
 	const text = Buffer.from(serialize(state, 'the result of `snapshot`'));
 	if (text.length > maxStateBytes)
 		throw new RangeError(`the result of \`snapshot\` is ${text.length} bytes: the limit is ${maxStateBytes}`);
 	return Buffer.concat([prefix, text]);
-}
-
-function tryBinary(prefix: Buffer, state: unknown): Buffer | undefined {
-	try {
-		return canEncodeBinary && suitsBinary(state) ? encodeBinary(prefix, state) : undefined;
-	} catch {
-		// V8 refuses some values that `serialize` accepts, such as proxies.
-		return undefined;
-	}
 }
 
 /**
