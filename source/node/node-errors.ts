@@ -1,10 +1,8 @@
-import type {StorageErrorKind} from '../common/errors.ts';
-import {messageOf, StorageError, toError, UserError} from '../common/errors.ts';
+import {messageOf, StorageError, type StorageErrorKind, toError, UserError} from '../common/errors.ts';
 import {notEncrypted, otherCertificate} from '../common/sockets/address.ts';
 import type {Slot} from '../consensus/index.ts';
 import {type Divergence, type HandshakeError, verdictPath} from '../replication/index.ts';
-import type {CommandOutcome, NodeErrorCode} from './types.ts';
-import {NodeError} from './types.ts';
+import {type CommandOutcome, NodeError, type NodeErrorCode} from './types.ts';
 
 const storageAdvice: Readonly<Record<StorageErrorKind, string>> = {
 	lost: 'this node must not vote; if a majority of the others is running, start it with an empty directory and `join`, and otherwise call `recoverCluster` with the most recent directory',

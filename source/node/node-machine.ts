@@ -13,8 +13,7 @@ import type {
 	StateMachine,
 } from '../replication/index.ts';
 import {NodeState, type StateListener} from './node-state.ts';
-import type {NodeOptions} from './options.ts';
-import {parseAddress} from './options.ts';
+import {type NodeOptions, parseAddress} from './options.ts';
 import type {Outcome} from './outcome.ts';
 import type {Member, NodeRequest} from './requests.ts';
 import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-fetcher.ts';

@@ -1,10 +1,8 @@
 import type {Cancel} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
 import {abortedError, refusal} from './node-errors.ts';
-import type {Outcome} from './outcome.ts';
-import {resultOf} from './outcome.ts';
-import type {Change, SessionRequest} from './requests.ts';
-import {sizeOfChange} from './requests.ts';
+import {type Outcome, resultOf} from './outcome.ts';
+import {type Change, type SessionRequest, sizeOfChange} from './requests.ts';
 import type {CommandOutcome} from './types.ts';
 
 /**

@@ -10,8 +10,7 @@ import {createFounderStorage, lockNodeDirectory, storagePath} from './node-direc
 import {diverged, refusal, replayDiffers, toSourceError} from './node-errors.ts';
 import {NodeState} from './node-state.ts';
 import type {RecoveryOptions} from './options.ts';
-import type {NodeRequest} from './requests.ts';
-import {nodeCodecs} from './requests.ts';
+import {type NodeRequest, nodeCodecs} from './requests.ts';
 import {SnapshotFiles} from './snapshot-files.ts';
 import type {Recovery} from './types.ts';
 

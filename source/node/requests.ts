@@ -1,7 +1,6 @@
 import {isCount, isRandomId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
-import type {TransferCodec} from '../replication/index.ts';
-import {createValueCodec, isHash} from '../replication/index.ts';
+import {createValueCodec, isHash, type TransferCodec} from '../replication/index.ts';
 import type {VersionTypes} from './command-types.ts';
 import {isAddress} from './options.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';

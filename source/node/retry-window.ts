@@ -1,8 +1,7 @@
 import {hash} from 'node:crypto';
 import {DisplacedIds} from './displaced-ids.ts';
 import {fingerprintOf} from './fingerprint.ts';
-import type {Outcome} from './outcome.ts';
-import {maxMessageLength} from './outcome.ts';
+import {maxMessageLength, type Outcome} from './outcome.ts';
 import type {IdentifiedCommand} from './requests.ts';
 
 /**

@@ -30,12 +30,10 @@ import {
 import {NodeMachine, peerAddressOf} from './node-machine.ts';
 import type {NodeState} from './node-state.ts';
 import {Notifier} from './notifier.ts';
-import type {NodeOptions} from './options.ts';
-import {checkPath, parseAddress} from './options.ts';
+import {checkPath, type NodeOptions, parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
 import {assertPortable} from './portability.ts';
-import type {Change, Join, Member, NodeRequest} from './requests.ts';
-import {nodeCodecs} from './requests.ts';
+import {type Change, type Join, type Member, type NodeRequest, nodeCodecs} from './requests.ts';
 import {deserialize, serialize} from './serialization.ts';
 import type {SnapshotTransfer} from './snapshot-fetcher.ts';
 import {isSnapshotFile} from './snapshot-files.ts';

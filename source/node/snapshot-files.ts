@@ -3,10 +3,8 @@ import {basename, join} from 'node:path';
 import {storageLostError} from '../common/errors.ts';
 import {unlessMissing} from '../common/system-errors.ts';
 import type {Slot} from '../consensus/index.ts';
-import type {Host, LogPoint} from '../replication/index.ts';
-import {logStart, writeAtomically} from '../replication/index.ts';
-import type {SnapshotPart, SnapshotRequest} from './snapshot-fetcher.ts';
-import {hashOf} from './snapshot-fetcher.ts';
+import {type Host, type LogPoint, logStart, writeAtomically} from '../replication/index.ts';
+import {hashOf, type SnapshotPart, type SnapshotRequest} from './snapshot-fetcher.ts';
 
 /** A superseded snapshot is kept for this long after a peer has last asked for a part of it. */
 const pinMs = 60_000;

@@ -1,8 +1,7 @@
 import {statSync} from 'node:fs';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {findChatLog, replicaPath} from '../chat/storage/directory/paths.ts';
-import type {LocalReplica} from '../chat/storage/directory/process-file.ts';
-import {ownerOf, runningReplicas} from '../chat/storage/directory/process-file.ts';
+import {type LocalReplica, ownerOf, runningReplicas} from '../chat/storage/directory/process-file.ts';
 import {UserError} from '../common/errors.ts';
 import {exitCodes} from '../common/exit-codes.ts';
 import {attempt, codeOf} from '../common/system-errors.ts';

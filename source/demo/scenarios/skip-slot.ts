@@ -1,5 +1,4 @@
-import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import {viewName} from '../../consensus/index.ts';
+import {type ReplicaId, type Slot, viewName} from '../../consensus/index.ts';
 import {expect} from '../harness/expectations.ts';
 import {type Scenario, singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
