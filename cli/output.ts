@@ -16,10 +16,8 @@ export function printLines(lines: readonly string[]): void {
 	process.stdout.write(lines.map(line => `${escapeLine(line)}\n`).join(''));
 }
 
-/** Writes one line to standard output, escaped as by `printLines`. */
 export const printLine = (line: string): void => printLines([line]);
 
-/** Writes a value to standard output as one line of JSON. */
 export const printJson = (value: object): void => printLine(toSafeJson(value));
 
 let hasProgressLine = false;
@@ -82,18 +80,12 @@ export function logError(error: unknown): number {
 	return isUserError ? error.exitCode : exitCodes.failure;
 }
 
-/**
- * Escapes characters that could forge or hide a log line. Paths, arguments and OS messages can contain
- * anything.
- */
+/** Paths, arguments and system messages can contain characters that would forge or hide a log line. */
 const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/[\n\t]/g, ' ');
 
 let needsReader = false;
 
-/**
- * Makes the process exit when standard output is closed. Used by commands that otherwise print until
- * interrupted.
- */
+/** Makes a command that prints until it is interrupted exit when standard output is closed. */
 export function exitWithoutReader(): void {
 	needsReader = true;
 }

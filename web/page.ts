@@ -51,9 +51,7 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 const lightScheme = matchMedia('(prefers-color-scheme: light)');
 const backgroundOf = () => (lightScheme.matches ? 'light' : 'dark');
 
-/**
- * The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls.
- */
+/** What the playground and the viewer share: the terminal with its TUI, and the playback controls. */
 export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;
@@ -99,9 +97,7 @@ export class Page {
 		requestAnimationFrame(onFrame);
 	}
 
-	/**
-	 * Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused.
-	 */
+	/** The player triggers the new screen's redraws, not the stores, because its time may be paused. */
 	openScreen({client, monitor, info, nick, view, keepsPlace, room, ...options}: ScreenOptions): void {
 		const place = keepsPlace && this.screen && placeOf(this.screen.state);
 		this.screen?.close();
@@ -238,7 +234,6 @@ export class Page {
 		this.screen?.dispatch({type: 'toast', text});
 	}
 
-	/** Copies `text` to the clipboard and shows a toast: "copied `description`". */
 	async copy(text: string, description: string): Promise<void> {
 		try {
 			await navigator.clipboard.writeText(text);
@@ -248,10 +243,7 @@ export class Page {
 		}
 	}
 
-	/**
-	 * Installs the page-wide shortcuts. F6 moves the focus out of the terminal and back, because the terminal
-	 * uses Tab.
-	 */
+	/** F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
 	#listenForKeys(): void {
 		const {toggle, step} = this.#player;
 		const leaveTerminal = () =>
@@ -300,7 +292,6 @@ export function showTime(isPlaying: boolean, time: string): void {
 	find('#time').textContent = time;
 }
 
-/** Replaces the caption with a title, paragraphs and a row of buttons. */
 export function explain(
 	title: string,
 	paragraphs: ReadonlyArray<string | readonly [label: string, text: string]>,

@@ -16,16 +16,11 @@ const focusMs = 60;
 const focusEvents: ReadonlySet<string> = new Set(
 	'leaderSuspected electionStarted promiseReceived leading noOpProposed skipRequested holeFilled'.split(' '),
 );
-/**
- * Slow motion ends this many real milliseconds after the last key or click, so that long scenarios finish.
- */
+/** Slow motion ends this long after the last key or click, in real time, so that long scenarios finish. */
 const slowMotionMs = 15_000;
 /** The real time that the simulation may take in each frame, which leaves enough for 30 frames a second. */
 const frameBudgetMs = 14;
-/**
- * The diagram's redraw interval at full speed. Nobody can follow it then, so the time is better spent
- * simulating.
- */
+/** Nobody can follow the diagram at full speed, so the time is better spent simulating. */
 const fullSpeedDrawMs = 400;
 /** A kept run ends at most this long after its last action, in simulated milliseconds, so that it replays quickly. */
 const keptIdleMs = 60_000;
@@ -45,7 +40,6 @@ let onResumed: (() => void) | undefined;
 /** Whether the chat has had no input yet, apart from Page Up and Page Down, which a remote sends. */
 let isUntouched = true;
 
-/** The entries of the menu of runs. */
 const runs: ReadonlyArray<Pick<Script, 'replicas' | 'scenario'> & {readonly title: string}> = [
 	{title: 'Chat on 3 replicas', replicas: 3, scenario: null},
 	{title: 'Chat on 5 replicas', replicas: 5, scenario: null},

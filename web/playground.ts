@@ -24,9 +24,7 @@ type PlaygroundOptions = {
 	readonly onAction: () => void;
 };
 
-/**
- * The TUI is updated at least this often, in simulated milliseconds, because it measures outages by what it sees.
- */
+/** The longest simulated time between updates of the TUI, which measures outages by what it sees. */
 const observationMs = 100;
 
 /** A step ends after this much simulated time even if no message was sent or delivered. */
@@ -37,10 +35,7 @@ function replicasNamedBy(action: Action): readonly number[] {
 	return action.type === 'fault' && 'ids' in action.fault ? action.fault.ids : [];
 }
 
-/**
- * A simulated cluster and one user's TUI, running in virtual time. The same script always produces the same
- * log.
- */
+/** A simulated cluster and one user's TUI in virtual time. The same script always produces the same log. */
 export class Playground {
 	cluster!: SimulatedCluster;
 	client!: SimulatedClient;
@@ -86,10 +81,7 @@ export class Playground {
 		return this.#endCaption !== undefined;
 	}
 
-	/**
-	 * Runs until the simulated time `until`, skipping captions, or until `isOver` returns true. Then updates
-	 * the TUI.
-	 */
+	/** Runs until the simulated time `until`, skipping captions, or until `isOver`. Then updates the TUI. */
 	async advance(until: number, isOver = () => false): Promise<void> {
 		this.isBusy = true;
 		// Yield only if the cluster has not started yet, as in a replay. Yielding every frame would waste the

@@ -58,10 +58,7 @@ const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
 const timeLine = find<HTMLInputElement>('#line');
 
-/**
- * Appends a line. Texts that it redacts or deletes are erased from all earlier lines, so rewinding cannot
- * reveal them.
- */
+/** Also erases the texts that the line redacts or deletes from earlier lines, so that rewinding cannot reveal them. */
 function addLine(line: RecordedLine): void {
 	const {redacted = [], revised} = line.change;
 	const emptied = revised?.messages.filter(({text}) => text === '') ?? [];
@@ -147,9 +144,7 @@ function openScreen(): void {
 	});
 }
 
-/**
- * Handles keys while a recorded demo is shown: Space and Right toggle playback, and other keys do nothing.
- */
+/** In a recorded demo, Space and Right toggle playback, and other keys do nothing. */
 function takeInput(event: UiEvent): boolean {
 	if (!cluster.demo || event.type !== 'key') return false;
 	if ('text' in event.key ? event.key.text === ' ' : event.key.name === 'right') toggle();

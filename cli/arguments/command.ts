@@ -22,10 +22,7 @@ export type Command = {
 	readonly needs?: {readonly [Name in FlagName]?: FlagName};
 	readonly examples: ReadonlyArray<readonly [line: string, description: string]>;
 	readonly notes?: readonly string[];
-	/**
-	 * Runs the command, and resolves with its exit code, or with nothing for success. Imports the code lazily, so that
-	 * `--help` stays fast.
-	 */
+	/** Resolves with the exit code, or with nothing for success. Imports the code lazily, to keep `--help` fast. */
 	run(args: readonly string[], flags: Flags): Promise<number> | Promise<void>;
 };
 
@@ -36,13 +33,11 @@ export const globalFlagsOf = ({isStandalone}: Command): readonly FlagName[] => [
 	'version',
 ];
 
-/** Returns all flags that a command accepts. */
 export const flagsOf = (command: Command): readonly FlagName[] => [
 	...command.flags,
 	...globalFlagsOf(command),
 ];
 
-/** Returns what a flag does in a command. */
 export const describeFlag = (command: Command, name: FlagName): string =>
 	command.flagDescriptions?.[name] ?? flagTable[name].description;
 

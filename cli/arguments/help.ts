@@ -17,7 +17,6 @@ export function mainHelp(): string {
 	]);
 }
 
-/** Formats the help for one command: examples, flags and notes. */
 export function helpOf(name: CommandName): string {
 	const command: Command = commands[name];
 	return joinSections([

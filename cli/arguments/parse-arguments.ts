@@ -29,10 +29,7 @@ export type ParsedCommand =
 			readonly flags: Flags;
 	  };
 
-/**
- * Parses the command line, excluding the node executable and the script path. Throws a one-line UserError
- * with exit code 2 on invalid usage.
- */
+/** Parses the words after the script's path. Throws a one-line UsageError if they are invalid. */
 export function parseArguments(words: readonly string[]): ParsedCommand {
 	const argv = withProgramApart(words);
 	checkSpelling(argv);

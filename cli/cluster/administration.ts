@@ -9,7 +9,6 @@ import {pollUntilClear, requireAnswer} from './cluster-access.ts';
 import {type Context, nickOf, timeoutMsOf} from './context.ts';
 import {requireSecret} from './credentials.ts';
 
-/** Opens a client for admin and fault commands, authenticated with the cluster secret. */
 export async function openAdminClient(context: Context, what: string): Promise<AdminClient> {
 	const {cluster, flags} = context;
 	const secret = await requireSecret(context, what);
@@ -21,9 +20,6 @@ export async function openAdminClient(context: Context, what: string): Promise<A
 	});
 }
 
-/**
- * Converts a failed admin command to a UserError: exit code 3 if the replica was unreachable, otherwise 1.
- */
 export const errorFromOutcome = (outcome: AdminCommandResult): UserError =>
 	new UserError(
 		outcome.ok ? '' : outcome.reason,

@@ -27,10 +27,7 @@ export const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
 	unrecognized: 'other',
 };
 
-/**
- * Says what the recipient of an invitation, who may have nothing installed, has to do with it. Warns if it
- * cannot work on other machines.
- */
+/** Says what to do with an invitation, whose recipient may have nothing installed. */
 export function explainJoining(cluster: ClusterConfig): void {
 	log('to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat');
 	log('for a machine without paxos-chat, also send the single executable (`npm run executable`)');

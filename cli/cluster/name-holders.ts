@@ -84,7 +84,6 @@ export function holdersIn(
 	};
 }
 
-/** Returns the person who is known to own the name, if any. */
 export const ownerIn = (holders: Partial<NameHolders> | undefined): NameOwner | undefined =>
 	typeof holders?.owner === 'object' ? holders.owner : undefined;
 

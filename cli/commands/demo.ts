@@ -87,7 +87,6 @@ function verdictOf(result: ScenarioResult, description: string): readonly Paragr
 	];
 }
 
-/** Formats the final summary, with one line such as `PASS       failover: …` per scenario. */
 export function formatVerdicts(
 	results: ReadonlyArray<Pick<ScenarioResult, 'scenario' | 'outcome' | 'seen' | 'directory'>>,
 ): readonly string[] {

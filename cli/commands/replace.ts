@@ -69,9 +69,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 const withLastResort = (obstacle: string, flags: Flags): string =>
 	`${obstacle}. If a majority has lost its storage, start a new cluster from the messages in this one: ${salvageAdvice(flags)}`;
 
-/**
- * Creates new storage for the given replicas and starts them, skipping any that are remote or still running.
- */
+/** Starts the replicas with new storage, except those that are remote or still running. */
 async function renewStorage(cluster: ClusterConfig, ids: readonly ReplicaId[], flags: Flags): Promise<void> {
 	const {data: dataDirectory, secretFile} = flags;
 	const localIds = localReplicaIds(cluster, flags);

@@ -104,7 +104,6 @@ async function search(client: Client, screen: LineScreen, query: string): Promis
 	return results().slice(0, maxResults).reverse();
 }
 
-/** Prints the last `count` private messages. */
 async function printHistory(client: Client, screen: LineScreen, count: number): Promise<void> {
 	const messages = await readPrivate(client, screen, count + 1);
 	if (messages.length === 0) log('you have no private messages');

@@ -123,7 +123,6 @@ export class DemoScreen implements Presenter, Screen {
 		await this.#pause(lookSeconds + Math.ceil(length / charactersPerSecond));
 	}
 
-	/** Shows a progress message. */
 	readonly log = (progress: string): void => this.#update({progress});
 
 	async close(): Promise<void> {

@@ -3,10 +3,7 @@ import {findFirst, readMatching, readParts} from '../../source/chat/client/log-r
 import type {SearchedPart} from '../../source/screen/conversations.ts';
 import {type HistorySearch, matches} from '../../source/screen/message-search.ts';
 
-/**
- * The number of search results fetched per request. Some may be false positives, such as a nick inside a
- * longer word.
- */
+/** Results per request. Some may be false positives, such as a nick inside a longer word. */
 const candidates = 20;
 
 /**

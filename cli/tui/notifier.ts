@@ -17,19 +17,13 @@ export class NotifierRunner {
 	#waiting: {readonly program: string; readonly message: NotifiedMessage} | undefined;
 	#lastFailure: string | undefined;
 
-	/**
-	 * `onFailure` gets a line for the user. It is not called again while the program keeps failing in the same
-	 * way.
-	 */
+	/** `onFailure` gets a line for the user, but only once while the program keeps failing in the same way. */
 	constructor(onFailure: (line: string) => void, run = runNotifier) {
 		this.#onFailure = onFailure;
 		this.#run = run;
 	}
 
-	/**
-	 * Announces a message. Of those that arrive during the pause after a run, the last is announced when it
-	 * ends.
-	 */
+	/** Of the messages that arrive during the pause after a run, the last is announced when it ends. */
 	notify(program: string, message: NotifiedMessage): void {
 		this.#waiting = {program, message};
 		if (this.#timer === undefined) this.#runWaiting();

@@ -41,10 +41,7 @@ export class SettingsFile {
 		return saved;
 	}
 
-	/**
-	 * Saves each setting when the user changes it. Defaults are not saved, as they depend on how the TUI
-	 * starts.
-	 */
+	/** Saves only what the user changes, because the defaults depend on how the TUI starts. */
 	saveChangesOf(screen: Screen): void {
 		let before = screen.state;
 		screen.subscribe(() => {

@@ -106,10 +106,7 @@ export function partOf(state: Shown): ChatPart {
 /** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
 export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
 
-/**
- * Returns the part of the chat to search. A search for a mention covers all conversations except the
- * load-test room, which is searched only while it is the current conversation.
- */
+/** A search for a mention covers all conversations, but the load room only while that is the current one. */
 export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
 	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
 	return {includes: message => !isLoad(message) && conversationOf(message, state) !== null};
@@ -143,7 +140,6 @@ export function entriesIn(
 	return entries;
 }
 
-/** Returns the loaded messages of the current conversation. */
 export const messagesIn = (state: Shown, input: Parameters<typeof entriesIn>[1]): readonly ChatMessage[] =>
 	entriesIn(state, input).filter(isMessage);
 
@@ -195,7 +191,6 @@ export function roomLines(client: ClientSnapshot, advice = ''): readonly string[
 	return hidden > 0 ? [...shown, `and ${hidden} more${advice}`] : shown;
 }
 
-/** Describes a room's topic and who set it. */
 export function topicText(name: string, client: Pick<ClientSnapshot, 'rooms'>): string {
 	if (name.startsWith('@')) return 'only rooms have topics';
 	const room = client.rooms.find(each => each.name === name);

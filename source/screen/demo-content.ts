@@ -13,10 +13,8 @@ import type {Tone} from './theme.ts';
 export type DemoContent = {
 	/** The scenario's title, such as `2 of 6: leader-crash`. */
 	readonly title: string;
-	/** Title of the scenario's current phase. */
 	readonly phase: string;
 	readonly paragraphs: readonly Paragraph[];
-	/** The most recent progress message. */
 	readonly progress: string;
 	/** Seconds until the next step starts automatically; null while a step is running. */
 	readonly secondsLeft: number | null;

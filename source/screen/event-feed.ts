@@ -85,9 +85,7 @@ const fromLocalEvent = ({replica, ...event}: LocalEvent): FeedEvent => ({
 	isImportant: true,
 });
 
-/**
- * Describes an event in full: if its sentence does not name the slot or view that it is about, a prefix does.
- */
+/** Names the slot or view of an event in a prefix, if its sentence does not. */
 function textOf(event: ReplicaEvent, replicaCount: number): string {
 	const slotName = 'slot' in event ? `slot ${event.slot}` : undefined;
 	const sentence = describeEvent(event, slotName, replicaCount);
@@ -115,9 +113,7 @@ const importantTypes: ReadonlySet<ReplicaEvent['type']> = new Set([
 function mergeEvents(events: readonly MonitoredEvent[]): readonly FeedEvent[] {
 	const all: Array<FeedEvent & {replicas: ReplicaId[]; text: string}> = [];
 	const indexByKey = new Map<string, number>();
-	/**
-	 * Index of each replica's latest start entry. Events after a restart are never merged into earlier entries.
-	 */
+	/** The entry of each replica's latest start. Its later events are never merged into entries before that. */
 	const startIndexes = new Map<ReplicaId, number>();
 	for (const event of events) {
 		const {at, steadyAt = at, replica, view} = event;

@@ -102,10 +102,7 @@ function refusalForReplica(
 	return reason === null && kind === 'heal' && ids.length === 1 ? skipElsewhereReason(id, monitor) : reason;
 }
 
-/**
- * If replica `healed` has nothing to heal but another replica is skipping a slot, suggests healing that
- * replica instead.
- */
+/** If `healed` has nothing to heal but another replica skips a slot, suggests healing that one. */
 function skipElsewhereReason(healed: ReplicaId, {replicas}: ScreenInput['monitor']): string | null {
 	const {faults} = replicas.find(({id}) => id === healed)!.status!;
 	if (faults === null || faults.isIsolated || faults.loss > 0) return null;
@@ -182,7 +179,6 @@ function effectOf(
 	}
 }
 
-/** Builds the confirmation dialog for injecting or healing a fault on specific replicas. */
 function confirmationForReplicas(fault: FaultOfReplicas, input: ScreenInput): Confirmation {
 	const {monitor, info} = input;
 	const ids = fault.ids.filter(id => refusalForReplica(fault, id, input) === null);

@@ -14,7 +14,6 @@ export const historyMatches = (state: UiState, query: string): readonly string[]
 export const keptTextOf = ({text, isPasted}: {readonly text: string; readonly isPasted?: boolean}): string =>
 	isPasted && text.startsWith('/') ? `/${text}` : text;
 
-/** Clears the input line and appends its text to the history. */
 export function withLineInHistory(state: UiState): UiState {
 	const {line} = current(state);
 	const kept = withHistoryEntry(state, keptTextOf(line));

@@ -19,9 +19,7 @@ export type Line = {
 	readonly reference: {readonly kind: 'reply' | 'edit'; readonly position: number} | null;
 	/** During an edit, the draft that it has displaced, as it is stored in the input history. */
 	readonly displacedDraft?: string | undefined;
-	/**
-	 * Whether the start of the text was pasted or loaded rather than typed, so that a slash there may be text.
-	 */
+	/** Whether the start of the text was pasted or loaded, so that a slash there may be text. */
 	readonly isPasted: boolean;
 	/**
 	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed in an unsure place.

@@ -8,9 +8,7 @@ import {joinWithAnd} from '../common/join-with-and.ts';
 import {rememberLast} from '../common/remember-last.ts';
 import {safeLine} from '../common/safe-text.ts';
 
-/**
- * Returns the people in a room, or the others in a private conversation; null if presence is unknown.
- */
+/** Returns the people in a room, or the others in a private conversation; null if that is unknown. */
 export function peopleIn(
 	conversation: string,
 	{connection, people}: Pick<ClientSnapshot, 'connection' | 'people'>,

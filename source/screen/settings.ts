@@ -52,6 +52,5 @@ export type SettingName = keyof typeof settings;
 export const settingNames = Object.keys(settings) as readonly SettingName[];
 export const settingOf = (name: SettingName): Setting => settings[name];
 export const isSetting = (name: string): name is SettingName => Object.hasOwn(settings, name);
-/** Returns the values of a setting as the help lists them. */
 export const shownValuesOf = ({placeholder, values}: Setting): readonly string[] =>
 	placeholder === undefined ? values : [placeholder, ...values];

@@ -77,10 +77,7 @@ export class Diagram {
 		this.#more.onclick = () => this.#element.scrollTo({top: this.#element.scrollHeight});
 	}
 
-	/**
-	 * Shows `content` and scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus
-	 * survive.
-	 */
+	/** Scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus survive. */
 	show(content: DiagramContent): void {
 		const {lanes, rows, inFlight, highlightAfter} = content;
 		const focusedName = this.#element.querySelector(':focus')?.ariaLabel;
@@ -112,10 +109,7 @@ export class Diagram {
 		return true;
 	}
 
-	/**
-	 * Renders a replica's buttons. They persist across updates, so each looks up its current action when
-	 * clicked.
-	 */
+	/** The buttons outlast updates, so each looks up its current action when it is clicked. */
 	#renderLaneActions(id: number): HTMLElement {
 		const current = () => this.#content.lanes[id]!.actions;
 		return createElement(
@@ -145,9 +139,7 @@ export class Diagram {
 		return [...history, ...pending];
 	}
 
-	/**
-	 * Fits the lifelines and arrows to the rows. All coordinates are CSS pixels from the top left of the list.
-	 */
+	/** Fits the lifelines and arrows to the rows, in CSS pixels from the top left of the list. */
 	#drawLines(): void {
 		const {lanes, rows, inFlight} = this.#content;
 		const items = [...this.#list.children] as HTMLElement[];
@@ -222,10 +214,7 @@ function isDownBefore(rows: readonly TraceRow[], index: number, id: number): boo
 
 type Point = {readonly x: number; readonly y: number};
 
-/**
- * Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so its label can sit on top of
- * it.
- */
+/** The shaft bends into the horizontal, so that the label can sit on top of it. */
 function arrowShapes(
 	start: Point,
 	end: Point,

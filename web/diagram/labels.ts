@@ -100,9 +100,7 @@ function describeReport<Command>(
 	return [[`reports slots ${ranges.join(', ')}`]];
 }
 
-/**
- * Returns the note for a message that is dropped because its view is stale (rule R2), otherwise undefined.
- */
+/** Returns the note for a message that is dropped because its view is stale (rule R2), if it is. */
 export function describeRefusal<Command>(message: Message<Command>, promised: View): Phrase | undefined {
 	if (!('view' in message) || message.view >= promised) return undefined;
 	const verb = message.type === 'accept' || message.type === 'prepare' ? 'refused' : 'ignored';

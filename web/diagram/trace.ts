@@ -3,7 +3,6 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 /** One line of text. The diagram draws each `{value}` as a badge in the colour of that value. */
 export type Phrase = ReadonlyArray<string | {readonly value: string}>;
 
-/** The displayed name of the empty value. */
 export const noOpName = 'no-op';
 
 /** A message between two replicas. */

@@ -4,10 +4,7 @@ import {showStory, turnPage} from './story-page.ts';
 /** Presentation remotes send Page Up and Page Down. */
 const directions: Readonly<Record<string, 1 | -1>> = {ArrowRight: 1, PageDown: 1, ArrowLeft: -1, PageUp: -1};
 
-/**
- * Shows the story or the challenge selected by the URL fragment, and updates the page when the fragment
- * changes.
- */
+/** Shows the story or the challenge that the URL fragment selects, now and whenever that changes. */
 export function startLesson(): void {
 	let challenge: ChallengePage | undefined;
 	const open = () => {

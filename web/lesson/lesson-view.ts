@@ -40,9 +40,7 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
-/**
- * Renders the lesson's table of contents, text and buttons, keeping the keyboard focus on the same button.
- */
+/** Renders the contents, text and buttons, keeping the keyboard focus on the same button. */
 export function showText({contents, current, kicker, title, body, controls}: LessonText): void {
 	const links = contents.map((entry, index) =>
 		createElement(

@@ -29,10 +29,7 @@ export type Envelope = {readonly from: ReplicaId; readonly to: ReplicaId; readon
 
 /** Switches a rule of Paxos off from outside the core, by corrupting its network or its disk. */
 export type Tampering = {
-	/**
-	 * Returns the messages that the receiver gets in place of this one. Also applies to a replica's messages to
-	 * itself.
-	 */
+	/** Returns what the receiver gets in place of a message, even of one to itself. */
 	readonly wire?: (envelope: Envelope) => readonly Envelope[];
 	/** The type of journal entry that the disk silently discards. */
 	readonly lostWrites?: JournalEntry<string>['type'];
@@ -55,10 +52,7 @@ type Machine = {
 	core: Replica<string>;
 	isDown: boolean;
 	readonly journal: JournalEntry<string>[];
-	/**
-	 * The replicas whose votes this replica has received since it last started, not counting forged ones. Keyed
-	 * by view and slot.
-	 */
+	/** The senders of the genuine votes that have arrived since the last start, by view and slot. */
 	readonly votes: Map<string, Set<ReplicaId>>;
 };
 
@@ -160,9 +154,7 @@ export class Sandbox {
 		return (findConflict(this.choices.all) ?? this.disagreement) !== undefined;
 	}
 
-	/**
-	 * Returns the view that a replica's next election would start. Views are assigned to replicas round-robin.
-	 */
+	/** The replicas own the views in turn. */
 	nextViewOf(id: ReplicaId): View {
 		const {view, voters} = this.core(id);
 		return view + 1 + voters.rankOf(view);
@@ -237,9 +229,7 @@ export class Sandbox {
 		this.#step(id, {type: 'obsolete', requests: [value]});
 	}
 
-	/**
-	 * Forces an election: tells the replica that all peers suspect the leader, and ticks it until it campaigns.
-	 */
+	/** Tells the replica that all peers suspect the leader, and ticks it until it campaigns. */
 	#elect(id: ReplicaId): void {
 		const core = this.core(id);
 		const {view} = core;
@@ -420,10 +410,7 @@ export class Sandbox {
 		return ` · ${describeTally(votes, this.ids.length)}`;
 	}
 
-	/**
-	 * A failed assertion stops the replica, as it does in production. Any other exception is a bug in this
-	 * page.
-	 */
+	/** A failed assertion stops the replica, as in production. Any other exception is a bug in this page. */
 	#stopOnFailure(id: ReplicaId, run: () => void): void {
 		try {
 			run();

@@ -59,7 +59,6 @@ function showCover(): void {
 	showSandbox(new Sandbox(chapters[0]!.cluster), {highlightAfter: 0});
 }
 
-/** Shows the story step selected by the URL fragment. */
 export function showStory(): void {
 	const index = currentIndex();
 	remember('story', positions[index]?.href ?? '#story');

@@ -6,10 +6,7 @@ export type Term = 'learned' | 'view';
 
 export const paperLink = '[Paxos Made Simple](https://lamport.azurewebsites.net/pubs/paxos-simple.pdf)';
 
-/**
- * One screen of the story. Its text describes the diagram after `moves`, and may use the markup of
- * `renderProse`.
- */
+/** One screen of the story. Its text describes the diagram after `moves`, in the markup of `renderProse`. */
 type Step = {
 	readonly moves: readonly Move[];
 	readonly text: string;

@@ -49,9 +49,7 @@ type Reported = {
 	readonly slots: Map<Slot, View | 'decided'>;
 };
 
-/**
- * Records a simulated chat cluster for the diagram: its messages, and the changes of its cores between them.
- */
+/** Records a simulated cluster for the diagram: its messages, and the changes of its cores between them. */
 export class ClusterTrace {
 	readonly #trace = new Trace(maxRows);
 	readonly #choices = new Choices();

@@ -4,7 +4,6 @@ import type {Arrow} from '../diagram/trace.ts';
 /** An endpoint of the network. All clients share one. */
 type Place = ReplicaId | 'clients';
 
-/** A packet in flight. */
 type Packet = {
 	/** Counts from 1, in the order of sending. */
 	readonly id: number;
@@ -18,10 +17,7 @@ type Packet = {
 const minLatencyMs = 8;
 const jitterMs = 6;
 
-/**
- * A network whose packets the user can hold back and drop. Each link delivers in order unless a packet is
- * held.
- */
+/** A network whose packets the user can hold back and drop. Otherwise each link delivers in order. */
 export class PacketNetwork {
 	/** Keyed by id. Holding or releasing a packet replaces its object, which cancels the pending delivery. */
 	readonly #packets = new Map<number, Packet>();

@@ -12,10 +12,7 @@ const idOf = (host: string): ReplicaId => Number(host.slice(1));
 
 const codec = createPacketCodec(chatCodecs);
 
-/**
- * The diagram leaves out heartbeats, which would bury everything else, and messages that are not part of
- * Paxos.
- */
+/** The diagram leaves out heartbeats, which would bury the rest, and messages that are not part of Paxos. */
 const drawnTypes = [
 	'prepare',
 	'promise',

@@ -108,7 +108,6 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 		this.#failOver();
 	}
 
-	/** Updates the store with the current state of the connection. */
 	observe(): void {
 		const {alive, config, ids} = this.#cluster;
 		const run = this.#cluster.replica(this.replica);

@@ -17,7 +17,6 @@ import {createPeerLinks, hostOf} from './peer-links.ts';
 import {dataDirectory, SimulatedReplica} from './simulated-replica.ts';
 import {timeline} from './virtual-time.ts';
 
-/** The callbacks through which a cluster notifies a connected client. */
 export type ClusterClient = {
 	readonly replica: ReplicaId | null;
 	/** Called when the client's replica has applied more of the log. */
@@ -25,20 +24,14 @@ export type ClusterClient = {
 	onDisconnected(): void;
 };
 
-/** Overrides of the default cluster settings. */
 export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, number>>>;
 
 /** Duration of a sync on the disk of a running replica. */
 const syncMs = 2;
-/**
- * Much smaller than in production, because a restart scans whole segments, which is slow with the browser's
- * `Buffer`.
- */
+/** Small, because a restart scans whole segments, which is slow with the browser's `Buffer`. */
 const segmentBytes = 32_768;
 
-/**
- * The machine of one replica. `process` is set while it is running, and `replica` once recovery has finished.
- */
+/** `process` is set while the replica runs, and `replica` once it has recovered. */
 type Machine = {
 	disk: SimulatedDisk;
 	process?: SimulatedProcess;

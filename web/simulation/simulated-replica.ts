@@ -33,10 +33,7 @@ const log = () => {};
 /** Status reports and commands keep the viewer's time, even in slow motion. */
 const browserClock = {...systemClock, time: () => Date.now()};
 
-/**
- * One run of a production replica. It serves simulated clients and the monitor, as `ChatClients` serves real
- * ones.
- */
+/** One run of a production replica, which serves simulated clients as `ChatClients` serves real ones. */
 export class SimulatedReplica {
 	readonly chat: ChatReplica;
 	readonly status: StatusReporter;

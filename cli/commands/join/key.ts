@@ -15,7 +15,6 @@ import {secretOf} from '../../cluster/context.ts';
 import {type JoinPlan, separateAdvice} from './plan.ts';
 import {type CheckedKey, checkKey, DeniedError} from './requests.ts';
 
-/** Puts the staged key into the folder. */
 export function installKey(
 	{context, invited, isNew, staging}: JoinPlan,
 	identity: Identity,

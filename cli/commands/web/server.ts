@@ -34,10 +34,7 @@ export type WebServerOptions = {
 };
 
 const maxConnections = 1000;
-/**
- * A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current
- * state.
- */
+/** A viewer with more unsent data is disconnected. Its browser reconnects and gets the current state. */
 const maxUnreadBytes = 4_194_304;
 /** The interval of the comments that keep proxies from closing an idle stream, and let the page notice silence. */
 const heartbeatMs = 5000;
@@ -57,9 +54,7 @@ const headers = {
 	'x-content-type-options': 'nosniff',
 };
 
-/**
- * Serves a read-only view of a cluster to browsers. All viewers get the same lines, as server-sent events.
- */
+/** Serves a read-only view of a cluster. All viewers get the same lines, as server-sent events. */
 export class WebServer {
 	readonly #options: WebServerOptions;
 	readonly #server: Server;
@@ -96,7 +91,6 @@ export class WebServer {
 		replaceCertificate(this.#server, certificate);
 	}
 
-	/** Broadcasts a line to all viewers. */
 	send(line: string): void {
 		this.#broadcast(eventOf(line));
 	}

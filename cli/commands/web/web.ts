@@ -21,7 +21,6 @@ import {accessTo} from './access.ts';
 import {amendmentsEvent, answerHistory} from './history.ts';
 import {WebServer} from './server.ts';
 
-/** How often the command checks that its link is still valid. */
 const linkCheckMs = 1000;
 
 /** `paxos-chat web`: serves a read-only view of the running cluster to browsers, until Ctrl+C. */

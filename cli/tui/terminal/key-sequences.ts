@@ -47,7 +47,6 @@ const keypadKeys = [
 	'delete',
 ];
 
-/** Returns the key for an ASCII control character. */
 export function controlKey(character: string): Key {
 	const code = character.charCodeAt(0);
 	return {name: controlKeys[code] ?? `ctrl+${String.fromCharCode(code + 0x40).toLowerCase()}`};

@@ -25,7 +25,6 @@ export class TerminalOutput {
 		this.stream.write(data);
 	}
 
-	/** Restores normal writing to stdout and stderr. */
 	release(): void {
 		this.#release();
 	}

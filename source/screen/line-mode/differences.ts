@@ -124,7 +124,6 @@ function withOutput({state, effects}: UpdateResult): LineResult {
 	};
 }
 
-/** Handles an event that is not a line. */
 export function onEvent(state: UiState, event: UiEvent, input: ScreenInput): LineResult {
 	// A program may be reading the output of --read-only, so that does not follow the rooms of other windows.
 	const readMarks = input.info.isReadOnly ? noReadMarks : input.client.readMarks;

@@ -28,6 +28,5 @@ export const refusalOfUnknown = (number: number, here: string): string =>
 export const refusalOfMoved = (number: number, typedIn: string, there: string, here: string): string =>
 	`it was typed for ${there}; ${openerOf(typedIn)} goes back there, and ${adviceOnForce(number, `sends it to ${here}`)}`;
 
-/** Returns the command that opens a conversation. */
 export const openerOf = (conversation: string): string =>
 	conversation.startsWith('@') ? `/msg ${conversation.slice(1)}` : `/join ${conversation}`;

@@ -47,7 +47,6 @@ export class HeldLines {
 		return this.#lastNumber;
 	}
 
-	/** Removes a group, and returns its lines. */
 	take(number: number): readonly TypedLine[] {
 		const {lines} = this.#groups.get(number)!;
 		this.#groups.delete(number);

@@ -57,7 +57,6 @@ export type LineScreenOptions = {
 	readonly printListing: (listing: Listing) => Promise<void>;
 	/** Is told of every effect before it is performed, and performs `bell`, `presence` and `quit` itself. */
 	readonly onEffect: (effect: Effect) => void;
-	/** Called when the ignored people have changed. */
 	readonly onIgnored?: (ignored: IgnoredPeople) => void;
 	/** Called whenever the screen starts to wait for something else, or stops waiting. */
 	readonly onWaiting: (isWaiting: boolean) => void;

@@ -13,9 +13,7 @@ import {MessageList} from './message-list.ts';
 import {unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 
-/**
- * Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms.
- */
+/** Aligns the messages to the bottom. Without a room list, the title lists the rooms. */
 export function chatPane(
 	state: UiState,
 	input: ScreenInput,
@@ -55,9 +53,7 @@ function dateLabel(from: number, state: UiState, input: ScreenInput, following: 
 	return [span(following.length === 0 ? date : `${date}  `, 'dim')];
 }
 
-/**
- * Returns the label that counts messages below the viewport or, when at the end, unread messages above it.
- */
+/** Counts the messages below the viewport or, at the end, the unread ones above it. */
 function moreLabel(
 	chat: Pick<ReturnType<MessageList['visibleRows']>, 'from' | 'below'>,
 	state: UiState,

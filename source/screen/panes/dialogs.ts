@@ -44,7 +44,6 @@ export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneC
 
 const maxQuotedLines = 4;
 
-/** Builds the question whether the held lines were typed or pasted. */
 export function heldPane({events, choice}: HeldInput, input: ScreenInput): PaneContent {
 	const held = textOfEvents(events).trim().split('\n');
 	const quoted = held
@@ -85,7 +84,6 @@ function questionPane({title, lines, hint, buttons, tone}: Question, input: Scre
 	return createPane({width: inner + 4, height: rows.length + 2}, rows, labels, tone);
 }
 
-/** Builds the dialog with the full status of the selected replica. */
 export function detailPane(state: UiState, input: ScreenInput): PaneContent {
 	const rows = windowOf(detailRows(state, input), 0, input.rows - 4);
 	const width = Math.min(input.columns, Math.max(50, ...rows.map(rowWidth)) + 3);
@@ -93,7 +91,6 @@ export function detailPane(state: UiState, input: ScreenInput): PaneContent {
 	return createPane({width, height: rows.length + 2}, rows, labels, 'accent');
 }
 
-/** Builds the command menu: the filter line and the matching entries, grouped under headings. */
 export function menuPane(
 	menu: ModeOf<'menu' | 'history'>,
 	entries: readonly MenuEntry[],

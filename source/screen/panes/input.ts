@@ -88,7 +88,6 @@ export function inputTitle(state: UiState, {client}: ScreenInput, width: number)
 	return [span(truncate(`${kind === 'edit' ? 'editing' : 'replying to'} ${subject}`, width), 'warn')];
 }
 
-/** Builds the completion popup, at most `maxHeight` rows high. */
 export function completionsPane(
 	{title, choices, index: selectedIndex}: ModeOf<'popup'>,
 	width: number,

@@ -17,7 +17,6 @@ const stalledMs = 1000;
 const barWidth = 4;
 const barGap = 2;
 
-/** Renders the progress, throughput and latency of a load run. */
 export function loadRows(state: UiState, load: LoadState, input: ScreenInput, size: Size): readonly Row[] {
 	const {width, height} = size;
 	const events = eventsDuringLoad(state, load, input);

@@ -11,10 +11,7 @@ import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';
 /** If more people than this add the same reaction, a count is shown instead of their nicks. */
 const maxNamed = 3;
 
-/**
- * Returns the line shown above a reply, which quotes the current text of the message being replied to.
- * Returns undefined for other messages.
- */
+/** Returns the line above a reply, which quotes the original's current text; undefined for other messages. */
 export function replyLine({target, text}: ChatMessage, client: ClientSnapshot): string | undefined {
 	if (target?.reference === undefined || text === '') return undefined;
 	const {nick = '', position} = target.reference;

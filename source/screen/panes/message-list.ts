@@ -6,9 +6,7 @@ import type {Anchor, UiState} from '../state.ts';
 import type {Row} from '../text-rows.ts';
 import {MessageRows} from './messages.ts';
 
-/**
- * A virtualized message list: it is laid out upwards from the scroll position, and only as far as visible.
- */
+/** A virtualized list, laid out upwards from the scroll position and only as far as it is visible. */
 export class MessageList {
 	readonly #rows: MessageRows;
 	readonly #expanded: UiState['expanded'];
@@ -18,10 +16,7 @@ export class MessageList {
 		this.#expanded = state.expanded;
 	}
 
-	/**
-	 * Returns the rows of a viewport of `height` rows, the position of its first entry, and the number of
-	 * entries below it.
-	 */
+	/** Returns the viewport's rows, the position of its first entry, and the number of entries below it. */
 	visibleRows(
 		anchor: Anchor | null,
 		height: number,
@@ -136,9 +131,7 @@ export class MessageList {
 		return undefined;
 	}
 
-	/**
-	 * Finds the entry at the bottom of the viewport. An index one past the last entry refers to `tailRows`.
-	 */
+	/** Finds the entry at the bottom of the viewport. An index past the last one means `tailRows`. */
 	#locate(anchor: Anchor | null): {index: number; cut: number} {
 		const end = {index: this.#rows.entries.length, cut: 0};
 		if (anchor === null || this.#rows.entries.length === 0) return end;

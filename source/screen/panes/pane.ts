@@ -10,7 +10,6 @@ type Labels = {readonly title: Row; readonly status: Row; readonly footer: Row; 
 /** A bordered box. Its size includes the border, and its rows fill the interior exactly. */
 export type PaneContent = Size & Labels & {readonly rows: readonly Row[]; readonly borderTone: Tone};
 
-/** Returns the size of the space inside the border. */
 export const innerSize = ({width, height}: Size): Size => ({
 	width: width - 2,
 	height: Math.max(0, height - 2),

@@ -54,10 +54,7 @@ function listNames(names: readonly string[]): string {
 	return `${names.slice(0, maxListed).join(', ')}${hidden > 0 ? ` and ${hidden} more` : ''}`;
 }
 
-/**
- * Summarizes in one line who joined, left, changed their nick, went away or came back between two lists;
- * empty if no change.
- */
+/** Says in one line who joined, left, changed their nick, went away or came back; empty if nobody did. */
 export function describeChanges(
 	earlierList: readonly Presence[],
 	after: readonly Presence[],

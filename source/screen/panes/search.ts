@@ -48,7 +48,6 @@ export const searchSize = ({columns, rows}: ScreenInput): Size => ({
 	height: rows - 2,
 });
 
-/** Builds the search dialog: the query, and a list of the results around the selected one. */
 export function searchPane(search: SearchState, state: UiState, input: ScreenInput, size: Size): PaneContent {
 	const {width, height} = innerSize(size);
 	const typed = [span(search.query, 'bold'), span(' ', 'inverse')];

@@ -16,7 +16,6 @@ export const replicaNumber = (idLimit: number): ArgumentType<number> => ({
 	parse: text => replicaId(idLimit - 1).parse(text.toLowerCase()),
 });
 
-/** Creates a completion whose label is the text that it inserts. */
 export const choice = (text: string, description = ''): Completion => ({text, label: text, description});
 
 export const replicaChoices = ({monitor}: ScreenInput): readonly Completion[] =>

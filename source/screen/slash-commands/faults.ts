@@ -40,10 +40,7 @@ const faultCommand = (
 	},
 });
 
-/**
- * Whether a fault command only heals faults or starts stopped replicas, in which case it needs no
- * confirmation when typed.
- */
+/** Whether a command only heals faults or starts stopped replicas, which needs no confirmation when typed. */
 const isRepair = (fault: Fault, {monitor}: ScreenInput): boolean =>
 	fault.kind === 'heal' ||
 	(fault.kind === 'restart' &&
@@ -57,7 +54,6 @@ const selected = ({state}: CommandContext): readonly ReplicaId[] => [state.selec
 const running = ({input}: CommandContext): readonly ReplicaId[] =>
 	input.monitor.replicas.filter(isUp).map(({id}) => id);
 
-/** Commands that kill or restart replicas, or make the leader skip a slot. */
 export const faultCommands = {
 	kill: faultCommand(
 		'K',
@@ -98,7 +94,6 @@ export const faultCommands = {
 	),
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
-/** Commands that inject and heal network faults. */
 export const networkCommands = {
 	isolate: faultCommand(
 		'I',

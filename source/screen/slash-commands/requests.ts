@@ -38,7 +38,6 @@ const messageId = (...states: readonly string[]): SlashArgument => ({
 			.map(({key, text, state}) => choice(String(key), `${state}: ${safeLine(text).slice(0, 40)}`)),
 });
 
-/** Commands for the user's queued and failed messages. */
 export const requestCommands = {
 	resend: {
 		description: 'send a failed message again, or all of them here',

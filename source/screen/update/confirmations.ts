@@ -40,7 +40,6 @@ export const openDialog = (state: UiState, question: Question): UpdateResult =>
 export const cancelDialog = (state: UiState, input: ScreenInput): UpdateResult =>
 	withEffects({...withToast(state, 'cancelled', input), mode: normalMode});
 
-/** Asks the user to confirm a fault, or shows why it cannot be injected. */
 export function confirmFault(
 	state: UiState,
 	fault: Fault,
@@ -73,9 +72,7 @@ export function refreshDialog(state: UiState, input: ScreenInput): UiState {
 	return {...state, mode: {type: 'dialog', selectedButton: button, ...confirmation, onConfirm}};
 }
 
-/**
- * Retargets a fault dialog at the replica whose id was typed, or all for `a`. Returns null for other text.
- */
+/** Points a fault dialog at the replica whose id was typed, or at all for `a`. Returns null for other text. */
 export function chooseReplicas(
 	state: UiState,
 	dialog: DialogState,
@@ -88,10 +85,7 @@ export function chooseReplicas(
 	return fault === null || chosen.length === 0 ? null : confirmFault(state, {...fault, ids: chosen}, input);
 }
 
-/**
- * Handles Ctrl+C: moves a draft to the history, cancels a reply or an edit, or else quits if pressed twice
- * within `quitConfirmMs`.
- */
+/** Ctrl+C moves a draft to the history, cancels a reply or an edit, or else quits if it is pressed twice. */
 export function interrupt(state: UiState, input: ScreenInput): UpdateResult {
 	if (current(state).line.text !== '' && showsChat(state.view))
 		return withEffects(withToast(withLineInHistory(state), 'cleared; ↑ brings it back', input));
@@ -141,10 +135,7 @@ export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
 	);
 
-/**
- * Handles `q`. A chat session always asks for confirmation, because the user may be typing a message in the
- * wrong view.
- */
+/** In a chat, `q` always asks, because the user may be typing a message in the wrong view. */
 export const quitFromPanes = (state: UiState, input: ScreenInput): UpdateResult =>
 	input.info.isMonitor ? confirmQuit(state, input) : ask(state, quitDialog(state, input), input);
 

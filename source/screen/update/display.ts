@@ -27,7 +27,6 @@ export function showView(state: UiState, view: ScreenView): UiState {
 export const showChat = (state: UiState): UiState =>
 	showsChat(state.view) ? state : showView(state, state.chatView);
 
-/** Returns why a view is unavailable, or null if it can be shown. */
 export function refusalOfView(view: ScreenView, {load}: UiState, {info}: ScreenInput): string | null {
 	if (view === 'batch' && load === null) return 'no load has run: /batch starts one';
 	return showsChat(view) && !info.hasChat ? 'no chat is shown with --batch; Ctrl+C stops the load' : null;
@@ -48,7 +47,6 @@ export function leaveView(state: UiState, input: ScreenInput): UpdateResult {
 	return refusal === null ? withEffects(showView(state, state.chatView)) : showError(state, refusal, input);
 }
 
-/** Freezes or resumes the display of the cluster state. */
 export const togglePause = (state: UiState, {monitor, now}: ScreenInput): UiState => ({
 	...state,
 	paused: state.paused === null ? {monitor, at: now} : null,

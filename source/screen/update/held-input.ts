@@ -23,7 +23,6 @@ function pastedTextOf(event: KeyboardEvent): string | undefined {
 	return 'text' in event.key ? event.key.text : pastedKeys[event.key.name];
 }
 
-/** Returns the text of the events, taken as a paste. */
 export const textOfEvents = (events: readonly KeyboardEvent[]): string =>
 	events.map(event => pastedTextOf(event) ?? '').join('');
 

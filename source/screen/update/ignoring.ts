@@ -6,7 +6,6 @@ import {conversationOf} from '../conversations.ts';
 import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';
 import {showError, showNotice} from './results.ts';
 
-/** Returns the nicks that the ignored people have now. */
 export const ignoredNicks = ({ignored, renames}: UiState): readonly string[] =>
 	Array.from(ignored, ([person, nick]) => safeNick(renames.nickOf(nick, person)));
 

@@ -39,7 +39,6 @@ export function moveSelection(
 	}
 }
 
-/** Moves the replica selection by `by` rows, stopping at the first or last replica. */
 function selectReplica(state: UiState, replicas: ScreenInput['monitor']['replicas'], by: number): UiState {
 	const index = replicas.findIndex(({id}) => id === state.selectedReplica) + by;
 	const selectedReplica = replicas[Math.max(0, Math.min(replicas.length - 1, index))]!.id;
@@ -89,10 +88,7 @@ export function openEvent(state: UiState, input: ScreenInput): UpdateResult {
 		: withEffects({...showView(state, 'log'), log: {slot, isIrregularOnly: false}});
 }
 
-/**
- * Fetches the selected slot from the chat log, because status reports cover only recent slots. At most one
- * lookup is in flight.
- */
+/** Reads the selected slot from the chat log, one at a time, because statuses cover only recent slots. */
 export function lookUpSlot(state: UiState, input: ScreenInput): UpdateResult {
 	const slot = shownSlot(state, input);
 	const isShown = state.view === 'log' || state.view === 'monitor' || state.log.slot !== null;

@@ -18,7 +18,6 @@ import {acceptsWord, enterPopup, runCommand, submitAs, submitInput} from './subm
 const close = (state: UiState): UpdateResult => withEffects(leaveMode(state));
 const deleteCharacter = (state: UiState) => editQuery(state, text => text.slice(0, backspaceTarget(text)));
 
-/** Key bindings of the modes: selected message, completion popup, questions, command menu and searches. */
 const keyTable: KeyTable = {
 	message: selectionKeys,
 	reaction: reactionKeys,
@@ -74,7 +73,6 @@ function enterHint(state: InMode<'popup'>): string {
 
 export const overlayBindings: readonly Binding[] = toBindings(keyTable);
 
-/** All key bindings: command shortcuts first, then editing and navigation keys, then overlay keys. */
 export const bindings: readonly Binding[] = [...commandBindings, ...plainBindings, ...overlayBindings];
 
 const bindingsByKey = new Map(

@@ -26,10 +26,7 @@ import {withNotice} from './results.ts';
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
 const coalesceMs = 60_000;
 
-/**
- * Adds a notice about joins, leaves, new nicks and away changes in this conversation, except for the initial
- * list.
- */
+/** Adds a notice of the changes of presence in this conversation. The first list is no change. */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
 	const {hasAllPeople, people} = client;
 	const {conversation} = state;

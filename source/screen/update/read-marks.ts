@@ -42,10 +42,7 @@ export function withRoomChanges(positions: ReadonlyMap<string, number>, state: U
 	});
 }
 
-/**
- * Joins and leaves the rooms that the user has joined and left on other devices. A room that is on screen or
- * has a draft stays open.
- */
+/** Follows the joins and leaves of other devices. A room that is on screen or has a draft stays open. */
 function withRoomsOf(marks: ReadMarks, state: UiState): UiState {
 	const roomChanges = new Map(state.roomChanges);
 	let {conversations} = state;

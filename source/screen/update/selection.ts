@@ -25,10 +25,7 @@ type Action = (selection: Selection) => UpdateResult;
 /** The hint of an action; false if it does not apply. */
 type Label = (selection: Selection) => string | false;
 
-/**
- * Selects the previous (-1) or next (1) message, loading it first if necessary. Moving past the last message
- * clears the selection.
- */
+/** Selects the previous (-1) or next (1) message, or loads it first. Passing the last one ends the selection. */
 const move =
 	(by: -1 | 1): KeyHandler<InMode<'message'>> =>
 	(state, input) => {
