@@ -1,22 +1,261 @@
+import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
+import {hostAndPort, parseValue} from '../../source/chat/model/argument-types.ts';
+import {
+	addressOf,
+	type ClusterConfig,
+	withLowerCaseHost,
+	withReplicas,
+} from '../../source/chat/model/configuration/cluster.ts';
+import {knownReplicasPath, writeKnownReplicas} from '../../source/chat/model/configuration/known-replicas.ts';
+import {listOf} from '../../source/chat/model/protocol/event-text.ts';
+import type {KnownReplicas} from '../../source/chat/model/protocol/events.ts';
+import {cancelChange, isChangePending, withLeaving} from '../../source/chat/model/state/replica-list.ts';
+import type {ReplicaPlace} from '../../source/chat/model/state/types.ts';
+import {UsageError, UserError} from '../../source/common/errors.ts';
+import {exitCodes} from '../../source/common/exit-codes.ts';
+import {isLoopback} from '../../source/common/local-address.ts';
+import {formatAddress} from '../../source/common/sockets/address.ts';
+import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
+import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
-import {cancelMachineChange, changeMachines} from '../cluster/change-machines.ts';
+import {monitorAdvice} from '../cluster/advice.ts';
+import {administer, pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
+import {clusterFlags, enrollmentFlags} from '../cluster/cluster-flags.ts';
+import {type Context, loadContext, nickOf} from '../cluster/context.ts';
+import {requireSecret} from '../cluster/credentials.ts';
+import {LocalReplicas} from '../cluster/local-replicas.ts';
+import {checkNewAddress, isOwnAddress} from '../cluster/new-address.ts';
+import {parseReplicaId} from '../cluster/replica-ids.ts';
+import {log, printLine} from '../output.ts';
 
 /** `paxos-chat add HOST:PORT…` */
-export const add = (addresses: readonly string[], flags: Flags): Promise<void> =>
-	changeMachines({leaving: [], addresses}, flags);
+export const add = (addresses: readonly string[], flags: Flags) => changeMachines([], addresses, flags);
 
 /** `paxos-chat remove ID…` */
-export const remove = (leaving: readonly string[], flags: Flags): Promise<void> =>
-	changeMachines({leaving, addresses: []}, flags);
+export const remove = (ids: readonly string[], flags: Flags) => changeMachines(ids, [], flags);
 
 /** `paxos-chat replace ID=HOST:PORT…`: replaces the given replicas with new ones on other machines. */
 export function move(changes: readonly string[], flags: Flags): Promise<void> {
 	const pairs = changes.map(change => change.split(/=(.*)/s));
-	return changeMachines(
-		{leaving: pairs.map(([id = '']) => id), addresses: pairs.map(([, to = '']) => to)},
-		flags,
+	const ids = pairs.map(([id = '']) => id);
+	const addresses = pairs.map(([, to = '']) => to);
+	return changeMachines(ids, addresses, flags);
+}
+
+/**
+ * Commits the new replica list to the log, and waits until the change has taken effect. Prints a
+ * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
+ */
+function changeMachines(
+	idTexts: readonly string[],
+	addresses: readonly string[],
+	flags: Flags,
+): Promise<void> {
+	return withWorkingCluster(flags, async (monitor, context) => {
+		const leaving = idTexts.map(id => parseReplicaId(monitor.cluster, 'ID', id));
+		const wanted = newPlaces(monitor.cluster, monitor.known, addresses);
+		const started = findStartedChange(monitor, leaving, wanted);
+		const voters = monitor.leader?.voters ?? [];
+		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
+			return printLine(`${listOf(started.map(({id}) => id))}: already voting; nothing was changed`);
+		const {slot} = monitor.known;
+		const added = started ?? (await startChange(monitor, leaving, wanted, context));
+		for (const place of added) await startNew(monitor, place, flags);
+		await untilVoting(monitor, flags, {added, leaving, after: slot});
+		const outcomes = [
+			...(added.length > 0 ? [`${listOf(added.map(({id}) => id))}: now voting`] : []),
+			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
+		];
+		printLine(outcomes.join('; '));
+	});
+}
+
+/** `paxos-chat cancel`: resets the replica list to the current voters, which is an ordinary change in the log. */
+export function cancel(flags: Flags): Promise<void> {
+	return withWorkingCluster(flags, async (monitor, context) => {
+		const {known, leader, cluster} = monitor;
+		const voters = leader?.voters ?? [];
+		if (!isChangePending(known, voters))
+			throw new UserError('no added replica is waiting for its vote, so there is nothing to cancel');
+		const places = cancelChange(
+			known,
+			voters,
+			(cluster.listed ?? []).map(({id}) => id),
+		);
+		if (!places)
+			throw new UserError(
+				`only ${listOf(voters)} vote, so cancelling would shrink the cluster: correct the address with \`replace ID=HOST:PORT\`, or use \`remove\``,
+			);
+		const kept = places.filter(({isLeaving}) => !isLeaving).map(({id}) => id);
+		const dropped = places.filter(({isLeaving}) => isLeaving).map(({id}) => id);
+		await decide(monitor, places, context);
+		await untilVoting(monitor, flags, {added: [], leaving: dropped, after: known.slot});
+		printLine(`the replicas are ${listOf(kept)}; ${describeReleased(dropped)}`);
+	});
+}
+
+/** Refuses a cluster without a majority, where a change would stay pending and take effect unexpectedly later. */
+async function withWorkingCluster(
+	flags: Flags,
+	use: (monitor: Monitor, context: Context) => Promise<void>,
+): Promise<void> {
+	const context = await loadContext(flags, {needsData: true});
+	await requireSecret(context, 'this');
+	return withMonitor(context, async monitor => {
+		const {state, why} = await monitor.once();
+		requireAnswer(monitor, context);
+		// The advice names no command, because a restore during a mere outage would create a second live chat.
+		if (state === 'unavailable')
+			throw new UserError(`${why}; nothing was changed`, exitCodes.unavailable, {
+				advice: 'if a majority is gone for good, see "Backup and restore" in the documentation on storage',
+			});
+		return use(monitor, context);
+	});
+}
+
+/** Prefers the addresses in the log, because those in cluster.json may work only from this machine. */
+const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
+	known.places.length > 0
+		? known.places.map(withLowerCaseHost)
+		: cluster.replicas.map(place => withLeaving(place, false));
+
+function decide({cluster, known}: Monitor, places: readonly ReplicaPlace[], context: Context): Promise<void> {
+	return administer({...context, cluster}, nickOf(context.flags, cluster), {
+		type: 'changeReplicas',
+		places,
+		after: known.slot,
+	});
+}
+
+/** Returns the new replicas if the log already has this change, so that the command can be repeated. */
+function findStartedChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	wanted: readonly ReplicaPlace[],
+): readonly ReplicaPlace[] | undefined {
+	const places = placesOf(monitor);
+	const addresses = wanted.map(formatAddress);
+	const added = places.filter(place => !place.isLeaving && addresses.includes(formatAddress(place)));
+	const areLeaving = leaving.every(id => places.some(place => place.id === id && place.isLeaving));
+	return added.length === wanted.length && areLeaving ? added : undefined;
+}
+
+/** Validates the change and commits it to the log. Resolves with the new replicas. */
+async function startChange(
+	monitor: Monitor,
+	leaving: readonly ReplicaId[],
+	added: readonly ReplicaPlace[],
+	context: Context,
+): Promise<readonly ReplicaPlace[]> {
+	const {cluster} = monitor;
+	const before = placesOf(monitor).map(place =>
+		withLeaving(place, place.isLeaving || leaving.includes(place.id)),
+	);
+	refuseLossOfMajority(monitor, before.filter(({isLeaving}) => !isLeaving).length, added.length, leaving);
+	const places = [...before, ...added];
+	const next = withReplicas(cluster, {places});
+	for (const {id} of added) await checkNewAddress(addressOf(next, id)!, cluster, context.flags.force, log);
+	await decide(monitor, places, context);
+	return added;
+}
+
+/** Starts a new replica if its address is on this machine, and otherwise reports how to start it. */
+async function startNew(monitor: Monitor, place: ReplicaPlace, flags: Flags): Promise<void> {
+	const {id, host} = place;
+	const seen = monitor.store.replica(id);
+	if (seen?.status && seen.state !== 'down') return;
+	if (!(await isOwnAddress(place))) {
+		const there = enrollmentFlags(flags);
+		log(`to start r${id} on ${host}, get a ticket here: ${programName} ticket${clusterFlags(flags)}`);
+		log(
+			`paste it there, and start the replica: ${programName} enroll --id ${id}${there} && ${programName} cluster ${id}${there}`,
+		);
+		return;
+	}
+
+	// The new process reads its address from DATA. Write it here, as there may be no running replica to do so.
+	await pollUntilClear(flags, () =>
+		addressOf(monitor.cluster, id) ? undefined : 'the new list has not arrived',
+	);
+	writeKnownReplicas(knownReplicasPath(flags.data), monitor.known);
+	await new LocalReplicas(monitor.cluster, flags, {leaveRunning: true}).restart(id);
+}
+
+function newPlaces(
+	{replicas}: ClusterConfig,
+	{nextId}: KnownReplicas,
+	addresses: readonly string[],
+): readonly ReplicaPlace[] {
+	const firstId = Math.max(nextId, ...replicas.map(({id}) => id + 1));
+	return addresses.map((text, index) => {
+		const {host, port} = parseValue('HOST:PORT', hostAndPort, text);
+		if (!isLoopback(host) && replicas[0]?.certificate === undefined)
+			throw new UsageError(
+				`${text}: this is a single-machine cluster without encryption; to use several machines, create a cluster with their addresses and restore this chat into it`,
+			);
+		return {id: firstId + index, host, port};
+	});
+}
+
+function refuseLossOfMajority(
+	monitor: Monitor,
+	kept: number,
+	added: number,
+	leaving: readonly ReplicaId[],
+): void {
+	const {replicas} = monitor.store.getSnapshot();
+	const up = replicas.filter(({id, state}) => state !== 'down' && !leaving.includes(id)).length;
+	if (added === 0 && 2 * up <= kept)
+		throw new UserError(
+			`only ${up} of the ${kept} remaining replicas would be up, which is not a majority: start the others first`,
+		);
+}
+
+/** A change that is in the log. Every replica list from a later slot than `after` reflects it, or has undone it. */
+type LoggedChange = {
+	readonly added: readonly ReplicaPlace[];
+	readonly leaving: readonly ReplicaId[];
+	readonly after: Slot;
+};
+
+function isUndone({added, leaving, after}: LoggedChange, {places, slot}: KnownReplicas): boolean {
+	const stays = (id: ReplicaId) => places.some(place => place.id === id && !place.isLeaving);
+	return slot > after && (leaving.some(stays) || !added.every(({id}) => stays(id)));
+}
+
+async function untilVoting(monitor: Monitor, flags: Flags, change: LoggedChange): Promise<void> {
+	const {added, leaving} = change;
+	const findObstacle = () => {
+		if (isUndone(change, monitor.known))
+			throw new UserError(`another command has cancelled or replaced this change; ${monitorAdvice(flags)}`);
+		const {replicas} = monitor.store.getSnapshot();
+		const {leader} = monitor;
+		const hasNoVote = ({id}: ReplicaPlace) => !leader?.voters.includes(id);
+		// A removed replica stays in the list until the new voters confirm that they have taken over.
+		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
+		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
+		// Outgoing replicas keep their votes until all incoming replicas have become voters.
+		const missing = leader
+			? monitor.cluster.replicas.filter(place => !place.isLeaving && hasNoVote(place))
+			: added;
+		const all = Math.max(...replicas.map(({status}) => status?.messages ?? 0));
+		const progress = missing.map(place => {
+			const {status, state, description} = replicas.find(({id}) => id === place.id) ?? {};
+			const why = state === 'down' ? ` (${description})` : '';
+			if (!status) return `r${place.id} at ${formatAddress(place)} is not responding yet${why}`;
+			const share = all === 0 ? 100 : Math.floor((100 * status.messages) / all);
+			return `r${place.id} has ${share}% of the chat`;
+		});
+		return progress.join(', ') || 'waiting for the remaining replicas to take over';
+	};
+	const obstacle = await pollUntilClear(flags, findObstacle, {report: log, intervalMs: 100});
+	if (obstacle === undefined) return;
+	const undoAdvice = added.length > 0 ? `, or undo it: ${programName} cancel${clusterFlags(flags)}` : '';
+	throw new UserError(
+		`${obstacle}: the change stays pending, and completes once the replicas are running; ${monitorAdvice(flags)}${undoAdvice}`,
+		exitCodes.unavailable,
 	);
 }
 
-/** `paxos-chat cancel`: undoes a change that has not taken effect yet. */
-export const cancel = cancelMachineChange;
+const describeReleased = (ids: readonly ReplicaId[]): string =>
+	`${listOf(ids)}: no longer in the cluster, may be switched off`;
