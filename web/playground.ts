@@ -58,8 +58,7 @@ export class Playground {
 		const {seed, replicas, scenario, actions} = options.script;
 		this.#future = actions;
 		resetTime(seed);
-		// Either call starts the cluster using only microtasks, so it exists before the next frame or input
-		// event.
+		// Either call needs only microtasks, so the cluster exists before the next frame or input.
 		void (scenario === null ? this.#open((replicas - 1) / 2) : this.#runScenario(scenario));
 	}
 

@@ -70,13 +70,7 @@ export async function cluster(idTexts: readonly string[], flags: Flags): Promise
 	// From here on, shutdown waits until the replicas have stopped.
 	const shutdown = untilShutdown();
 	await createDataDirectory(flags.data);
-	const starting = startReplicas({
-		supervisor,
-		cluster: config,
-		dataDirectory: flags.data,
-		ids,
-		log: serviceLog,
-	});
+	const starting = startReplicas(supervisor, config, flags.data, ids, serviceLog);
 	const started = await Promise.race([starting, shutdown.then(() => [])]);
 	if (!shutdownSignal.aborted) serviceLog(`${namesOf(started)} running: Ctrl+C stops them`);
 	if (process.env.NOTIFY_SOCKET !== undefined)

@@ -19,8 +19,7 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 	requireDurableStorage();
 	if (flags.watch && !isTerminal())
 		throw new UsageError('--watch needs a terminal: omit it to log the progress instead');
-	// Scenarios create their own clusters, so their processes must not inherit variables that select another
-	// one.
+	// The processes of a scenario must not inherit variables that select another cluster.
 	for (const variable of Object.values(flagVariables)) delete process.env[variable];
 	const selected = args.length === 0 ? tour : args.map(parseScenario);
 	const quit = new AbortController();

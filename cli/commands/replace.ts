@@ -12,7 +12,7 @@ import type {ReplicaId} from '../../source/consensus/index.ts';
 import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {openAdminClient, requireLeader} from '../cluster/administration.ts';
-import {salvageAdvice} from '../cluster/advice.ts';
+import {isOutage, salvageAdvice} from '../cluster/advice.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {remoteClusterFlags} from '../cluster/cluster-flags.ts';
 import {loadContext} from '../cluster/context.ts';
@@ -42,8 +42,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 			hadVote = false;
 			const {absent} = outcome;
 			if (absent !== undefined && !isRenewed) {
-				// Recreate the storage only on the first attempt: a replica that exits later must keep its new
-				// storage.
+				// Only once, because a replica that exits later must keep its new storage.
 				isRenewed = true;
 				await renewStorage(
 					cluster,
@@ -56,10 +55,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 		};
 		return pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
 	}).catch((error: unknown) => {
-		const isUnavailable =
-			error instanceof UserError &&
-			(error.exitCode === exitCodes.unreachable || error.exitCode === exitCodes.unavailable);
-		throw isUnavailable ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
+		throw isOutage(error) ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
 	});
 	if (obstacle !== undefined) throw new UserError(withLastResort(obstacle, flags), exitCodes.unavailable);
 	const subject = ids.length === 1 ? names : `each of ${names}`;

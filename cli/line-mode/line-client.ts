@@ -7,18 +7,6 @@ import {clusterError} from '../cluster/advice.ts';
 import {type Context, clientOptionsOf, timeoutMsOf} from '../cluster/context.ts';
 import {untilShutdown} from '../shutdown.ts';
 
-export type LineClientOptions = Pick<
-	ClientOptions,
-	| 'credentials'
-	| 'onConnectionStatus'
-	| 'onMessages'
-	| 'onProfile'
-	| 'onRedacted'
-	| 'outbox'
-	| 'subscribeFrom'
-	| 'withGroups'
->;
-
 export const uncertainAtExit = 'exited before the message was acknowledged: it may or may not be in the chat';
 
 /** A client that follows the chat from now on, with the ways in which a program that prints lines can end early. */
@@ -28,7 +16,7 @@ export class LineClient {
 	readonly #connected = Promise.withResolvers<void>();
 	readonly #failure = Promise.withResolvers<never>();
 
-	constructor(context: Context, options: LineClientOptions) {
+	constructor(context: Context, options: Omit<ClientOptions, 'cluster'>) {
 		const {flags} = context;
 		this.#context = context;
 		this.client = new Client({

@@ -1,3 +1,4 @@
+import type {ClientOptions} from '../../source/chat/client/client-options.ts';
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
 import type {Session} from '../../source/chat/client/session.ts';
 import type {SubmitResult} from '../../source/chat/client/session-results.ts';
@@ -11,10 +12,10 @@ import {type Context, nickOf} from '../cluster/context.ts';
 import {exitWithoutReader, log} from '../output.ts';
 import {ignoreInput} from './input-lines.ts';
 import type {ScriptMessage} from './json-lines.ts';
-import {LineClient, type LineClientOptions} from './line-client.ts';
+import {LineClient} from './line-client.ts';
 
 type ScriptOptions = Pick<
-	LineClientOptions,
+	ClientOptions,
 	'credentials' | 'onConnectionStatus' | 'onRedacted' | 'withGroups'
 > & {
 	readonly print: (messages: readonly ShownMessage[]) => void;

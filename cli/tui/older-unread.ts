@@ -8,7 +8,7 @@ import {isIgnored} from '../../source/screen/attention.ts';
 import {isByUser} from '../../source/screen/conversations.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
-import {markNameOf} from '../../source/screen/update/unread.ts';
+import {markNameOf, readPositionsOf} from '../../source/screen/update/unread.ts';
 
 /** The maximum number of unread messages that are fetched for each room, and for all private conversations. */
 const limit = 500;
@@ -28,10 +28,9 @@ export async function readOlderUnread(
 	// The read marks have arrived by now, and they name the user's rooms.
 	screen.dispatch({type: 'storeUpdate'});
 	const {state, input} = screen;
-	const marks = new Map<string | null, number>();
+	const marks = readPositionsOf(state, input);
 	const mark = (name: string | null, position: number) =>
 		marks.set(name, Math.max(position, marks.get(name) ?? 0));
-	for (const [room, position] of input.client.readMarks) mark(state.renames.conversationOf(room), position);
 	const isUnread = (message: ChatMessage) =>
 		isWanted(message) && message.position > (marks.get(markNameOf(message, state)) ?? 0);
 	const rooms = joinedRooms(state).filter(room => marks.has(room));

@@ -27,7 +27,8 @@ export class StateFile<Content> {
 	#text = '';
 	/** False if the last read has failed, so that a write would destroy unknown content. */
 	#mayWrite = true;
-	#isDamaged = false;
+	/** Whether the last read has found the file damaged. */
+	isDamaged = false;
 
 	/** Throws a TooNewError if a newer release has written the file. */
 	constructor(path: string, schemas: Schemas<Content>) {
@@ -36,14 +37,9 @@ export class StateFile<Content> {
 		refuseNewerFormat(path, attempt(() => decodeText(readDeviceFile(path))) ?? '');
 	}
 
-	/** Whether the last read has found the file damaged. */
-	get isDamaged(): boolean {
-		return this.#isDamaged;
-	}
-
 	/** Returns as much of the content as is valid, or undefined if there is none. */
 	read(): Content | undefined {
-		this.#isDamaged = false;
+		this.isDamaged = false;
 		try {
 			const bytes = readDeviceFile(this.#path);
 			this.#text = decodeText(bytes);
@@ -73,7 +69,7 @@ export class StateFile<Content> {
 	}
 
 	#salvage(bytes: Buffer): Content | undefined {
-		this.#isDamaged = true;
+		this.isDamaged = true;
 		try {
 			this.#problem.resolve(
 				`a file is damaged: what could not be read is in ${keepAside(this.#path, bytes)}`,

@@ -98,8 +98,7 @@ export class ClusterTrace {
 			return;
 		}
 
-		// Every vote goes to every replica. Those that arrive after the decision change nothing, and would double
-		// the rows.
+		// Every replica gets every vote, and those after the decision would only double the rows.
 		if (messages.every(each => each.type === 'accepted' && core.learner.isDecided(each.slot))) return;
 		this.#noteChanges();
 		this.#trace.addArrow('arrived', arrow);

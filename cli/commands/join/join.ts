@@ -12,11 +12,11 @@ import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {type DecodedInvitation, decodeInvitation} from '../../../source/chat/model/people/invitation.ts';
 import {isNickOf} from '../../../source/chat/model/people/names.ts';
 import {UserError} from '../../../source/common/errors.ts';
-import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import {flushParent} from '../../../source/common/user-file.ts';
 import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
+import {isOutage} from '../../cluster/advice.ts';
 import {readTokenText} from '../../input/token-input.ts';
 import {printLines} from '../../output.ts';
 import {compareAddresses, describeIgnored, saveConfig, saveReported} from './addresses.ts';
@@ -42,8 +42,7 @@ export async function acceptInvitation(invited: DecodedInvitation, flags: Flags)
 	const plan = await planJoin(invited, flags);
 	return carryOut(plan).catch((error: unknown) => {
 		// After a move, the known addresses lead nowhere, to another chat, or to a replica that was left behind.
-		const mayBeStale =
-			error instanceof DeniedError || (error instanceof UserError && outageCodes.includes(error.exitCode));
+		const mayBeStale = error instanceof DeniedError || isOutage(error);
 		if (!plan.ignored || !mayBeStale) throw error;
 		throw new UserError(
 			`${error.message}; ${describeIgnored(plan.ignored.replicas, flags.chat)}`,
@@ -51,8 +50,6 @@ export async function acceptInvitation(invited: DecodedInvitation, flags: Flags)
 		);
 	});
 }
-
-const outageCodes: readonly number[] = [exitCodes.unreachable, exitCodes.unavailable];
 
 async function carryOut(plan: JoinPlan): Promise<readonly string[]> {
 	const {invited} = plan;

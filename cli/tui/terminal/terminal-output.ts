@@ -5,7 +5,7 @@
 export class TerminalOutput {
 	/** The real stdout, for use by the TUI only. */
 	readonly stream: NodeJS.WriteStream;
-	readonly #release: () => void;
+	readonly release: () => void;
 
 	constructor() {
 		const {stdout, stderr} = process;
@@ -15,7 +15,7 @@ export class TerminalOutput {
 		this.stream = withProperties(stdout, () => ({write, ...terminalSize()}));
 		stdout.write = stderr.isTTY ? drop : (writeToStderr.bind(stderr) as typeof stdout.write);
 		if (stderr.isTTY) stderr.write = drop;
-		this.#release = () => {
+		this.release = () => {
 			stdout.write = writeToStdout;
 			stderr.write = writeToStderr;
 		};
@@ -23,10 +23,6 @@ export class TerminalOutput {
 
 	write(data: string): void {
 		this.stream.write(data);
-	}
-
-	release(): void {
-		this.#release();
 	}
 }
 

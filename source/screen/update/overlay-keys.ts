@@ -144,7 +144,6 @@ function runEntry(state: InMode<'menu'>, input: ScreenInput): UpdateResult {
 	// The user may have opened the menu by accident while typing a message, so never skip the confirmation.
 	const {skipConfirmation: _, isTyped: __, ...values} = parsed.values;
 	const {state: next, effects} = runCommand(closed, name, values, input);
-	return next.toast?.isError && next.mode.type === 'normal' && next.view === state.view
-		? {state: {...next, mode}, effects}
-		: {state: next, effects};
+	const staysOpen = next.toast?.isError && next.mode.type === 'normal' && next.view === state.view;
+	return {state: staysOpen ? {...next, mode} : next, effects};
 }

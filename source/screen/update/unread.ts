@@ -11,7 +11,7 @@ import {type Conversation, maxUnreadMentions, newConversation, type UiState} fro
 import {withoutSurplus} from './conversation-limit.ts';
 
 /** Whether a message is private or mentions the user, going by its current text. */
-const isForUser = (message: ChatMessage, state: UiState): boolean =>
+export const isForUser = (message: ChatMessage, state: UiState): boolean =>
 	message.text !== '' && (isPrivate(message) || mentionsUser(message, state));
 
 type Arrivals = {
@@ -105,9 +105,12 @@ function withUnreadMessage(
 	since: number,
 	state: UiState,
 ): Conversation {
+	const {author, position} = message;
 	const isInBackground = conversation.name !== state.conversation;
 	const counted = isInBackground ? withMessage(conversation, message, since) : conversation;
-	return withMention(counted, message, since, state);
+	if (!isForUser(message, state)) return counted;
+	const others = counted.mentions.filter(each => each.position !== position);
+	return {...counted, mentions: [...others, {position, since, author}].slice(-maxUnreadMentions)};
 }
 
 /** Like `withUnread`, for a page of missed messages, which are older than the live ones that are already counted. */
@@ -137,18 +140,6 @@ function withMessage(conversation: Conversation, {position}: ChatMessage, since:
 		unreadCount: unreadCount + 1,
 		firstUnread: Math.min(firstUnread ?? position, position),
 	};
-}
-
-function withMention(
-	conversation: Conversation,
-	message: ChatMessage,
-	since: number,
-	state: UiState,
-): Conversation {
-	const {author, position} = message;
-	if (!isForUser(message, state)) return conversation;
-	const others = conversation.mentions.filter(each => each.position !== position);
-	return {...conversation, mentions: [...others, {position, since, author}].slice(-maxUnreadMentions)};
 }
 
 /**
@@ -185,16 +176,6 @@ export function withoutWithdrawnMentions(state: UiState, {client: {messages}}: S
 			: [{...each, mentions: remaining, unreadCount}];
 	});
 	return {...state, conversations, messages};
-}
-
-/** Returns the message that the user should be notified of, if any. One that is meant for the user comes first. */
-export function findNotification(
-	state: UiState,
-	arrivals: Arrivals,
-	input: ScreenInput,
-): ChatMessage | undefined {
-	const ringing = ringingAmong(state, arrivals, input);
-	return ringing.find(each => isForUser(each, state)) ?? ringing[0];
 }
 
 /** Returns the arrivals that ring. They must have been counted, since they may open their conversation. */
