@@ -6,6 +6,7 @@ import type {SlashCommand} from './command.ts';
 
 const withoutAt = (nick: string): string => nick.replace(/^@(?=.)/, '');
 
+/** Commands that keep people from claiming the user's attention. */
 export const ignoringCommands = {
 	ignore: {
 		description: 'no bell or unread count from a person; or list them',

@@ -64,6 +64,7 @@ export const viewCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
+/** Commands that change what a view shows. */
 export const paneCommands = {
 	pause: {
 		description: 'pause the monitor, or resume it',
@@ -83,6 +84,7 @@ export const paneCommands = {
 	},
 } as const satisfies Readonly<Record<string, SlashCommand>>;
 
+/** Commands that search the chat or jump to a message. */
 export const searchCommands = {
 	unread: {
 		description: 'the first unread message, or else another conversation with unread ones',
