@@ -1,7 +1,10 @@
-import type {Logger} from '../../common/logger.ts';
+import {UserError} from '../../common/errors.ts';
+import {exitCodes} from '../../common/exit-codes.ts';
+import {joinWithAnd} from '../../common/join-with-and.ts';
 import {toUserError} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {Disk, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';
+import {programName} from '../../program/program-name.ts';
+import type {Disk, Divergence, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';
 import {startReplica} from '../../replication/runtime.ts';
 import {explainPeerProblem} from '../model/advice.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
@@ -23,7 +26,6 @@ import {ChatVoters} from './chat-voters.ts';
 import {DiskSpace} from './disk-space.ts';
 import {OperatorCommands} from './operator-commands.ts';
 import {ReferenceLookups} from './reference-lookups.ts';
-import {stateDiverged} from './server-errors.ts';
 import {StaleVotes} from './stale-votes.ts';
 
 export type ChatReplicaOptions = Pick<
@@ -113,6 +115,19 @@ export async function startChatReplica(
 	throw configError;
 }
 
+/** The fatal error of a replica with whose state no majority of the voters can agree. */
+function stateDiverged({path}: ReplicaDirectory, id: ReplicaId, {slot, against, isTie}: Divergence) {
+	const problem = `replica ${id} diverged after slot ${slot} from ${joinWithAnd(against.map(peer => `r${peer}`))}`;
+	if (isTie)
+		return new UserError(
+			`${problem}, half of the voters: either side may be damaged; it is stopping; delete nothing, and run \`${programName} verify\` on each machine`,
+		);
+	return new UserError(
+		`${problem}, which agree: ${path} is damaged; it stays stopped until its storage is replaced with \`${programName} replace ${id}\` and your usual --data and --config, and the others continue without it`,
+		exitCodes.storageLost,
+	);
+}
+
 const measure = (disk: Disk, what: 'freeBytes' | 'freeInodes', {path}: ReplicaDirectory): Promise<number> =>
 	disk[what](path).catch((error: unknown) => {
 		throw toUserError(path, error);
@@ -120,13 +135,11 @@ const measure = (disk: Disk, what: 'freeBytes' | 'freeInodes', {path}: ReplicaDi
 
 export type RunningChat = RunningReplica<Request, LogTransfer, ChatMachine<ChatFiles>>;
 
-type ChatReplicaParts = {
+type ChatReplicaParts = Pick<ChatReplicaOptions, 'cluster' | 'log'> & {
 	readonly environment: Environment;
 	readonly directory: ReplicaDirectory;
-	readonly cluster: ClusterConfig;
 	readonly replica: RunningChat;
 	readonly initialFreeBytes: number;
-	readonly log: Logger;
 };
 
 /**

@@ -1,17 +1,14 @@
 import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
-import type {RunningReplica} from '../../replication/index.ts';
 import {wrongConfigAdvice} from '../model/advice.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
 import {addressOf} from '../model/configuration/cluster.ts';
 import {describeFounding, listOf} from '../model/protocol/event-text.ts';
-import type {LogTransfer} from '../model/protocol/messages.ts';
-import type {Request} from '../model/state/types.ts';
-import type {ChatMachine} from '../storage/log/chat-machine.ts';
+import type {ChatMachine, MachineReplica} from '../storage/log/chat-machine.ts';
 
 /** The parts of a replica that `ChatVoters` uses. */
-type VotingReplica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'voters'> & {
+type VotingReplica = Pick<MachineReplica, 'core' | 'voters'> & {
 	readonly machine: Pick<ChatMachine, 'replicaSet' | 'state'>;
 };
 

@@ -1,16 +1,13 @@
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {Clock, Host, RunningReplica} from '../../replication/index.ts';
+import type {Clock, Host} from '../../replication/index.ts';
 import {listOf} from '../model/protocol/event-text.ts';
 import type {CommandResult, OperatorCommand} from '../model/protocol/events.ts';
-import type {LogTransfer} from '../model/protocol/messages.ts';
 import {nameKeyOf} from '../model/protocol/names.ts';
 import {newFoundingId} from '../model/state/foundings.ts';
 import {createFoundingRequest} from '../model/state/log-version.ts';
-import type {Request} from '../model/state/types.ts';
-import type {ChatMachine} from '../storage/log/chat-machine.ts';
+import type {MachineReplica} from '../storage/log/chat-machine.ts';
 import {listMembers} from './list-members.ts';
 
-type Replica = RunningReplica<Request, LogTransfer, ChatMachine>;
 type CommandHost = Pick<Host, 'randomBytes'> & {readonly clock: Pick<Clock, 'now' | 'schedule'>};
 
 /** How long a restart reservation lasts. If it goes unused, the next caller can take it. */
@@ -20,7 +17,7 @@ const readTimeoutMs = 5000;
 
 /** Executes the administrative commands that bootstrap, inspect, repair and upgrade a cluster. */
 export class OperatorCommands {
-	readonly #replica: Replica;
+	readonly #replica: MachineReplica;
 	readonly #host: CommandHost;
 	/**
 	 * The replica that may restart. `run` identifies its process at the time, so a restart ends the
@@ -30,7 +27,7 @@ export class OperatorCommands {
 		| {readonly id: ReplicaId; readonly run: string | undefined; readonly untilMs: number}
 		| undefined;
 
-	constructor(replica: Replica, host: CommandHost) {
+	constructor(replica: MachineReplica, host: CommandHost) {
 		this.#replica = replica;
 		this.#host = host;
 	}

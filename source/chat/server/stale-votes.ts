@@ -1,10 +1,7 @@
 import type {Slot, View} from '../../consensus/index.ts';
-import type {RunningReplica} from '../../replication/index.ts';
-import type {LogTransfer} from '../model/protocol/messages.ts';
-import type {Request} from '../model/state/types.ts';
-import type {ChatMachine} from '../storage/log/chat-machine.ts';
+import type {MachineReplica} from '../storage/log/chat-machine.ts';
 
-type Replica = Pick<RunningReplica<Request, LogTransfer, ChatMachine>, 'core' | 'machine' | 'propose'>;
+type Replica = Pick<MachineReplica, 'core' | 'machine' | 'propose'>;
 
 /**
  * Gets rid of the votes that a replica has cast in earlier views, such as those of a leader that was cut off.

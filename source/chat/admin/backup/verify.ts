@@ -233,18 +233,12 @@ const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]
 		),
 	);
 
-const journalSummary = ({
-	start,
-	entryCount,
-	recordCount,
-	bytesSinceRotation,
-	tornAt,
-}: RecoveredJournal): ReplicaVerification['journal'] => ({
-	startSlot: start.slot,
-	entries: entryCount,
-	groups: recordCount,
-	bytes: bytesSinceRotation,
-	tornAt: tornAt ?? null,
+const journalSummary = (journal: RecoveredJournal): ReplicaVerification['journal'] => ({
+	startSlot: journal.start.slot,
+	entries: journal.entryCount,
+	groups: journal.recordCount,
+	bytes: journal.bytesSinceRotation,
+	tornAt: journal.tornAt ?? null,
 });
 
 /**

@@ -1,3 +1,4 @@
+import {attempt} from '../../../common/system-errors.ts';
 import {applyChanges} from '../../model/protocol/changes.ts';
 import {clientDecoders} from '../../model/protocol/client-codec.ts';
 import type {Presence} from '../../model/protocol/events.ts';
@@ -14,7 +15,8 @@ export class AnnouncedPeople {
 
 	/** Returns the new list, or undefined if it is malformed. */
 	replace(list: unknown, maxCharacters = Number.POSITIVE_INFINITY): readonly Presence[] | undefined {
-		const json = jsonOf(list);
+		// This fails if the list is nested too deeply.
+		const json = attempt(() => JSON.stringify(list));
 		if (json === undefined || json.length > maxCharacters) return undefined;
 		this.#json = json;
 		return clientDecoders.presence(list);
@@ -23,14 +25,5 @@ export class AnnouncedPeople {
 	/** Like `replace`. Changes cannot add up to a list that would not have fit into a packet. */
 	change(changes: unknown): readonly Presence[] | undefined {
 		return this.replace(applyChanges(JSON.parse(this.#json), changes), strangerPacketBytes);
-	}
-}
-
-function jsonOf(value: unknown): string | undefined {
-	try {
-		return JSON.stringify(value);
-	} catch {
-		// The value is nested too deeply.
-		return undefined;
 	}
 }

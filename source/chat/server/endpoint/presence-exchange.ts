@@ -1,15 +1,19 @@
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {Clock} from '../../../replication/index.ts';
+import {ChangeReceiver} from '../../model/protocol/changes.ts';
+import {decodePeerPeople} from '../../model/protocol/client-codec.ts';
 import type {PeerPeople, PeopleList, Presence} from '../../model/protocol/events.ts';
 import type {Members} from '../../model/state/members.ts';
 import {type Admission, mayMultiplex} from './admission.ts';
-import {ChangeSender} from './change-sender.ts';
+import {ChangeSender, type Receiver} from './change-sender.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
 import type {EndpointLimits} from './limits.ts';
-import {PeerPresence, type SendToPeers} from './peer-presence.ts';
 import {charactersOf, PresenceTable} from './presence-table.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
+
+/** Sends an event to another replica, or by default to all. They handle it in their endpoint's `peerEvents`. */
+export type SendToPeers = (event: string, data: unknown, to?: ReplicaId) => void;
 
 type PresenceExchangeOptions = {
 	readonly sendToPeers: SendToPeers;
@@ -31,7 +35,12 @@ const maxPresenceEntries = 20;
 export class PresenceExchange {
 	readonly #options: PresenceExchangeOptions;
 	readonly #table: PresenceTable;
-	readonly #peers: PeerPresence;
+	readonly #peerSender: ChangeSender<'people', PeerPeople, ReplicaId>;
+	/** The latest connection on which each peer receives. */
+	readonly #peers = new Map<ReplicaId, Receiver<ReplicaId>>();
+	readonly #fromPeers = new Map<ReplicaId, ChangeReceiver>();
+	#own: PeerPeople = {connected: [], lost: []};
+	#ownText = JSON.stringify(this.#own);
 	/** JSON of the last cluster-wide list, used to detect changes. */
 	#allText = '';
 	#all: PeopleList = {people: [], isComplete: false};
@@ -41,8 +50,12 @@ export class PresenceExchange {
 	constructor(options: PresenceExchangeOptions) {
 		this.#options = options;
 		this.#table = new PresenceTable(options.clock, () => options.chat().members, options.admission);
-		this.#peers = new PeerPresence(options.sendToPeers);
-		const {limits, network, scheduler} = options;
+		const {limits, network, scheduler, sendToPeers} = options;
+		this.#peerSender = new ChangeSender('people', {
+			publish(peers, event, data) {
+				for (const peer of peers) sendToPeers(event, data, peer);
+			},
+		});
 		this.#sender = new ChangeSender('people', {
 			publish(ids, event, data) {
 				for (let start = 0; start < ids.length; start += limits.connectionsPerTurn) {
@@ -64,20 +77,26 @@ export class PresenceExchange {
 		this.#table.loseClient(connection, this.#options.clock.now());
 	}
 
-	/** See `PeerPresence.greeting`. */
+	/** Returns the list with which a peer's new connection must be greeted. */
 	greetingFor(peer: ReplicaId, version: number): PeerPeople {
-		return this.#peers.greeting(peer, version);
+		const receiver = {version, socket: {id: peer}};
+		this.#peers.set(peer, receiver);
+		this.#peerSender.setSent(receiver, this.#own);
+		return this.#own;
 	}
 
 	/** Stores a peer's presence list. Returns false if the event is malformed. */
 	setPeer(peer: ReplicaId, event: 'people' | 'peopleChanges', data: unknown): boolean {
-		const people = this.#peers.receive(peer, event, data);
+		const changes = this.#fromPeers.get(peer) ?? new ChangeReceiver();
+		this.#fromPeers.set(peer, changes);
+		const people = decodePeerPeople(changes.receive(event, data)[1]);
 		if (people) this.#table.setPeer(peer, people);
 		return people !== undefined;
 	}
 
 	losePeer(peer: ReplicaId): void {
-		this.#peers.lose(peer);
+		// The connection in the other direction may still be open.
+		this.#fromPeers.delete(peer);
 		this.#table.losePeer(peer, this.#options.clock.now());
 	}
 
@@ -85,7 +104,13 @@ export class PresenceExchange {
 	publish(): void {
 		const now = this.#options.clock.now();
 		const {all, own} = this.#table.lists(now);
-		this.#peers.send(own);
+		const ownText = JSON.stringify(own);
+		if (ownText !== this.#ownText) {
+			this.#own = own;
+			this.#ownText = ownText;
+			this.#peerSender.send([...this.#peers.values()], own);
+		}
+
 		const allText = JSON.stringify(all);
 		if (allText !== this.#allText) this.#all = all;
 		this.#allText = allText;

@@ -86,7 +86,7 @@ export class Publisher {
 
 	/** Sends a status to the monitors. Slow monitors are skipped, since the next status supersedes this one. */
 	sendStatus(status: Status): void {
-		const monitors = [...this.#options.connections].filter(each => each.role === 'monitor' && !each.isSlow);
+		const monitors = this.#withRole('monitor').filter(({isSlow}) => !isSlow);
 		this.#statusSender.send(monitors, copyOf(status));
 	}
 
@@ -94,7 +94,9 @@ export class Publisher {
 	sendEvents(events: readonly ReplicaEvent[]): void {
 		if (events.length === 0) return;
 		this.#recentEvents = [...this.#recentEvents, ...events].slice(-maxRecentEvents);
-		this.#options.network.publish(['monitors'], 'events', events, this.#slowMonitors());
+		// socket.io's `volatile` drops all but the first packet of a tick, such as the events that accompany a status.
+		const slow = this.#withRole('monitor').flatMap(({isSlow, socket}) => (isSlow ? socket.id : []));
+		this.#options.network.publish(['monitors'], 'events', events, slow);
 	}
 
 	/**
@@ -105,9 +107,8 @@ export class Publisher {
 		if (this.#state && hasLogGrown(this.#sentState, this.#state))
 			this.#sendServiceState(this.#state, ['monitors']);
 		if (now < this.#pausedUntil) return;
-		const {connections, limits} = this.#options;
-		const clients = [...connections].filter(({role}) => role === 'client');
-		this.#pausedUntil = now + this.#roomSender.send(clients, this.#roomList()) / limits.listCharactersPerMs;
+		const characters = this.#roomSender.send(this.#withRole('client'), this.#roomList());
+		this.#pausedUntil = now + characters / this.#options.limits.listCharactersPerMs;
 	}
 
 	/** Returns the same list until a room or a topic changes, so that all clients can be sent the same changes. */
@@ -123,15 +124,8 @@ export class Publisher {
 		this.#options.network.publish(rooms, 'serviceState', state);
 	}
 
-	/**
-	 * Returns the socket ids of slow monitors. socket.io's `volatile` flag is no substitute: it drops all but
-	 * the first packet of a tick, and so would drop the events that accompany a status.
-	 */
-	#slowMonitors(): string[] {
-		const slow: string[] = [];
-		for (const {isSlow, role, socket} of this.#options.connections)
-			if (role === 'monitor' && isSlow) slow.push(socket.id);
-		return slow;
+	#withRole(wanted: ClientConnection['role']): ClientConnection[] {
+		return [...this.#options.connections].filter(({role}) => role === wanted);
 	}
 }
 

@@ -4,6 +4,7 @@ import type {
 	Clock,
 	LogPoint,
 	LogVersion,
+	RunningReplica,
 	StateMachine,
 	TransferChannel,
 } from '../../../replication/index.ts';
@@ -75,6 +76,8 @@ export type ChatListener = {
 	 */
 	onResults?(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
 };
+
+export type MachineReplica = RunningReplica<Request, LogTransfer, ChatMachine>;
 
 type ChatMachineOptions<Storage> = {
 	/** The recovered state, at the start of the journal. */

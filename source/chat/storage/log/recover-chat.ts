@@ -27,43 +27,33 @@ type RecoverOptions = {
  * Recovers the chat's state at the start of the journal, and opens its log. `founding` is the hash chain
  * after the first slot, if the state has one. Rejects with a UserError on damage.
  */
-export async function recoverChat(options: RecoverOptions): Promise<{
-	readonly state: ReplicatedState;
-	readonly founding: string | undefined;
-	readonly chatLog: ChatLog;
-}> {
-	const {disk, paths, start, onError} = options;
+export async function recoverChat(options: RecoverOptions) {
+	const {disk, paths, onError} = options;
 	const redacted = await recoverRedactions(paths.redactions, disk);
-	const {chat, marks, founding} = await recoverState(options, start, redacted);
+	const {chat, marks, founding} = await recoverState(options, redacted);
 	const {erased} = chat.references;
 	// Opening truncates the chat log, which is safe because the journal has everything after that point.
 	const chatLog = await ChatLog.open(paths.chatLog, {marks, end: chat.end, redacted, erased}, onError, disk);
 	return {state: chat, founding, chatLog};
 }
 
-type RecoveredChat = {readonly chat: ReplicatedState; readonly marks: readonly LogPoint[]};
-
 /**
  * Rebuilds the state at the start of the journal, from the cache if it is usable and otherwise from the whole
  * log.
  */
-async function recoverState(
-	options: RecoverOptions,
-	start: LogPoint,
-	redacted: RedactedSlots,
-): Promise<RecoveredChat & {readonly founding: string | undefined}> {
-	const {paths, log, disk} = options;
+async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
+	const {paths, start, log, disk} = options;
 	let cache = await readStateCache(paths.snapshot, disk);
 	const file = await disk.openLog(paths.chatLog);
 	try {
 		// Finish erasing redacted texts, in case a crash interrupted that.
 		await overwriteTexts(file, redacted, start.bytes);
-		const {chat, marks} = await replayLog(options, file, start, redacted, cache).catch((error: Error) => {
+		const {chat, marks} = await replayLog(options, file, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
 			const problem = error instanceof UserError ? error.problem : error.message;
 			log(`${paths.snapshot} cannot be used (${problem}): reading the whole log`, 'warn');
 			cache = undefined;
-			return replayLog(options, file, start, redacted);
+			return replayLog(options, file, redacted);
 		});
 		// Update the cache, so that the next start does not have to replay the same part again.
 		if (start.bytes > (cache?.state.end.bytes ?? 0))
@@ -79,12 +69,11 @@ async function recoverState(
 }
 
 async function replayLog(
-	{paths: {chatLog: path}, sessions, log}: RecoverOptions,
+	{paths: {chatLog: path}, start, sessions, log}: RecoverOptions,
 	file: ReadableFile,
-	start: LogPoint,
 	redacted: RedactedSlots,
 	cache?: StateCache,
-): Promise<RecoveredChat> {
+): Promise<{readonly chat: ReplicatedState; readonly marks: readonly LogPoint[]}> {
 	const chat = new ReplicatedState({sessions}, cache?.state);
 	const marks = [...(cache?.marks ?? [logStart])];
 	// Verify the last cached section, to detect a cache that belongs to a different log.
