@@ -14,20 +14,14 @@ const maxPresenceBytes = strangerPacketBytes - 32;
  */
 class Announcement<Item> {
 	readonly #name: 'presence' | 'readMarks';
-	readonly #decode: (value: unknown) => readonly Item[] | undefined;
 	readonly #fit: (items: readonly Item[]) => readonly Item[];
 	#items: readonly Item[] = [];
 	#isSent = true;
 	#sentAt = Number.NEGATIVE_INFINITY;
 
-	/** `decode` is the replica's decoder, which finds invalid items, and `fit` cuts a list to the replica's limits. */
-	constructor(
-		name: 'presence' | 'readMarks',
-		decode: (value: unknown) => readonly Item[] | undefined,
-		fit: (items: readonly Item[]) => readonly Item[],
-	) {
+	/** `fit` cuts a list to the replica's limits. */
+	constructor(name: 'presence' | 'readMarks', fit: (items: readonly Item[]) => readonly Item[]) {
 		this.#name = name;
-		this.#decode = decode;
 		this.#fit = fit;
 	}
 
@@ -50,8 +44,8 @@ class Announcement<Item> {
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
 		// Drop invalid items, because a single one would make the replica reject the whole list.
-		const items = this.#fit(this.#items.flatMap(each => this.#decode([each]) ?? []));
-		this.#isSent = connection.emit(this.#name, items as never);
+		const valid = this.#items.flatMap(each => (clientDecoders[this.#name]([each]) ?? []) as readonly Item[]);
+		this.#isSent = connection.emit(this.#name, this.#fit(valid) as never);
 		this.#sentAt = now;
 	}
 }
@@ -77,9 +71,6 @@ function fitPresence(all: readonly Presence[]): readonly Presence[] {
 	return kept.map(({entry}) => entry);
 }
 
-export const announcePresence = () =>
-	new Announcement<Presence>('presence', clientDecoders.presence, fitPresence);
+export const announcePresence = () => new Announcement<Presence>('presence', fitPresence);
 export const announceReadMarks = () =>
-	new Announcement<ReadMarks[number]>('readMarks', clientDecoders.readMarks, marks =>
-		marks.slice(0, maxReadMarks),
-	);
+	new Announcement<ReadMarks[number]>('readMarks', marks => marks.slice(0, maxReadMarks));

@@ -80,7 +80,7 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 	);
 	const mayPass = isServing && outage?.code !== 'fullDisk';
 	const hasTriedOthers = others.every(id => attempts.has(id));
-	if (outage && !mayPass) return [...stateDuring(outage, connectedTo, hasTriedOthers), outage];
+	if (outage && !mayPass) return stateDuring(outage, connectedTo, hasTriedOthers);
 	const slowDisk = warnings.find(warning => warning.code === 'slowDisk');
 	if (slowDisk && isDelayed) return ['waiting', describeOutage(slowDisk), slowDisk];
 	const lag = warnings.find(({code}) => code === 'catchingUp');
@@ -88,26 +88,22 @@ function stateOf(facts: ConnectionFacts): StateWithCause {
 	return online;
 }
 
-function stateDuring(
-	outage: Outage,
-	connectedTo: ReplicaId,
-	hasTriedOthers: boolean,
-): readonly [ConnectionStatus['state'], description: string] {
+function stateDuring(outage: Outage, connectedTo: ReplicaId, hasTriedOthers: boolean): StateWithCause {
 	const description = describeOutage(outage);
 	switch (outage.code) {
 		case 'founding':
-			return ['no quorum', description];
+			return ['no quorum', description, outage];
 		case 'electing':
-			return ['electing', description];
+			return ['electing', description, outage];
 		case 'slowDisk':
 		case 'hole':
-			return ['waiting', description];
+			return ['waiting', description, outage];
 		case 'fullDisk':
-			return ['waiting', `${description}; messages are queued`];
+			return ['waiting', `${description}; messages are queued`, outage];
 		default:
 			return hasTriedOthers
-				? ['no quorum', `${description}; messages are queued`]
-				: ['waiting', `waiting: r${connectedTo} reaches too few replicas; trying others`];
+				? ['no quorum', `${description}; messages are queued`, outage]
+				: ['waiting', `waiting: r${connectedTo} reaches too few replicas; trying others`, outage];
 	}
 }
 

@@ -56,10 +56,7 @@ export class Failover {
 	isSilent = false;
 	/** The state of the connection, or null until the selector has started. */
 	status: ConnectionStatus | null = null;
-	/**
-	 * When the next round of connection attempts starts, in the ticker's time. `#retryAt` is the same in Unix
-	 * time.
-	 */
+	/** The start of the next round of attempts, in the ticker's time and in Unix time. */
 	#nextRoundAt: number | null = null;
 	#retryAt: number | null = null;
 

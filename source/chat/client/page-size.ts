@@ -16,16 +16,12 @@ const maxGrowth = 4;
 export class PageSize {
 	#bytes = initialBytes;
 	#minRoundTripMs: number | undefined;
-	#isNarrow = false;
+	/** Whether the link has proved so slow that pages should be requested one at a time. */
+	isNarrow = false;
 
 	/** The field that limits the answer to a `subscribe` or a `read`. */
 	get limit(): {readonly bytes?: number} {
 		return this.#bytes < unlimitedBytes ? {bytes: this.#bytes} : {};
-	}
-
-	/** Whether the link has proved so slow that pages should be requested one at a time. */
-	get isNarrow(): boolean {
-		return this.#isNarrow;
 	}
 
 	/** Records the time that a probe took, so that distance is not mistaken for a lack of bandwidth. */
@@ -41,6 +37,6 @@ export class PageSize {
 		// A page that is mostly empty was not held up by its size, but for example by a search.
 		const isTooLarge = growth < 1 && bytes >= this.#bytes / maxGrowth;
 		this.#bytes = Math.min(unlimitedBytes, Math.max(isTooLarge ? minBytes : this.#bytes, fitting));
-		this.#isNarrow = (this.#isNarrow || isTooLarge) && this.#bytes < narrowBytes;
+		this.isNarrow = (this.isNarrow || isTooLarge) && this.#bytes < narrowBytes;
 	}
 }

@@ -46,7 +46,7 @@ export class Subscription {
 	/** The position of the last delivered message, or null until the start is known. */
 	#position: number | null = null;
 	/** True from a `subscribe` request until the replica reports that the subscription is live. */
-	#isRequesting = false;
+	isRequesting = false;
 	/** When the last request was sent or the last page was received. */
 	#activeAt = 0;
 	#hasLoads = false;
@@ -68,10 +68,6 @@ export class Subscription {
 	get needsEnd(): boolean {
 		const {from} = this.#options;
 		return from === 'now' || 'last' in from;
-	}
-
-	get isRequesting(): boolean {
-		return this.#isRequesting;
 	}
 
 	get position(): number {
@@ -142,18 +138,18 @@ export class Subscription {
 
 	onMessages({isLive, ...range}: MessagePage): void {
 		if (this.#position === null) return;
-		if (this.#isRequesting) this.#options.onAnswered(range, this.#options.now() - this.#activeAt);
+		if (this.isRequesting) this.#options.onAnswered(range, this.#options.now() - this.#activeAt);
 		this.#activeAt = this.#options.now();
 		const isNew = range.end > this.#position;
 		if (isNew && this.#isHeld) {
 			this.#hasDroppedPage = true;
-			this.#isRequesting = false;
+			this.isRequesting = false;
 			return;
 		}
 
 		if (isNew && range.after > this.#position) {
 			// Drop a page that follows a gap; the response to the subscribe request will include it again.
-			if (!this.#isRequesting) this.resubscribe();
+			if (!this.isRequesting) this.resubscribe();
 			return;
 		}
 
@@ -163,7 +159,7 @@ export class Subscription {
 			this.#options.onMessages(rangeAfter(range, after));
 		}
 
-		if (isLive) this.#isRequesting = false;
+		if (isLive) this.isRequesting = false;
 		// The replica sends only one page of history per request.
 		else if (isNew) this.resubscribe();
 	}
@@ -173,12 +169,12 @@ export class Subscription {
 	 */
 	check(lastPosition: number, timeoutMs: number): void {
 		if (this.#position === null || this.#options.now() - this.#activeAt <= timeoutMs) return;
-		if (this.#isRequesting || (this.position < lastPosition && !this.#isHeld)) this.resubscribe();
+		if (this.isRequesting || (this.position < lastPosition && !this.#isHeld)) this.resubscribe();
 	}
 
 	/** Requests the messages after the last delivered one. */
 	resubscribe(): void {
-		this.#isRequesting = true;
+		this.isRequesting = true;
 		this.#activeAt = this.#options.now();
 		this.#options.subscribe(this.#position!, this.#hasLoads);
 	}

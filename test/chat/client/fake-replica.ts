@@ -18,7 +18,6 @@ import {
 	type ServerToClient,
 	type ServiceState,
 	type Status,
-	type Subscribe,
 } from '../../../source/chat/model/protocol/events.ts';
 import {newNonce, sessionIdOf} from '../../../source/chat/model/protocol/nonce.ts';
 import type {
@@ -33,6 +32,8 @@ import {rangeOf} from '../../support/message-range.ts';
 import {readFrom} from '../../support/message-reader.ts';
 import {pollUntil} from '../../support/wait.ts';
 import {clusterAt, messageAt} from './fixtures.ts';
+
+type Subscribe = Parameters<ClientToServer['subscribe']>[0];
 
 export type FakeSocket = Socket<ClientToServer, ServerToClient>;
 /** A request result that identifies its client by id rather than by index. */

@@ -70,7 +70,6 @@ export type IndexedResult = Without<RequestResult | Rejection | UnrecognizedResu
 };
 export type IndexedResults = readonly IndexedResult[];
 
-export type Subscribe = FromClient['subscribe'];
 /** All messages visible to the reader with positions greater than `after` and up to `end`, in order. */
 export type MessageRange = {
 	readonly after: number;
