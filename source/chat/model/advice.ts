@@ -3,8 +3,7 @@
  * what to do about it, in terms of the chat's commands, flags and files.
  */
 
-import type {StorageErrorKind} from '../../common/errors.ts';
-import {messageOf, StorageError} from '../../common/errors.ts';
+import {messageOf, StorageError, type StorageErrorKind} from '../../common/errors.ts';
 import {notEncrypted, otherCertificate} from '../../common/sockets/address.ts';
 import {adviceFor, describeSystemError, isSystemError} from '../../common/system-errors.ts';
 import {programName} from '../../program/program-name.ts';

@@ -2,8 +2,7 @@ import {UsageError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId, Slot} from '../../consensus/index.ts';
 import {wrongConfigAdvice} from '../model/advice.ts';
-import type {ClusterConfig} from '../model/configuration/cluster.ts';
-import {addressOf} from '../model/configuration/cluster.ts';
+import {addressOf, type ClusterConfig} from '../model/configuration/cluster.ts';
 import {describeFounding, listOf} from '../model/protocol/event-text.ts';
 import type {ChatMachine, MachineReplica} from '../storage/log/chat-machine.ts';
 

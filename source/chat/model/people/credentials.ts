@@ -1,6 +1,5 @@
 import {pinOf} from '../../../common/sockets/key-pin.ts';
-import type {Handshake} from '../../../replication/index.ts';
-import {isValidProof, proofOf} from '../../../replication/index.ts';
+import {type Handshake, isValidProof, proofOf} from '../../../replication/index.ts';
 import {clusterIdOf} from '../protocol/authentication.ts';
 import type {Challenge, Hello, SignedPerson, Welcome} from '../protocol/events.ts';
 import {createIdentity, type Identity, signHello} from '../protocol/identity.ts';

@@ -1,6 +1,5 @@
 import {createHash, createHmac} from 'node:crypto';
-import type {Handshake} from '../../../replication/index.ts';
-import {isSameDigest} from '../../../replication/index.ts';
+import {type Handshake, isSameDigest} from '../../../replication/index.ts';
 import type {Challenge} from './events.ts';
 
 /**

@@ -1,6 +1,5 @@
 import {joinWithAnd} from '../../../common/join-with-and.ts';
-import type {ReplicaId} from '../../../consensus/index.ts';
-import {viewName} from '../../../consensus/index.ts';
+import {type ReplicaId, viewName} from '../../../consensus/index.ts';
 import type {Outage, Warning} from './diagnosis.ts';
 import {describeFounding, describeFullDisks, describeSlowSync} from './event-text.ts';
 import type {SlowDisk} from './events.ts';

@@ -3,8 +3,7 @@
  * that they have, and diagnosis-text.ts puts the result into words.
  */
 
-import type {ReplicaId, Slot, View} from '../../../consensus/index.ts';
-import {majorityOf, viewInEpoch} from '../../../consensus/index.ts';
+import {majorityOf, type ReplicaId, type Slot, type View, viewInEpoch} from '../../../consensus/index.ts';
 import {isCutOff, type ServiceState, type SlowDisk, type Status} from './events.ts';
 
 /** A replica's report on its own state. Clients are not told the optional fields. */

@@ -1,6 +1,5 @@
 import {isCount} from '../../../common/checks.ts';
-import type {TransferCodec} from '../../../replication/index.ts';
-import {decodeList, isHash} from '../../../replication/index.ts';
+import {decodeList, isHash, type TransferCodec} from '../../../replication/index.ts';
 import {decodeRedactedSlot} from '../state/redaction.ts';
 import {requestFunctions} from '../state/requests.ts';
 import type {LogTransfer} from './messages.ts';

@@ -1,5 +1,4 @@
-import type {CommandCodec} from '../../../replication/index.ts';
-import {createValueCodec} from '../../../replication/index.ts';
+import {type CommandCodec, createValueCodec} from '../../../replication/index.ts';
 import {decodeRequest, encodeRequest} from '../state/request-codec.ts';
 import type {Request} from '../state/types.ts';
 

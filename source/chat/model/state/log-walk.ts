@@ -1,6 +1,5 @@
 import type {Slot} from '../../../consensus/index.ts';
-import type {LogPoint} from '../../../replication/index.ts';
-import {nextHash} from '../../../replication/index.ts';
+import {type LogPoint, nextHash} from '../../../replication/index.ts';
 import {type RedactedSlots, withoutTexts} from './redaction.ts';
 
 /** The encoded lines of a slot, and the log point at which they end. */

@@ -1,6 +1,5 @@
 import {rememberLast} from '../../../common/remember-last.ts';
-import type {Slot} from '../../../consensus/index.ts';
-import {assert, noVoters} from '../../../consensus/index.ts';
+import {assert, noVoters, type Slot} from '../../../consensus/index.ts';
 import type {LogPoint, LogVersion} from '../../../replication/index.ts';
 import {logStart, nextHash, RecentHashes} from '../../../replication/index.ts';
 import {ChangeOutcomes} from './change-outcomes.ts';

@@ -1,8 +1,7 @@
 import * as v from 'valibot';
 import {isCount} from '../../../common/checks.ts';
 import type {Configuration, Slot} from '../../../consensus/index.ts';
-import type {LogVersion} from '../../../replication/index.ts';
-import {decodeConfiguration} from '../../../replication/index.ts';
+import {decodeConfiguration, type LogVersion} from '../../../replication/index.ts';
 import type {ChangeOutcomesState} from './change-outcomes.ts';
 import {foundingsSchema, type LoggedFounding} from './foundings.ts';
 import type {MembersState} from './members.ts';

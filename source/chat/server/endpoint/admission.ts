@@ -1,11 +1,9 @@
 import {pinOf} from '../../../common/sockets/key-pin.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
-import type {ClusterIdentity, Handshake} from '../../../replication/index.ts';
-import {isValidProof, proofOf} from '../../../replication/index.ts';
+import {type ClusterIdentity, type Handshake, isValidProof, proofOf} from '../../../replication/index.ts';
 import {challengeHandshake} from '../../model/protocol/authentication.ts';
 import type {EndpointHello, OtherHello} from '../../model/protocol/client-codec.ts';
-import type {SignedPerson} from '../../model/protocol/events.ts';
-import {paths, secretDiffers} from '../../model/protocol/events.ts';
+import {paths, type SignedPerson, secretDiffers} from '../../model/protocol/events.ts';
 import {deviceIdOf, invitationHashOf, isValidSignature} from '../../model/protocol/identity.ts';
 import {accountProofVersion} from '../../model/protocol/versions.ts';
 import type {Members} from '../../model/state/members.ts';

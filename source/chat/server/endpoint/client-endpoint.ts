@@ -1,8 +1,7 @@
 import type {AccessLog} from '../../../common/access-log.ts';
 import {isRandomId} from '../../../common/checks.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
-import type {Cancel, ClusterIdentity, Host} from '../../../replication/index.ts';
-import {proofOf, randomId} from '../../../replication/index.ts';
+import {type Cancel, type ClusterIdentity, type Host, proofOf, randomId} from '../../../replication/index.ts';
 import {challengeHandshake} from '../../model/protocol/authentication.ts';
 import {
 	clientDecoders,

@@ -1,5 +1,4 @@
-import type {Slot} from '../../../consensus/index.ts';
-import {viewName} from '../../../consensus/index.ts';
+import {type Slot, viewName} from '../../../consensus/index.ts';
 import type {Clock} from '../../../replication/index.ts';
 import type {CommandResult, FaultEvent, FaultRequest} from '../../model/protocol/events.ts';
 import type {RunningChat} from '../chat-replica.ts';

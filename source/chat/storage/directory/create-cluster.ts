@@ -1,6 +1,5 @@
 import type {ReplicaId} from '../../../consensus/index.ts';
-import type {Host, LogPoint} from '../../../replication/index.ts';
-import {createStorage, logStart, randomId} from '../../../replication/index.ts';
+import {createStorage, type Host, type LogPoint, logStart, randomId} from '../../../replication/index.ts';
 import {newSecret, writeSecretFile} from '../../model/configuration/cluster-secret.ts';
 import {clusterIdOf} from '../../model/protocol/authentication.ts';
 import {chatValues} from '../../model/protocol/value-codec.ts';

@@ -2,8 +2,7 @@ import {basename, join} from 'node:path';
 import {UsageError} from '../../../common/errors.ts';
 import {unlessMissing} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
-import type {Disk} from '../../../replication/index.ts';
-import {journalPaths, systemDisk} from '../../../replication/index.ts';
+import {type Disk, journalPaths, systemDisk} from '../../../replication/index.ts';
 import {replicaPath} from '../../model/configuration/replica-path.ts';
 
 export {replicaPath};

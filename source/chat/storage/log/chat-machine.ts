@@ -16,10 +16,8 @@ import type {ApplyResult, ReplicatedState, StateSnapshot} from '../../model/stat
 import type {ChatDecision, ChatMessage, ChatValue, Request, RequestResult} from '../../model/state/types.ts';
 import type {LogPart} from './chat-log.ts';
 import {ErasureSchedule} from './erasure-schedule.ts';
-import type {FetchedSlot} from './log-fetcher.ts';
-import {LogFetcher} from './log-fetcher.ts';
-import type {ChatReplicaSet} from './replica-set.ts';
-import {replicaSetOf} from './replica-set.ts';
+import {type FetchedSlot, LogFetcher} from './log-fetcher.ts';
+import {type ChatReplicaSet, replicaSetOf} from './replica-set.ts';
 
 /** A slot as it is written to the chat log. */
 type AppliedSlot = {readonly text: string; readonly end: LogPoint};

@@ -15,8 +15,7 @@ import {
 } from '../../../replication/index.ts';
 import {decodeLogLines, findLogVersion} from '../../model/state/log-lines.ts';
 import {latestLogVersion} from '../../model/state/log-version.ts';
-import type {LogSlot} from '../../model/state/log-walk.ts';
-import {LogWalk} from '../../model/state/log-walk.ts';
+import {type LogSlot, LogWalk} from '../../model/state/log-walk.ts';
 import type {RedactedSlot, RedactedSlots} from '../../model/state/redaction.ts';
 import {replicaPaths} from '../directory/paths.ts';
 import {readRedactions} from './redactions.ts';

@@ -1,7 +1,6 @@
 import {UserError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
-import type {Disk, LogPoint, ReadableFile} from '../../../replication/index.ts';
-import {logStart} from '../../../replication/index.ts';
+import {type Disk, type LogPoint, logStart, type ReadableFile} from '../../../replication/index.ts';
 import type {RedactedSlots} from '../../model/state/redaction.ts';
 import {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ReplicaPaths} from '../directory/paths.ts';

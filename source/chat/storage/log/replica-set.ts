@@ -1,6 +1,5 @@
 import type {ReplicaSet} from '../../../replication/index.ts';
-import type {ClusterConfig} from '../../model/configuration/cluster.ts';
-import {withReplicas} from '../../model/configuration/cluster.ts';
+import {type ClusterConfig, withReplicas} from '../../model/configuration/cluster.ts';
 import type {ReplicaListState} from '../../model/state/replica-list.ts';
 
 /** The chat's replica set, in the forms that the replication library and the server need. */
