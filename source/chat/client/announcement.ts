@@ -9,9 +9,7 @@ const minIntervalMs = 1000;
 /** The maximum size of a presence list as JSON. The rest of the packet is for the event's name. */
 const maxPresenceBytes = strangerPacketBytes - 32;
 
-/**
- * A list that the client publishes to its replica. It is resent, rate-limited, on every change and reconnect.
- */
+/** A list that the client sends to its replica, rate-limited, on every change and reconnect. */
 class Announcement<Item> {
 	readonly #name: 'presence' | 'readMarks';
 	readonly #fit: (items: readonly Item[]) => readonly Item[];
@@ -37,10 +35,7 @@ class Announcement<Item> {
 		this.sendIfDue(connection, now);
 	}
 
-	/**
-	 * Sends the list if it has changed. Call periodically with the time in milliseconds, or with Infinity to
-	 * flush.
-	 */
+	/** Call it periodically with the time in milliseconds, or with Infinity to flush. */
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
 		// Drop invalid items, because a single one would make the replica reject the whole list.

@@ -173,7 +173,6 @@ export class LogReads {
 		this.#send();
 	}
 
-	/** Rejects every unanswered read. */
 	fail(error: ClientError): void {
 		this.#attempts = 0;
 		this.#hasTimedOut = false;
@@ -225,10 +224,7 @@ export async function readMatching(...request: Parameters<typeof readAll>): Prom
 	return by < 0 ? messages.slice(-limit) : messages.slice(0, limit);
 }
 
-/**
- * Binary-searches the log for the first position at which the monotonic predicate `hasReached` holds. Returns
- * `last + 1` if there is none.
- */
+/** Binary-searches the log for the first position at which the monotonic `hasReached` holds, or `last + 1`. */
 export async function findFirst(
 	read: ReadPart,
 	last: number,

@@ -56,10 +56,7 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 	return entry && isMessage(entry) && entry.position === position ? entry : undefined;
 }
 
-/**
- * Single messages from unloaded parts of the chat, by position. Null means that the user can read no message
- * there.
- */
+/** Single messages from unloaded parts of the chat, by position; null where the user can read none. */
 export type Originals = ReadonlyMap<number, ChatMessage | null>;
 
 /**
@@ -77,16 +74,10 @@ export function findOriginal(
 
 /** The maximum size of `Originals`, which is far more than one screen can quote. */
 const keptOriginals = 1000;
-/**
- * The number of recent amendments kept, to be applied to history pages that arrive late or come from a
- * lagging replica.
- */
+/** How many amendments are kept for pages that arrive late or come from a lagging replica. */
 const keptAmendments = 1000;
 
-/**
- * The in-memory chat history. Its entries cover every position from 1 to the last, with omissions for the
- * gaps.
- */
+/** The loaded history. Its entries cover every position from 1 on, with omissions for the gaps. */
 export class MessageHistory {
 	#entries: HistoryEntry[];
 	readonly #amendments: ChatMessage[] = [];
@@ -172,10 +163,7 @@ export class MessageHistory {
 		}
 	}
 
-	/**
-	 * Replaces omissions with loaded messages. If `part` is given, the range contains exactly that part's
-	 * messages.
-	 */
+	/** Replaces omissions with loaded messages. With `part`, the range has exactly that part's messages. */
 	insert(range: MessageRange, part?: ChatPart): void {
 		const entries: HistoryEntry[] = [];
 		for (const entry of this.#entries) {

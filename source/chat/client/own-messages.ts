@@ -24,10 +24,7 @@ const isSameRoom = (requested = '', logged = ''): boolean =>
  * cannot acknowledge a message that it never committed.
  */
 export class OwnMessages {
-	/**
-	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the messages
-	 * that arrived before their acknowledgement.
-	 */
+	/** The acknowledged requests and the messages that have arrived first, by position. */
 	readonly #requests = new Map<number, ClientMessage>();
 	readonly #messages = new Map<number, ChatMessage>();
 	#lastPosition = 0;
@@ -41,7 +38,6 @@ export class OwnMessages {
 		this.#limits = limits;
 	}
 
-	/** Records that a replica acknowledged `request` at `position`. */
 	onAcknowledged(request: ClientMessage, position: number): void {
 		// Load-test messages cannot be checked, because they are only delivered on request.
 		if (isLoad(request)) return;

@@ -155,7 +155,6 @@ export class RequestsInFlight {
 		return false;
 	}
 
-	/** Resends all unanswered requests to the current replica. */
 	resendAll(): void {
 		if (this.hasOverdueRequest()) this.#timeoutFactor = Math.min(maxTimeoutFactor, this.#timeoutFactor * 2);
 		this.#batch = [...this.#byId.values()];

@@ -164,9 +164,7 @@ export class Subscription {
 		else if (isNew) this.resubscribe();
 	}
 
-	/**
-	 * Resubscribes if a request is unanswered, or messages up to `lastPosition` are missing, after `timeoutMs`.
-	 */
+	/** Resubscribes after `timeoutMs` without an answer, or without the messages up to `lastPosition`. */
 	check(lastPosition: number, timeoutMs: number): void {
 		if (this.#position === null || this.#options.now() - this.#activeAt <= timeoutMs) return;
 		if (this.isRequesting || (this.position < lastPosition && !this.#isHeld)) this.resubscribe();

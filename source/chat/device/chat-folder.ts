@@ -30,10 +30,7 @@ export type ChatContext = {
 /** Where a configuration was read, if that is known, and whether this machine has the secret of its chat. */
 type ConfigOrigin = {readonly config?: string | undefined; readonly hasSecret?: boolean};
 
-/**
- * Decides which person a configuration means. Throws a UserError if several are possible, or if a failed lookup
- * leaves that open.
- */
+/** Decides which person a configuration means. Throws a UserError if that is ambiguous, or a lookup fails. */
 export const resolveChat = (cluster: ClusterConfig, origin: ConfigOrigin = {}): ChatContext =>
 	contextIn(findFolder(cluster, origin), cluster);
 

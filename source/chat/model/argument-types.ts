@@ -89,10 +89,7 @@ export const hostAndPort: ArgumentType<{readonly host: string; readonly port: nu
 	},
 };
 
-/**
- * A file path. Strips the trailing slash that shell completion adds, because other names are derived from the
- * path.
- */
+/** Strips the trailing slash that shell completion adds, because other names are derived from the path. */
 export const path: ArgumentType<string> = {
 	expected: 'a path',
 	parse: text => (text === '' || text.includes('\0') ? undefined : text.replace(/(?<=[^/])\/+$/, '')),

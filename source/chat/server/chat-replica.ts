@@ -139,9 +139,7 @@ type ChatReplicaParts = Pick<ChatReplicaOptions, 'cluster' | 'log'> & {
 	readonly initialFreeBytes: number;
 };
 
-/**
- * A running chat replica, with the checks that decide whether it accepts requests. See `startChatReplica`.
- */
+/** A running chat replica, with the checks that decide whether it accepts requests. */
 export class ChatReplica {
 	readonly replica: RunningChat;
 	readonly state: ReplicatedState;

@@ -6,7 +6,6 @@ import {addressOf, type ClusterConfig} from '../model/configuration/cluster.ts';
 import {describeFounding, listOf} from '../model/protocol/event-text.ts';
 import type {ChatMachine, MachineReplica} from '../storage/log/chat-machine.ts';
 
-/** The parts of a replica that `ChatVoters` uses. */
 type VotingReplica = Pick<MachineReplica, 'core' | 'voters'> & {
 	readonly machine: Pick<ChatMachine, 'replicaSet' | 'state'>;
 };
@@ -63,9 +62,7 @@ export class ChatVoters {
 		return hasQuorum && !isBehind;
 	}
 
-	/**
-	 * The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks.
-	 */
+	/** Set while the cluster has too few voters to store each message on f+1 disks. */
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;
 		const {replicasToStart} = this;
@@ -106,10 +103,7 @@ export class ChatVoters {
 		return this.#replica.machine.replicaSet.cluster;
 	}
 
-	/**
-	 * Whether the cluster has finished bootstrapping: its quorum size exceeds f, or its replica list has
-	 * changed.
-	 */
+	/** Whether the quorum size exceeds f, or the replica list has changed. */
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;

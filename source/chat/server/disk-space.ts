@@ -134,10 +134,7 @@ export class DiskSpace {
 		);
 	}
 
-	/**
-	 * Returns the voters with fewer than `reserves` free reserves, or none if at least f + 1 voters have
-	 * enough.
-	 */
+	/** Returns the voters with fewer than `reserves` free, unless more than f have enough. */
 	#disksWithout(reserves: number, voters: readonly ReplicaId[]): readonly ReplicaId[] {
 		const known = voters.filter(id => this.#freeReserves.has(id));
 		const fewer = known.filter(id => this.#freeReserves.get(id)! < reserves);

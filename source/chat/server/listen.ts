@@ -17,9 +17,7 @@ export async function tryToListen(id: ReplicaId, cluster: ClusterConfig): Promis
 	server.close();
 }
 
-/**
- * Listens on a replica's address. Rejects with a UserError if the port is in use or the address is not local.
- */
+/** Rejects with a UserError if the replica's port is in use, or its address is not local. */
 export async function listen(server: Server, id: ReplicaId, {replicas}: ClusterConfig): Promise<void> {
 	const {bind, port} = addressOf({replicas}, id)!;
 	// Without a host, Node falls back to IPv4 on a machine that has no IPv6.
@@ -64,8 +62,6 @@ function listenError(error: unknown, id: ReplicaId, bind: string, port: number):
 	return new UserError(`${where}: ${toError(error).message}`);
 }
 
-/**
- * Returns the data directory's absolute path for the handshake, but only if all replicas bind to loopback.
- */
+/** Returns the data directory's absolute path for the handshake, if all replicas bind to loopback. */
 export const localDirectory = ({cluster, dataDirectory}: Pick<ServerOptions, 'cluster' | 'dataDirectory'>) =>
 	cluster.replicas.every(({bind}) => isLoopback(bind)) ? resolve(dataDirectory) : undefined;

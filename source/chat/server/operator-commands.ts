@@ -19,10 +19,7 @@ const readTimeoutMs = 5000;
 export class OperatorCommands {
 	readonly #replica: MachineReplica;
 	readonly #host: CommandHost;
-	/**
-	 * The replica that may restart. `run` identifies its process at the time, so a restart ends the
-	 * reservation.
-	 */
+	/** The replica that may restart. `run` identifies its process, so a restart ends the reservation. */
 	#reservation:
 		| {readonly id: ReplicaId; readonly run: string | undefined; readonly untilMs: number}
 		| undefined;
@@ -43,10 +40,7 @@ export class OperatorCommands {
 		}
 	}
 
-	/**
-	 * Lists the members, and finds the owner of `name`, once a majority has confirmed that this replica is up to date.
-	 * Never rejects.
-	 */
+	/** Lists the members and the owner of `name`, as a linearizable read. Never rejects. */
 	async listMembers(name?: string): Promise<CommandResult> {
 		const replica = this.#replica;
 		const {promise, resolve} = Promise.withResolvers<boolean>();

@@ -16,7 +16,6 @@ export type ServerOptions = {
 	readonly loss: number;
 	/** Whether to accept fault commands from administrators. */
 	readonly hasFaultInjection: boolean;
-	/** Writes a line to the operator's log. */
 	readonly log: Logger;
 	/** Called once if the replica stops permanently because of a disk failure or a violated invariant. */
 	readonly onFatal: (error: Error) => void;

@@ -48,9 +48,7 @@ import {appendLastSlots, type LogTail} from './last-slots.ts';
 import {type DecodedSlot, LogCopy} from './log-copy.ts';
 
 type CopyOptions = {
-	/**
-	 * A chat.jsonl, a replica directory, or a data directory with several replicas. The replicas may be running.
-	 */
+	/** A chat.jsonl, a replica directory or a data directory. Its replicas may be running. */
 	readonly source: string;
 	/** Path of the chat.jsonl to write. */
 	readonly to: string;
@@ -71,9 +69,7 @@ export type CopiedChat = StateCache & {
 	readonly isUnconfirmedBackup: boolean;
 	/** Whether the source has the journals of a majority of the voters, for every slot after `decidedSlot`. */
 	readonly hasMajority: boolean;
-	/**
-	 * The voters missing from the source, which may have newer messages. Empty if the source holds a majority.
-	 */
+	/** Unless the source holds a majority, the voters that it lacks, which may have newer messages. */
 	readonly absentReplicas: readonly ReplicaId[];
 	/** The last slot that is known to be decided. Without a majority, later ones may differ from the cluster's. */
 	readonly decidedSlot: Slot;
@@ -158,10 +154,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 	}
 }
 
-/**
- * Erases redacted texts from the copied log, since journals may still have contained them, and recomputes the
- * hash chain.
- */
+/** Erases the redacted texts that journals have brought into the copy, and recomputes the hash chain. */
 async function redactCopy(path: string, {end: {bytes}, references}: StateSnapshot) {
 	const erased = new Set(references.erased);
 	return withRegularFile(path, 'update', async file => {
@@ -334,10 +327,7 @@ function findVoters(replicas: readonly StoredReplica[], voters: Configuration['v
 	return {absent, unreadable, isMajority: present >= majorityOf(voters.length)};
 }
 
-/**
- * Tries each replica's log as the starting point. Returns the first complete, undamaged copy, or else the
- * longest.
- */
+/** Starts from each replica's log in turn. Returns the first complete, undamaged copy, or else the longest. */
 async function copyBest(
 	replicas: readonly StoredReplica[],
 	values: JournalValues,
@@ -532,7 +522,6 @@ class Output {
 		this.#length = 0;
 	}
 
-	/** Truncates the file and discards the buffered data. */
 	async clear(): Promise<void> {
 		await this.#file.truncate(0);
 		this.#length = 0;

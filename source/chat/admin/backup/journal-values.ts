@@ -72,9 +72,7 @@ type LineId = number;
 const blockBytes = 1 << 20;
 const lengthBytes = 4;
 
-/**
- * Stores lines outside the JavaScript heap, where the copying garbage collector would double their footprint.
- */
+/** Stores lines off the heap, where the copying garbage collector would double their size. */
 class LineStore {
 	readonly #blocks: Buffer[] = [];
 	/** Index of the block being filled, and the number of bytes used in it. */

@@ -47,10 +47,7 @@ export class LogReplay {
 		this.#sessions = sessions;
 	}
 
-	/**
-	 * Replays the log up to its checkpoint, but skips `known` if the log starts with it. Rejects with a UserError
-	 * if the log is damaged.
-	 */
+	/** Replays up to the checkpoint, skipping `known` if the log starts with it. Rejects with a UserError on damage. */
 	async replayTo(checkpoint: LogPoint, known: ReplayedPrefix | undefined): Promise<ReplayedPrefix> {
 		if (known && known.state.end.bytes <= checkpoint.bytes)
 			try {

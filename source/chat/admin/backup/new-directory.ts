@@ -53,10 +53,7 @@ export async function fillNewDirectory<Result>(
 	}
 }
 
-/**
- * Lists the leftovers of an interrupted restore in removal order; undefined if the directory holds anything
- * else.
- */
+/** Lists an interrupted restore's leftovers in removal order; undefined if there is anything else. */
 async function findLeftovers(data: string): Promise<readonly string[] | undefined> {
 	const all = await readdir(data).catch((error: unknown) => {
 		if (codeOf(error) !== 'ENOTDIR') throw error;

@@ -17,7 +17,6 @@ import {
 } from '../../model/configuration/config.ts';
 import {certify} from '../../model/configuration/tls-key.ts';
 
-/** Returns the path of the configuration in a backup. */
 export const savedConfigPath = (backup: string): string => join(backup, 'cluster.json');
 
 /** The configuration and the TLS key of a restored cluster. */

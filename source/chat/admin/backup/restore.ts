@@ -50,19 +50,14 @@ import {encodeOrigin, originPath, readOrigin} from './origin.ts';
 const longCopyBytes = 100_000_000;
 
 export type RestoreOptions = {
-	/**
-	 * A chat.jsonl, a replica directory, or a data directory with several replicas. The replicas may be running.
-	 */
+	/** See `copyChat`. */
 	readonly source: string;
 	/** The new cluster's data directory. Must be empty or not exist. */
 	readonly dataDirectory: string;
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
 	/** The TLS key that the new cluster inherits, in PEM format, so that members connect as before. */
 	readonly privateKey?: string | undefined;
-	/**
-	 * Whether this is a backup, which stores the log only once and keeps the log's replica list regardless of
-	 * `cluster`.
-	 */
+	/** A backup stores the log only once, and keeps the log's replica list regardless of `cluster`. */
 	readonly isBackup?: boolean;
 	/** Whether to use the replicas in `cluster` even if the log names different ones. */
 	readonly asConfigured?: boolean;
@@ -82,16 +77,12 @@ export type RestoreOptions = {
 	/** The data directory that the new cluster will take over, and whether it may get another replica than it has. */
 	readonly replaced?: {readonly data: string; readonly mayChangeId: boolean};
 	readonly log: (line: string) => void;
-	/**
-	 * Called with what the source contains, before the cluster is created in the directory `staging`. Throw to abort
-	 * the restore.
-	 */
+	/** Called before the cluster is created in the directory `staging`. Throw to abort the restore. */
 	readonly onCopied?: (found: FoundChat, staging: string) => void | Promise<void>;
 	/** Returns whether a backup with this content may not be the current chat, which its restore will then report. */
 	readonly isUnconfirmed?: (found: FoundChat) => boolean;
 };
 
-/** A summary of the chat in the source of a restore. */
 export type FoundChat = Omit<CopiedChat, keyof StateCache> & {
 	/** The position of the last message. */
 	readonly messages: number;
@@ -239,10 +230,7 @@ function chooseReplicaList(
 	return {slot: restoredAt, places: current, nextId: logged.nextId, restoredAt};
 }
 
-/**
- * Returns the replica list that `--replicas N` stored in the source, if its first address matches
- * cluster.json.
- */
+/** Returns the list that `--replicas N` stored in the source, if its first address is that of cluster.json. */
 function findSizedList({source, cluster, asConfigured}: RestoreOptions): ReplicaListState | undefined {
 	const list = asConfigured ? undefined : requireKnownReplicas(knownReplicasPath(source));
 	const [first] = list?.slot === 0 ? list.places : [];
@@ -313,10 +301,7 @@ async function appendState(path: string, {state, marks}: StateCache, sessions: n
 	return {state: chat.state(), marks: nextMarks};
 }
 
-/**
- * Creates the secret and the storage of the given replicas. The log file `copied` is moved to the last
- * replica and copied to the others.
- */
+/** Creates the secret and the replicas' storage. The last replica takes over the log file `copied`. */
 async function createReplicas(
 	data: string,
 	ids: readonly ReplicaId[],

@@ -153,19 +153,14 @@ async function readClusterFiles(location: SecretLocation, ids: readonly ReplicaI
 
 type ReplicaInspection = {
 	readonly verification: ReplicaVerification;
-	/**
-	 * The storage's identity and length, to compare with the peers' records. Undefined if unreadable or in use.
-	 */
+	/** For comparison with the peers' records. Undefined if the storage is unreadable or in use. */
 	readonly storage: {readonly storageId: string; readonly durableRecords: number} | undefined;
 	readonly journalLengths: JournalLengths | undefined;
 	/** Points that the chat log is known to pass through, oldest first. */
 	readonly checkpoints: readonly LogPoint[];
 };
 
-/**
- * Inspects one replica's files. A long log takes minutes, so the inspection is repeated if the replica
- * started or stopped in the meantime.
- */
+/** A long log takes minutes, so the inspection is repeated if the replica has started or stopped meanwhile. */
 async function inspectReplica(
 	data: string,
 	id: ReplicaId,
@@ -221,9 +216,7 @@ async function inspectReplica(
 	return {verification, storage, journalLengths, checkpoints: chatLog?.checkpoints ?? []};
 }
 
-/**
- * Finds storage that was rolled back to an older copy. It looks intact, so only the peers' records reveal it.
- */
+/** Storage that was rolled back looks intact, so only the peers' records reveal it. */
 const findOlderCopies = (data: string, inspections: readonly ReplicaInspection[]): string[] =>
 	inspections.flatMap(({verification: {id}, storage}) =>
 		inspections.flatMap(({verification: {id: peer}, journalLengths}) =>
@@ -323,10 +316,7 @@ async function findDivergence(
 	return first;
 }
 
-/**
- * Runs one step of the check. Damage is added to `problems` instead of thrown, so that later steps still
- * run.
- */
+/** Adds a step's damage to `problems` instead of throwing it, so that later steps still run. */
 async function collectProblem<Result>(
 	problems: string[],
 	path: string,

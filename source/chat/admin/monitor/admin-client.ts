@@ -12,10 +12,7 @@ import {
 	type OperatorCommand,
 } from '../../model/protocol/events.ts';
 
-/**
- * The result of an admin command. `isReached` is true if the mutual authentication with the replica
- * succeeded.
- */
+/** `isReached` is true if the client and the replica have authenticated each other. */
 export type AdminCommandResult = CodedResult & {readonly isReached: boolean};
 
 type CodedResult =

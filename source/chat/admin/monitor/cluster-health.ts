@@ -3,16 +3,12 @@ import {describeOutage, describeWarning} from '../../model/protocol/diagnosis-te
 import type {MonitoredReplica} from './monitor-store.ts';
 
 export type ClusterHealth = Diagnosis & {
-	/**
-	 * `degraded`: messages are decided, but there are warnings. `unavailable`: there is an outage, so no message
-	 * can be decided.
-	 */
+	/** `degraded`: messages are decided, but there are warnings. `unavailable`: none can be decided. */
 	readonly state: 'ok' | 'degraded' | 'unavailable';
 	/** A human-readable reason, or null if the state is `ok`. */
 	readonly why: string | null;
 };
 
-/** Diagnoses the cluster from what a monitor knows about its replicas. */
 export function diagnoseCluster(replicas: readonly MonitoredReplica[]): Diagnosis {
 	const appliedSlot = Math.max(0, ...replicas.map(({status}) => status?.appliedSlot ?? 0));
 	const facts = replicas.map((replica): ReplicaFacts => {

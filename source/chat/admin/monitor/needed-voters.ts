@@ -1,9 +1,7 @@
 import {majorityOf} from '../../../consensus/index.ts';
 import type {MonitoredReplica} from './monitor-store.ts';
 
-/**
- * Returns the quorum size, based on the most recent voter set, since some replicas may be joining or leaving.
- */
+/** Returns the quorum size of the latest voters, since replicas may be joining or leaving. */
 export function neededVoters(replicas: readonly Pick<MonitoredReplica, 'status'>[]): number {
 	const statuses = replicas.flatMap(({status}) => status ?? []);
 	const newest = Math.max(...statuses.map(({appliedSlot}) => appliedSlot));

@@ -28,15 +28,12 @@ export class Recorder {
 		this.#unsubscribers = [client, monitor].map(store => store.subscribe(this.#onChange));
 	}
 
-	/**
-	 * Returns a line with the full current state, to start a new recording. Later lines are passed to `onLine`.
-	 */
+	/** Returns the full state as the first line of a new recording. Later lines go to `onLine`. */
 	begin(): string {
 		this.#write();
 		return this.#encode(new RecordingEncoder())!;
 	}
 
-	/** Sets the demo narration to record from now on. */
 	setDemoText(text: DemoText): void {
 		this.#demo = text;
 		this.#onChange();

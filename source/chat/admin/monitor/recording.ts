@@ -24,10 +24,7 @@ export const earlierEntries = 200;
 /** The messages that count towards `earlierEntries`. */
 export const recordedPart: ChatPart = {name: 'recorded', includes: each => !isPrivate(each) && !isLoad(each)};
 
-/**
- * Encodes the changes to the stores since the previous line. It omits private messages, and the events that name a
- * client's address.
- */
+/** Encodes the stores' changes since the previous line, without private messages and clients' addresses. */
 export class RecordingEncoder {
 	/** The JSON last written for each part that is replaced as a whole, by name. */
 	readonly #written = new Map<string, string>();
@@ -149,10 +146,7 @@ const demo = v.object({title: text, phase: text, paragraphs, progress: text});
 /** The narration of a demo scenario. */
 export type DemoText = v.InferOutput<typeof demo>;
 
-/**
- * The changes carried by one line of a recording. Messages and events are appended; every other field
- * replaces its previous value.
- */
+/** The changes in one line. Messages and events are appended, and every other field is replaced. */
 const change = v.partial(
 	v.object({
 		/** Marks the start of a recording, which may follow an earlier one. */

@@ -99,9 +99,7 @@ export const defaults = {...constants, ...mapKeys<Tunable, number>(tunables, nam
 /** The `bind` address for all interfaces: IPv4, and IPv6 if available. */
 export const allAddresses = '::';
 
-/**
- * Returns the default `bind` address for a host. Host names are never looked up, as they may not resolve yet.
- */
+/** Host names are never looked up, as they may not resolve yet. */
 export const defaultBind = (host: string): string => (literalHostPattern.test(host) ? host : allAddresses);
 const literalHostPattern = /^localhost$|^[\d.]+$|:/;
 
@@ -136,10 +134,7 @@ export function withReplicas(
 	return {...cluster, f, replicas, listed};
 }
 
-/**
- * Returns the replica list of a cluster that has had no reconfiguration, for clients with an outdated
- * cluster.json.
- */
+/** Returns the replica list before any reconfiguration, for clients with an outdated cluster.json. */
 export const foundedWith = ({replicas}: ClusterConfig): KnownReplicas => ({
 	slot: 0,
 	places: replicas.map(({id, host, port}) => ({id, host, port})),

@@ -128,7 +128,6 @@ const integerSchema = (min: number, max: number) =>
 		({input}) => `must be a whole number from ${min} to ${max}, ${describeInput(input)}`,
 	);
 
-/** Whether a value is a host name or an IP address. */
 export const isHost = (value: unknown): value is string =>
 	typeof value === 'string' && (isIP(value) !== 0 || hostPattern.test(value));
 

@@ -1,7 +1,6 @@
 import {join} from 'node:path';
 import type {ReplicaId} from '../../../consensus/index.ts';
 
-/** Returns the path of a replica's storage directory within the data directory. */
 export const replicaPath = (data: string, id: ReplicaId): string => join(data, `replica-${id}`);
 
 /** Returns the path of the key by which a replica and the programs of its account recognize each other. */

@@ -21,10 +21,7 @@ export type Credentials = {
 /** Creates credentials with a new identity and no rights. */
 export const newCredentials = (): Credentials => ({identity: createIdentity()});
 
-/**
- * Returns the fields of a challenge that signatures and proofs cover. `certificate` is the one in
- * cluster.json.
- */
+/** Returns the fields that signatures and proofs cover. `certificate` is the one in cluster.json. */
 const signedPartOf = ({version, cluster, rules, id, nonce}: Challenge, certificate?: string) => ({
 	version,
 	cluster,
@@ -69,10 +66,7 @@ export function helloOf(
 
 export const unprovenSecret = 'it does not know the secret of this cluster';
 
-/**
- * Returns the connection options for one administrator handshake, in which both sides prove they know the
- * secret.
- */
+/** Returns the connection options for one handshake in which both sides prove the secret. */
 export function administratorHandshake(secret: Buffer, certificate?: string) {
 	const nonce = newNonce();
 	const handshakeOf = (challenge: Challenge): Handshake => ({

@@ -100,10 +100,7 @@ export class Renames {
 		return [this.slot, ...this.#contested].join(' ');
 	}
 
-	/**
-	 * Returns the current nick of `person`, who has used `name`. Without a person, it goes by the name's present
-	 * owner.
-	 */
+	/** Returns the current nick of `person`, who has used `name`, or else of the name's present owner. */
 	nickOf(name: string, person?: string): string {
 		if (this.#byPerson.size === 0) return name;
 		const names = person === undefined ? this.#byName.get(foldName(name)) : this.#byPerson.get(person);
@@ -168,10 +165,7 @@ export class Renames {
 		);
 	}
 
-	/**
-	 * Lists each person once and under their current nick, even if one of their devices still uses a former
-	 * one.
-	 */
+	/** Lists each person once, under their current nick, even if a device still uses a former one. */
 	presenceOf(people: readonly Presence[]): readonly Presence[] {
 		const merged = new Map<string, Presence>();
 		for (const each of people) {

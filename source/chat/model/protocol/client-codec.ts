@@ -51,11 +51,9 @@ function decodersOf<Table extends Record<string, Schema<unknown>>>(table: Table)
 	return Object.fromEntries(entries) as {readonly [Name in keyof Table]: Decoder<v.InferOutput<Table[Name]>>};
 }
 
-/** The decoder of each event that a client sends. */
 export const clientDecoders = {...decodersOf(clientEvents), submit: decodeRequests};
 
 const bySchema = decodersOf(serverEvents);
-/** The decoder of each event that a replica sends. */
 export const serverDecoders = {
 	...bySchema,
 	results: decodeResults,
@@ -83,10 +81,7 @@ export const decodeRangeRequest = createDecoder(
 
 // Requests, results and messages are on the hot path, so they are encoded as rows and decoded by hand.
 
-/**
- * Decodes requests, checking only their shape (see `validateRequest`). `clients` maps indexes to attached
- * ids.
- */
+/** Checks only the shape; see `validateRequest`. `clients` maps indexes to attached ids. */
 export function decodeRequests(
 	value: unknown,
 	clients: ReadonlyMap<number, string>,
@@ -181,10 +176,7 @@ const requestsWithoutSecret = new Set<ClientRequest['type']>([
 	'removeDevice',
 ]);
 
-/**
- * Returns a human-readable reason why a request is invalid, or undefined. Clients also call it before
- * sending.
- */
+/** Returns why a request is invalid, if it is. Clients also call it before sending. */
 export function validateRequest(request: ClientRequest, isTrusted = false): string | undefined {
 	const inviter = request.type === 'invite' ? request.inviter : undefined;
 	const nickProblem =

@@ -248,10 +248,7 @@ export function describeSlowSync({ms, isRunning}: SlowSync): string {
 	return isRunning ? `has been syncing for more than ${duration}` : `took ${duration} to sync`;
 }
 
-/**
- * Tells the operator of a new cluster how many more replicas to start. `f` is the number of tolerated
- * failures.
- */
+/** Tells the operator of a new cluster that tolerates `f` failures how many more replicas to start. */
 export function describeFounding(replicasToStart: number, f: number): string {
 	const more = replicasToStart === 1 ? 'one more replica' : `${replicasToStart} more replicas`;
 	return `a new cluster needs ${2 * f} of its ${2 * f + 1} replicas for the first start: start ${more}`;

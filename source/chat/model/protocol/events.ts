@@ -51,10 +51,7 @@ export type AttachSessions = FromClient['attachSessions'];
 export type SignedPerson = NonNullable<AttachSessions['person']>;
 
 export type ResultRow = FromServer['results'][number];
-/**
- * The result of a request that was not proposed. `busy` means retry later; `refused` means that it is
- * invalid.
- */
+/** The result of a request that was not proposed: `busy` means retry later, and `refused` invalid. */
 export type Rejection = ResultId & {
 	readonly status: 'busy' | 'refused';
 	/** A `Denial` code or a human-readable reason. */
@@ -147,10 +144,7 @@ export type MemberList = InferOutput<typeof memberList>;
 /** An invitation that can still be used. */
 export type OpenInvitation = MemberList['invitations'][number];
 
-/**
- * The replica list from the log. Slots are comparable only within one `cluster`, since a restore starts a new
- * one.
- */
+/** The log's replica list. Slots compare only within one `cluster`, since a restore starts a new one. */
 export type KnownReplicas = FromServer['replicas'];
 /** The positions of redacted messages, each with the nick that redacted it. */
 export type Redactions = FromServer['redacted'];

@@ -24,10 +24,7 @@ export type Identity = {
 	readonly privateKey: KeyObject;
 };
 
-/**
- * The fields that a hello signature covers. The replica's nonce is new for every connection, which prevents
- * replay.
- */
+/** The fields that a hello signature covers. Each connection has a new nonce, which prevents replay. */
 export type SignedHello = Pick<
 	Handshake,
 	keyof ClusterIdentity | 'version' | 'server' | 'serverNonce' | 'certificate'

@@ -30,7 +30,6 @@ export const userNamePattern = new RegExp(`^[\\w.-]{1,${maxUserNameLength}}$`);
 /** The maximum length of an IRC real name, in UTF-16 code units. */
 export const maxRealNameLength = 100;
 export const maxTopicBytes = 400;
-/** The maximum number of rooms listed in one user's presence. */
 export const maxRoomsPerPerson = 50;
 /** The maximum number of users on one connection. Only gateways have more than one. */
 export const maxPeoplePerClient = 1000;
@@ -42,7 +41,6 @@ export const maxReaders = 1000;
 export const slotsAround = 250;
 /** The upper bound for slots, positions and timestamps, low enough that arithmetic on them stays exact. */
 export const maxCount = 2 ** 50;
-/** The maximum number of sessions that are attached to one connection. */
 export const maxSessionsPerConnection = 4096;
 /** The maximum packet size for connections that are neither trusted nor gateways. All clients stay within it. */
 export const strangerPacketBytes = 262_144;

@@ -3,9 +3,7 @@ import type {PeerMessage} from '../../../replication/index.ts';
 import type {RedactedSlot} from '../state/redaction.ts';
 import type {Request} from '../state/types.ts';
 
-/**
- * A lagging replica's request for the chat log, starting at `fromByte`. The log is identical on all replicas.
- */
+/** A lagging replica's request for the chat log, which is identical on all replicas. */
 export type LogBytesRequest = {readonly type: 'logBytesRequest'; readonly fromByte: number};
 
 /** The response to a `LogBytesRequest`: one chunk of the chat log. */
@@ -27,5 +25,4 @@ export type LogBytes = {
 /** The state-transfer messages of the chat. */
 export type LogTransfer = LogBytesRequest | LogBytes;
 
-/** Any message that the chat's replicas send each other. */
 export type ChatPeerMessage = PeerMessage<Request, LogTransfer>;

@@ -35,9 +35,7 @@ const sortMarks = (name: string): string =>
 
 const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, unhomoglyph);
 
-/**
- * Small capitals, which the confusables table treats as distinct letters even though they look like capitals.
- */
+/** The confusables table treats these as distinct letters, although they look like capitals. */
 const smallCapitals: Readonly<Record<string, string>> = {
 	ᴀ: 'a',
 	ʙ: 'b',

@@ -56,6 +56,5 @@ export class Receipts {
 export const estimateBytes = ({reactions, text}: ChatMessage): number =>
 	215 + text.length + 60 * (reactions?.length ?? 0);
 
-/** Returns the sum of `estimateBytes` over a page. */
 export const estimatePageBytes = (messages: readonly ChatMessage[]): number =>
 	messages.reduce((sum, message) => sum + estimateBytes(message), 0);

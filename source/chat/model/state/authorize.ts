@@ -3,7 +3,6 @@ import type {Denial, Opener} from './types.ts';
 
 /** How many new nicks a person can take after their first. A recovery restarts the count. */
 export const maxRenames = 7;
-/** How many devices one person can have. */
 export const maxDevices = 8;
 
 /** The sender of a request, as the replicated state knows them. */

@@ -28,36 +28,22 @@ const declinedSchema = v.object({
 	name: v.exactOptional(v.string()),
 });
 
-/**
- * A line of chat.jsonl. The lines record every input to the replicated state, so the state can be rebuilt from
- * the log alone.
- */
+/** A line of chat.jsonl. The lines record every input to the replicated state, and suffice to rebuild it. */
 export type LogLine =
 	| ChatMessage
-	/**
-	 * A request to open a session or make a change. Whether it was denied is determined by the preceding state.
-	 */
+	/** A request to open a session or make a change. The preceding state tells whether it was denied. */
 	| (LineHead & {readonly at: number; readonly request: SessionlessRequest})
 	/** Ends a client's session, because its owner has lost write access. */
 	| (LineHead & {readonly endSession: string})
-	/**
-	 * A message had an invalid target. The line uses up its sequence number, so that duplicates are declined
-	 * too.
-	 */
+	/** Uses up the sequence number of a message with an invalid target, so duplicates are declined too. */
 	| (LineHead & {readonly declined: Declined})
-	/**
-	 * Evicts the sessions of these clients. Evictions are logged because the session limit is a setting that
-	 * may change.
-	 */
+	/** Evictions are logged because the session limit is a setting that may change. */
 	| (LineHead & {readonly evicted: readonly string[]})
 	/** Sets the voters for the following slots. */
 	| (LineHead & Configuration)
 	/** Raises the log version; see `LogVersion`. A cluster's first such line also has the id of its `LoggedFounding`. */
 	| (LineHead & {readonly logVersion: number; readonly founding?: string})
-	/**
-	 * A full state that replaces the previous one. It starts a trimmed log, or continues a log in a restored
-	 * cluster.
-	 */
+	/** Replaces the state, to start a trimmed log or to continue a log in a restored cluster. */
 	| (LineHead & {readonly state: StateContent})
 	/** Marks a slot that changed nothing: it held a no-op, or only duplicate requests. */
 	| (LineHead & {readonly noOp: true});
@@ -89,9 +75,7 @@ export function kindOf(line: LogLine): LineKind {
 	return lineKinds.find(kind => kind in line)!;
 }
 
-/**
- * Encodes a line, including its newline. The bytes are hashed, so they must be identical on every replica.
- */
+/** Includes the newline. The bytes are hashed, so they must be identical on every replica. */
 export function encodeLogLine(line: LogLine): string {
 	if ('text' in line) return encodeChatMessage(line);
 	if ('state' in line) return `${encodeVisibly({...line, state: encodeState(line.state)})}\n`;

@@ -15,15 +15,11 @@ export class LogWalk {
 	end: LogPoint;
 	/** The offset of the first invalid line, at which the walk stops. */
 	damagedAt: number | undefined;
-	/** The slots with redacted texts. */
 	redacted: RedactedSlots;
 	/** The buffered bytes after `end`. */
 	#rest: Buffer = Buffer.alloc(0);
 
-	/**
-	 * `redacted` lists the slots with redacted texts, which are returned blank even if a crash left them in the
-	 * file.
-	 */
+	/** The texts in `redacted` are returned blank, even if a crash has left them in the file. */
 	constructor(from: LogPoint, redacted: RedactedSlots = new Map()) {
 		this.end = from;
 		this.redacted = redacted;

@@ -27,13 +27,9 @@ const maxRecentRenames = 100;
 const maxRetiredDevices = 10_000;
 /** How many renamed people are listed for clients. Members come first, then the most recently renamed. */
 const maxRenamed = 1000;
-/** How many members are listed for clients. */
 const maxListedMembers = 5000;
 
-/**
- * The name key of `system`, the nick for the user interface's own messages. No one can claim it or its
- * lookalikes.
- */
+/** The key of `system`, the user interface's own nick. Nobody can claim it or its look-alikes. */
 export const programNameKey = 'systern';
 
 /** The names that a person owns. */
@@ -195,7 +191,6 @@ export class Members {
 		return [...this.#strangers.keys()].flatMap(person => this.namesOf(person).nick ?? []);
 	}
 
-	/** Returns the id of the person who owns a name. */
 	ownerOf(nameKey: string): string | undefined {
 		return this.#names.ownerOf(nameKey);
 	}
@@ -236,7 +231,6 @@ export class Members {
 		return found === undefined || (found.access === 'link' && found.usedBy === null);
 	}
 
-	/** Whether the person is known and has written at least one message. */
 	hasSpoken(person: string): boolean {
 		return (this.#find(person)?.messages ?? 0) > 0;
 	}
@@ -276,9 +270,7 @@ export class Members {
 		return writer.kind === 'load' || this.ownerOf(writer.nameKey) === person;
 	}
 
-	/**
-	 * Returns the denial of a recent request by its key, so that retries can be answered without another slot.
-	 */
+	/** Returns a recent denial by its request key, so that a retry needs no further slot. */
 	denialOf(request: string): Denial | undefined {
 		return this.#denials.get(request);
 	}
@@ -288,9 +280,7 @@ export class Members {
 		if (this.#denials.size > maxDenials) this.#denials.delete(firstKey(this.#denials));
 	}
 
-	/**
-	 * Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name.
-	 */
+	/** Returns why a session is denied at `time`, or redeems the invitation and claims the name. */
 	open(opener: Opener, nick: string, time: number): Denial | undefined {
 		const asker = this.#askerOf(opener);
 		const name = this.statusOf(opener.nameKey, this.personOf(opener.device), time);
@@ -475,7 +465,6 @@ export class Members {
 		this.removalCount++;
 	}
 
-	/** Makes a person a member. */
 	#admit(person: string): void {
 		if (this.#members.has(person)) return;
 		this.version++;
@@ -543,9 +532,7 @@ export class Members {
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
-	/**
-	 * Returns the stranger to evict: the one with the fewest messages, and among those the least recently seen.
-	 */
+	/** Returns the least recently seen among the strangers with the fewest messages. */
 	#quietestStranger(): string {
 		let quietest = firstKey(this.#strangers);
 		let fewest = regularMessages;

@@ -8,9 +8,7 @@ import type {ChatMessage} from './types.ts';
  */
 export type RedactedSlot = {
 	readonly slot: Slot;
-	/**
-	 * The byte range of each erased text in chat.jsonl, with an exclusive end. The ranges are filled with spaces.
-	 */
+	/** The byte range in chat.jsonl of each text that spaces have replaced. The end is exclusive. */
 	readonly texts: ReadonlyArray<readonly [start: number, end: number]>;
 	/** The original log hash after the slot, from which the hash chain continues. */
 	readonly hash: string;
@@ -58,9 +56,7 @@ export function findText(
 	return found.trim() === '' ? undefined : [from, from + found.length];
 }
 
-/**
- * Returns a copy of chat.jsonl bytes that start at offset `start`, with the redacted texts replaced by spaces.
- */
+/** Copies the bytes from offset `start` of chat.jsonl, with spaces for the redacted texts. */
 export function withoutTexts(bytes: Buffer, start: number, {texts}: Pick<RedactedSlot, 'texts'>): Buffer {
 	const blank = Buffer.from(bytes);
 	for (const [from, to] of texts)

@@ -55,9 +55,7 @@ export class References {
 		};
 	}
 
-	/**
-	 * The positions whose texts must be removed from the log: deleted and redacted messages, and their edits.
-	 */
+	/** The positions of deleted and redacted messages and their edits, whose texts must leave the log. */
 	get erased(): ReadonlySet<number> {
 		return this.#erased;
 	}
@@ -72,9 +70,7 @@ export class References {
 		return this.#reactions.get(position)?.map(({person: _, ...reaction}) => reaction);
 	}
 
-	/**
-	 * Returns the message that the edit at `position` belongs to, or `position` itself if that is not an edit.
-	 */
+	/** Returns the position of an edit's message, and any other position as it is. */
 	originalOf(position: number): number {
 		for (const [original, edits] of this.#edits) if (edits.includes(position)) return original;
 		return position;

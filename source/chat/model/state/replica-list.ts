@@ -9,15 +9,12 @@ export type ReplicaListState = {
 	readonly places: readonly ReplicaPlace[];
 	/** The lowest unused replica id. Ids are never reused. */
 	readonly nextId: ReplicaId;
-	/**
-	 * The slot at which `restore` started this cluster. Earlier replicas and voters belong to the previous one.
-	 */
+	/** The slot at which `restore` started this cluster. Earlier replicas and voters are not its own. */
 	readonly restoredAt?: Slot;
 };
 
 export const noChange: ReplicaListState = {slot: 0, places: [], nextId: 0};
 
-/** Returns a replica's id and address, with `isLeaving` set as given. */
 export const withLeaving = ({id, host, port}: ReplicaPlace, isLeaving: boolean): ReplicaPlace =>
 	isLeaving ? {id, host, port, isLeaving} : {id, host, port};
 

@@ -44,7 +44,6 @@ const emptyState: StateContent = {
 	revoked: [],
 };
 
-/** The outcome of applying one slot. */
 export type ApplyResult = {
 	/** The slot's lines in the chat log. */
 	readonly logText: string;
@@ -72,7 +71,6 @@ export class ReplicatedState {
 	#changes!: ChangeOutcomes;
 	/** See `StateContent.revoked`. */
 	readonly #revoked = new Set<string>();
-	/** Members, invitations and name ownership. */
 	members!: Members;
 	rooms = new Rooms();
 	replicas!: ReplicaList;
@@ -273,19 +271,14 @@ export class ReplicatedState {
 		return this.logVersion.version >= lastingChangesLogVersion;
 	}
 
-	/**
-	 * Whether a request refers to a position that exists, but was beyond the log of the replica that received
-	 * it.
-	 */
+	/** Whether a request refers to an existing position that the receiving replica did not have yet. */
 	#lacksOriginal({target, original}: MessageRequest): boolean {
 		return (
 			target?.reference !== undefined && original === undefined && target.reference.position <= this.#position
 		);
 	}
 
-	/**
-	 * Returns the log line for the next request of a session: its message, or the record that it was declined.
-	 */
+	/** Returns the line for a session's next request: its message, or that it was declined. */
 	#lineFor(request: MessageRequest, session: SessionEntry, slot: Slot, at: number): LogLine {
 		const {client, sequence, text} = request;
 		const author = authorOf(session);
@@ -316,9 +309,7 @@ export class ReplicatedState {
 		return objectionToReference(requested, target, this.members) ?? target;
 	}
 
-	/**
-	 * Applies one log line. All state changes go through here, except for the evictions that `apply` chooses.
-	 */
+	/** All state changes go through here, except for the evictions that `apply` chooses. */
 	#change(line: LogLine): void {
 		if ('text' in line) this.#addMessage(line);
 		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);
@@ -517,10 +508,7 @@ function newSession(
 /** The rights of a session whose owner has lost write access. */
 const noRights = {writer: {kind: 'nobody'}, isRegular: false} as const;
 
-/**
- * Returns a session that no request can refer to (slot 0). The client's next session continues from
- * `sequence`.
- */
+/** Returns a session that no request can refer to. The client's next one continues from `sequence`. */
 export const endedSession = (sequence = 0): SessionEntry => ({
 	session: 0,
 	nonce: '',

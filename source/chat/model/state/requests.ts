@@ -34,9 +34,6 @@ export const requestFunctions: CommandFunctions<Request> = {
 	sizeOf: request => (request.type === 'message' ? Buffer.byteLength(request.text) + 100 : 132),
 };
 
-/**
- * Returns the session and sequence number that identify a request in results. Both are 0 unless it is a
- * message.
- */
+/** Returns what identifies a request in results. Both numbers are 0 unless it is a message. */
 export const resultIdOf = (request: ClientRequest | Request): Pick<MessageRequest, 'session' | 'sequence'> =>
 	request.type === 'message' ? request : {session: 0, sequence: 0};

@@ -27,10 +27,7 @@ export type SessionState = {
 	readonly isRegular: boolean;
 	/** The sequence number of the last applied or declined message, or 0 if there is none. */
 	readonly sequence: number;
-	/**
-	 * The position of the last applied message, stored with its `slot` to answer retries. Both are 0 until a
-	 * message is applied.
-	 */
+	/** The last applied message's position and slot, to answer retries. Both are 0 until there is one. */
 	readonly position: number;
 	readonly slot: Slot;
 	/** Why the last request was declined, stored to answer retries; null if it was not declined. */
@@ -39,9 +36,7 @@ export type SessionState = {
 
 export type SessionEntry = {-readonly [Key in Exclude<keyof SessionState, 'client'>]: SessionState[Key]};
 
-/**
- * Returns a session's eviction group. Non-regulars share one group, because identities are free to create.
- */
+/** Non-regulars share one eviction group, because identities are free to create. */
 const groupOf = (session: SessionEntry): string => (session.isRegular ? authorOf(session) : '');
 
 type Entry = {
@@ -153,10 +148,7 @@ export class SessionTable {
 		this.#largestSize = Math.max(this.#largestSize, size);
 	}
 
-	/**
-	 * Returns the sessions, smallest group first. Replaying them through `use` restores the same eviction
-	 * order.
-	 */
+	/** Lists the smallest group first, so that replaying through `use` restores the eviction order. */
 	state(): SessionState[] {
 		const sizes = [...this.#groupsBySize].sort(([one], [other]) => one - other);
 		const states: SessionState[] = [];

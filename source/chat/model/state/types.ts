@@ -44,10 +44,7 @@ export type Original = Pick<ChatMessage, 'author' | 'nick'> & {
 	readonly readers: readonly string[] | null;
 };
 
-/**
- * Common fields of the requests that are made outside a session. (client, nonce) identifies them across
- * retries.
- */
+/** A request outside a session. (client, nonce) identifies it across retries. */
 type Sessionless = {readonly client: string; readonly nonce: string; readonly nick: string};
 
 /** Opens a session under the name `nick`, and ends the client's previous one. */
@@ -203,9 +200,7 @@ export type Invite = {
 	readonly reissues?: true;
 };
 
-/**
- * Removes the owner of the request's `nick`, retires their names, and cancels the invitations for that name.
- */
+/** Removes the owner of the request's `nick`, retires their names, and cancels its invitations. */
 type Revoke = {readonly type: 'revoke'};
 
 /** Erases the text of a message from all logs. The redaction is attributed to the request's `nick`. */
@@ -227,7 +222,6 @@ export type MakeLink = {readonly type: 'link'; readonly invitation: string};
 /** Redeems the link in the sender's credentials. `name` identifies the new device in lists. */
 type AddDevice = {readonly type: 'addDevice'; readonly name: string};
 
-/** Removes the device with the id `removed`. */
 type RemoveDevice = {readonly type: 'removeDevice'; readonly removed: string};
 
 /** A request as a client sends it, without the fields that only the receiving replica may fill in. */
@@ -275,7 +269,6 @@ export const denials = [
 	/** A load session sent something other than a plain message to #load. */
 	'loadOnly',
 	'notMember',
-	/** The invitation is read-only. */
 	'readOnly',
 	'invitationUnknown',
 	'invitationExpired',
@@ -298,13 +291,9 @@ export const denials = [
 	'nameUnknown',
 	/** The connection has more users than a non-gateway may have. */
 	'tooManyPeople',
-	/** The replica list was changed concurrently. */
 	'replicasChanged',
-	/** Another replica already uses the address. */
 	'addressUsed',
-	/** The number of replicas would be even. */
 	'replicasEven',
-	/** There is no message at the given position. */
 	'messageUnknown',
 	'messageRedacted',
 	'notAuthor',
@@ -316,9 +305,7 @@ export type Denial = (typeof denials)[number] | 'unrecognized';
 /** Why a message is not accepted. One to several people also has the name that is at fault. */
 export type Objection = Denial | {readonly denial: Denial; readonly name: string};
 
-/**
- * The consensus core's value type, with chat requests as commands. The aliases below follow the same pattern.
- */
+/** The consensus core's types, with chat requests as commands. */
 export type ChatValue = core.Value<Request>;
 export type ChatProposal = core.Proposal<Request>;
 export type ChatPromised = core.Promised<Request>;
@@ -364,14 +351,9 @@ type Outcome =
 			readonly sequence: 0;
 			readonly denial: Denial;
 	  }
-	/**
-	 * The message has an invalid target. It is not in the chat, but has used up its sequence number. For `name`, see
-	 * `Objection`.
-	 */
+	/** The target is invalid, and the sequence number is used up. For `name`, see `Objection`. */
 	| {readonly status: 'declined'; readonly denial: Denial; readonly name?: string}
-	/**
-	 * The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier.
-	 */
+	/** If the request was applied at all, it was in slot `unknownThrough` or earlier. */
 	| {readonly status: 'expired'; readonly unknownThrough: Slot}
 	/**
 	 * The request refers to a message that its replica did not have yet. It was not applied, and can be sent

@@ -21,10 +21,7 @@ export type MarkdownLine = {
  */
 const fencePattern = /^ {0,3}(`{3,10})([\w+#.-]{0,20})\s*$/;
 
-/**
- * Splits a message into lines and finds its fenced code blocks. An unclosed block runs to the end, as in
- * CommonMark.
- */
+/** Finds a message's fenced code blocks. An unclosed one runs to the end, as in CommonMark. */
 export function parseLines(message: string): readonly MarkdownLine[] {
 	let open: {readonly fence: string; readonly ticks: string} | null = null;
 	return message.split('\n').map(text => {
@@ -44,10 +41,7 @@ export function parseLines(message: string): readonly MarkdownLine[] {
 export const linesWithoutFences = (message: string): readonly string[] =>
 	parseLines(message).flatMap(({kind, text}) => (kind === 'prose' || kind === 'code' ? text : []));
 
-/**
- * Lines with more Markdown delimiters than this are left unformatted, because parsing nested delimiters takes
- * superlinear time.
- */
+/** Lines with more are left unformatted, because parsing nested delimiters takes superlinear time. */
 const maxDelimiters = 120;
 
 /**

@@ -45,7 +45,6 @@ const maxOthers = 8;
 
 const deviceChanges = new Set<ClientRequest['type']>(['link', 'addDevice', 'removeDevice']);
 
-/** The nonce and protocol version that the replica sent in its challenge. */
 type SentChallenge = {readonly nonce: string; readonly version: number};
 
 /** The authentication state of a connection that has completed the handshake. */
@@ -82,10 +81,7 @@ export type AdmissionOptions = {
 /** Authenticates connections, checks their rights, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
-	/**
-	 * The pin of this replica's certificate. Signatures and proofs cover it, which binds them to the TLS
-	 * server.
-	 */
+	/** Signatures and proofs cover the certificate's pin, which binds them to the TLS server. */
 	readonly #pin: string | undefined;
 
 	constructor(options: AdmissionOptions) {
@@ -151,9 +147,7 @@ export class Admission {
 		return (refusal === 'invitationUnknown' || refusal === 'notMember') && !this.#options.isUpToDate();
 	}
 
-	/**
-	 * Authenticates an additional person on a connection. Returns them, or a reason to close the connection.
-	 */
+	/** Authenticates an additional person. Returns them, or a reason to close the connection. */
 	addPerson(connection: AuthenticatedConnection, signed: SignedPerson): Visitor | string {
 		const {others, signatures, visitor} = connection;
 		const isGateway = mayMultiplex(visitor!, this.#options.chat().members);

@@ -21,7 +21,6 @@ export class ClientConnection implements ConnectionUsage {
 	/** The authenticated visitor; null until the hello is accepted. */
 	visitor: Visitor | null = null;
 	readonly nonce: string;
-	/** The negotiated protocol version. */
 	readonly version: number;
 	readonly address: string;
 	/** The networks that contain the remote address, widest first. */
@@ -36,14 +35,12 @@ export class ClientConnection implements ConnectionUsage {
 	protocolErrors = 0;
 	sharePath: readonly string[];
 	isGateway = false;
-	/** Cancels this connection's pending linearizable read, if any. */
 	cancelConfirm = () => {};
 	/** Two-way mapping between the ids of attached clients and their indexes on the wire. */
 	readonly sessionIds = new Map<number, string>();
 	readonly sessionIndexes = new Map<string, number>();
 	/** Total number of attachments so far, and thus the next session index. Indexes are never reused. */
 	attachmentCount = 0;
-	/** Number of requests that are still waiting for a result. */
 	pendingRequestCount = 0;
 	readonly announced = new AnnouncedPeople();
 	/** Estimated memory used by this connection's presence list. */
@@ -52,7 +49,6 @@ export class ClientConnection implements ConnectionUsage {
 	readonly signatures = new Set<string>();
 	/** Results collected for the next `results` event. */
 	queuedResults: ResultRow[] = [];
-	/** Whether an administrative command from this connection is in progress. */
 	isExecutingCommand = false;
 	pausedUntil = 0;
 	readonly receipts = new Receipts();
@@ -120,9 +116,7 @@ export class ClientConnection implements ConnectionUsage {
 			.find(other => other && hasAccess(other));
 	}
 
-	/**
-	 * Whether this connection may see a message. Even trusted connections see only their own private messages.
-	 */
+	/** Even trusted connections see only their own private messages. */
 	mayRead({target}: ChatMessage): boolean {
 		return target?.readers === undefined || this.isAmong(target.readers);
 	}
@@ -135,12 +129,10 @@ export class ClientConnection implements ConnectionUsage {
 		);
 	}
 
-	/** Whether the send queue exceeds a soft limit. */
 	get isSlow(): boolean {
 		return this.socket.isSlow;
 	}
 
-	/** Calls `callback` once, when the send queue next drains. A later call replaces the callback. */
 	whenDrained(callback: () => void): void {
 		this.socket.whenDrained(callback);
 	}

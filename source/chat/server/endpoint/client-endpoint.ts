@@ -57,7 +57,6 @@ export type EndpointHandlers = {
 	/** Returns the time in Unix milliseconds with which this replica would stamp a message. */
 	readonly clusterTime: () => number;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
-	/** Returns the parts of the replicated state that the endpoint reads. */
 	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms' | 'writerOf'>;
 	readonly serviceState: () => ServiceState;
 	/** See `ChatMachine.foundings`. */
@@ -77,7 +76,6 @@ export type EndpointOptions = Pick<AdmissionOptions, 'id' | 'secret' | 'isOpen' 
 	readonly isPersonal?: boolean | undefined;
 	/** The key with which this replica proves its account to local clients; see `keyForListener`. */
 	readonly accountKey?: Buffer | undefined;
-	/** Whether fault commands are accepted. */
 	readonly hasFaultInjection: boolean;
 	readonly host: Pick<Host, 'clock' | 'randomBytes'>;
 	readonly network: ClientNetwork;
@@ -93,9 +91,7 @@ type EventHandler = (
 ) => 'unexpected' | 'malformed' | undefined;
 const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
 
-/**
- * Creates a handler for an event that only `roles` may send. A payload that `decode` rejects is malformed.
- */
+/** Only `roles` may send the event, and a payload that `decode` rejects is malformed. */
 function createEventHandler<Event>(
 	roles: ReadonlyArray<ClientConnection['role']>,
 	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
@@ -211,10 +207,7 @@ export class ClientEndpoint {
 			),
 		}),
 	);
-	/**
-	 * Handles the soft state that replicas exchange outside consensus: presence and read marks. See
-	 * `SideChannel`.
-	 */
+	/** The `SideChannel` for the presence and read marks that replicas exchange outside consensus. */
 	readonly peerEvents = {
 		greeting: (peer: ReplicaId, version: number) =>
 			[
@@ -335,9 +328,7 @@ export class ClientEndpoint {
 		if (!this.#isClosed) this.#enforceRemovals();
 	}
 
-	/**
-	 * Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log.
-	 */
+	/** Sends newly applied messages to subscribers, in order. They must already be on disk. */
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (this.#isClosed) return;
 		this.#enforceRemovals();

@@ -1,7 +1,6 @@
 import type {ServerToClient} from '../../model/protocol/events.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
-/** The data that an event carries. */
 export type PayloadOf<Event extends keyof ServerToClient> = Parameters<ServerToClient[Event]>[0];
 
 /**
@@ -25,7 +24,6 @@ export type ClientNetwork = {
 		data: PayloadOf<Event>,
 		except?: readonly string[],
 	): void;
-	/** Whether any socket is in this room. */
 	isOccupied(room: string): boolean;
 	/** Resolves once the events that have been parsed so far have reached their listeners. */
 	dispatched(): Promise<void>;

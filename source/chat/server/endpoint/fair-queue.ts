@@ -24,9 +24,7 @@ export class FairQueue<Item extends object> {
 		return branch instanceof FairQueue ? branch.hasRoom(share, rest) : share >= 1;
 	}
 
-	/**
-	 * Appends an item to the branch at this path. Does nothing if the branch already has an item called `name`.
-	 */
+	/** Appends an item to the branch at this path, unless that already has one called `name`. */
 	add([first, ...rest]: readonly string[], name: string, item: Item): void {
 		const entry = this.#get(first ?? name);
 		if (first === undefined) {

@@ -8,10 +8,7 @@ const minChangeMs = 30_000;
 /** Maximum number of newcomers shown per network who have not sent a message yet. */
 const maxSilentPerNetwork = 8;
 
-/**
- * The presence of a person who is not a regular. Such identities are free to create, so they are
- * rate-limited.
- */
+/** A person who is not a regular. Such identities are free to create, so they are rate-limited. */
 export type Newcomer = {
 	readonly presence: Presence;
 	readonly user: Visitor;

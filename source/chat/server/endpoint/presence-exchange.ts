@@ -24,7 +24,6 @@ type PresenceExchangeOptions = {
 	readonly clock: Pick<Clock, 'now' | 'time'>;
 	readonly scheduler: Pick<WorkScheduler, 'addBroadcast'>;
 	readonly limits: Pick<EndpointLimits, 'connectionsPerTurn' | 'listCharactersPerMs'>;
-	/** Returns the connections that are subscribed to the chat. */
 	readonly subscribers: () => Iterable<ClientConnection>;
 };
 

@@ -20,9 +20,7 @@ type PublisherOptions = {
 	readonly status: () => Status;
 };
 
-/**
- * Sends the replica's and the chat's state to clients and monitors, after the handshake and on every change.
- */
+/** Sends the replica's and the chat's state to clients and monitors, at first and on every change. */
 export class Publisher {
 	readonly #options: PublisherOptions;
 	#replicas: KnownReplicas = noChange;

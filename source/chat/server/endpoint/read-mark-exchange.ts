@@ -14,7 +14,6 @@ type Reader = Pick<Visitor, 'device' | 'person'>;
 
 type ReadMarkExchangeOptions = {
 	readonly limits: Pick<EndpointLimits, 'readers'>;
-	/** Sends the changed read marks to the other replicas. */
 	readonly sendToPeers: (event: 'readMarks', marks: DeviceReadMarks) => void;
 	/** Persists all read marks. Never called again before the previous promise has resolved. */
 	readonly saveReadMarks: (marks: DeviceReadMarks) => Promise<void>;

@@ -20,9 +20,7 @@ export type RequestIntakeOptions = {
 	readonly queue: Pick<RequestQueue<Request>, 'clientBytes' | 'size'>;
 	/** The requests that have been submitted but are not in `queue` yet; see `ReferenceLookups`. */
 	readonly lookups: {readonly size: number};
-	/**
-	 * Returns why new requests from strangers (or from anyone) are being refused, or undefined if they are not.
-	 */
+	/** Returns why new requests from strangers, or from anyone, are refused, if they are. */
 	readonly refusalReason: (isStranger: boolean) => string | undefined;
 	/** Runs a callback after all I/O events of the current event loop iteration. */
 	readonly schedule: (run: () => void) => void;
@@ -31,17 +29,13 @@ export type RequestIntakeOptions = {
 	readonly onRejected: (rejections: readonly Rejection[]) => void;
 	/** Reports that requests from this address and person are being throttled. */
 	readonly onLimited: (address: string, person: string, reason: ClientLimitedEvent['reason']) => void;
-	/** Returns the last slot that this replica has applied. */
 	readonly appliedSlot: () => Slot;
 	readonly members: () => Standings;
 	/** Returns the time in milliseconds on a monotonic clock. */
 	readonly now: () => number;
 };
 
-/**
- * Limit on the client requests queued in the consensus core, measured in batches. It is enough to fill one
- * batch while others are being written.
- */
+/** The batches of client requests that the core may hold: enough to fill one while others are written. */
 const maxHeldBatches = 4;
 /**
  * Untrusted requests are admitted only while the core's queue is below this fraction of a batch, since queued
@@ -72,10 +66,7 @@ const maxQueuedUntrusted = 2000;
  * tables are bounded, so an attacker who could open thousands within seconds would evict other users.
  */
 const sessionBytes = 8192;
-/**
- * Extra write budget charged per kind of reference: amendments stay in memory, and a deletion causes
- * checkpoints.
- */
+/** Extra write budget per reference: amendments stay in memory, and a deletion causes checkpoints. */
 const referenceBytes = {reply: 0, react: 1024, edit: 4096, delete: 32_768};
 /**
  * The cost of reading the original of a reply or an amendment, both in write budget and in room among the
@@ -132,7 +123,6 @@ export class RequestIntake {
 	/** Queued requests, grouped by fair-share path; see `shareOf`. */
 	readonly #waiting = new FairQueue<WaitingRequest>();
 	readonly #writeRate: WriteRateLimiter;
-	/** The earliest time at which newcomer requests are admitted again. */
 	#newcomersPausedUntil = Number.NEGATIVE_INFINITY;
 	#isScheduled = false;
 	/** Whether the last submission to the core contained only trusted requests, with the fair queue empty. */
@@ -159,9 +149,7 @@ export class RequestIntake {
 		if (!isTrusted || !isDeciding) this.submitSoon();
 	}
 
-	/**
-	 * Schedules one core step that submits as many queued requests as fit. Call after every decision and tick.
-	 */
+	/** Schedules one core step with as many queued requests as fit. Call it after every decision and tick. */
 	submitSoon(): void {
 		if (this.#isScheduled || (this.#received.length === 0 && this.#waiting.size === 0)) return;
 		this.#isScheduled = true;

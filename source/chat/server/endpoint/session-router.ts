@@ -7,10 +7,7 @@ import type {Admission, Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
-/**
- * Identifies a pending request. The message text is omitted to save memory, since an entry can live as long
- * as the connection.
- */
+/** The text is omitted to save memory, since an entry can live as long as the connection. */
 type PendingRequest = ReturnType<typeof resultIdOf>;
 
 /** A client's most recent connection and its pending requests, oldest first. */

@@ -7,7 +7,6 @@ import type {MessageGate} from './message-gate.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
 export type SubscriptionLimits = {
-	/** Maximum number of messages in a page of history. */
 	readonly pageMessages: number;
 	/** Approximate size of a page of history and of a broadcast. A single message may be larger. */
 	readonly pageBytes: number;
@@ -35,7 +34,6 @@ export type SubscriptionsOptions = {
 	readonly gate: MessageGate;
 	/** Name of the room for live subscribers. */
 	readonly room: string;
-	/** The scheduler that page reads go through. */
 	readonly scheduler: Pick<WorkScheduler, 'add' | 'addBroadcast'>;
 	readonly readMessages: ReadMessages;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
@@ -64,7 +62,6 @@ type Subscriber = {
 	emptyPages: number;
 	/** Where the empty pages start that a live subscriber has not been sent yet; null if there are none. */
 	withheldAfter: number | null;
-	/** Whether the subscriber is in the live room. */
 	isLive: boolean;
 	/** Whether a page read for this subscriber is queued in the scheduler. */
 	isWaiting: boolean;
@@ -157,7 +154,6 @@ export class Subscriptions {
 		this.#retry();
 	}
 
-	/** Sends the empty pages that have been withheld from a connection. */
 	flush(connection: ClientConnection): void {
 		const subscriber = this.#subscribers.get(connection);
 		if (subscriber) this.#sendWithheld(subscriber);
@@ -185,9 +181,7 @@ export class Subscriptions {
 			privateMessages.length === 0 && !hasLoads
 				? messages
 				: messages.filter(message => !isPrivate(message) && !isLoad(message));
-		/**
-		 * Socket ids of subscribers that get their own page, because it includes private or load test messages.
-		 */
+		/** Socket ids of the subscribers whose page has private or load test messages. */
 		const servedSeparately: string[] = [];
 		const behind: Subscriber[] = [];
 		const receivers: ClientConnection[] = [];
@@ -280,10 +274,7 @@ export class Subscriptions {
 		);
 	}
 
-	/**
-	 * Queues at most one page read per subscriber, however often it asks. An up-to-date subscriber skips the
-	 * queue.
-	 */
+	/** Queues at most one read per subscriber. One that is up to date skips the queue. */
 	#readSoon(subscriber: Subscriber): void {
 		const {after, connection, isWaiting} = subscriber;
 		if (after >= this.#publishedPosition!) this.#sendPage(subscriber, {after, end: after, messages: []});

@@ -40,10 +40,7 @@ type Reading =
 	| ReadonlyArray<readonly [peer: ReplicaId, value: number]>
 	| undefined;
 
-/**
- * The Prometheus metrics by name, each with its help text and a reader. Names ending in `_total` are
- * counters.
- */
+/** The Prometheus metrics by name. Those that end in `_total` are counters. */
 export const metrics: Readonly<
 	Record<string, readonly [help: string, read: (health: HealthSnapshot) => Reading]>
 > = {

@@ -1,7 +1,6 @@
 import type {Replica, Slot, Value} from '../../../consensus/index.ts';
 import type {SlotStates} from '../../model/protocol/events.ts';
 
-/** Number of slots in a summary. */
 const reportedSlots = 128;
 
 export const isNoOp = (value: Value<unknown>): boolean => !value.next && value.requests.length === 0;

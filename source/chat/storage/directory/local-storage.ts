@@ -44,9 +44,7 @@ export function localReplicaIds(
 	return local.map(replica => replica.id);
 }
 
-/**
- * Throws a UserError if a replica would create its storage in the data directory of another host's replica.
- */
+/** Throws a UserError if a replica would create storage in another host's data directory. */
 export function refuseForeignData(cluster: Cluster, location: SecretLocation, id: ReplicaId): void {
 	const {data} = location;
 	const {host} = addressOf(cluster, id)!;

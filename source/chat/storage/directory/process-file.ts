@@ -55,9 +55,7 @@ export async function writeProcessFile(directory: string, {acceptsFaults = false
 	).catch(ignoreUnlessSpecial);
 }
 
-/**
- * Detaches a replica, so that it outlives its owner. Rejects with a UserError if the file cannot be written.
- */
+/** Lets a replica outlive its owner. Rejects with a UserError if the file cannot be written. */
 export async function removeOwner(data: string, {id, ...file}: LocalReplica): Promise<void> {
 	const directory = replicaPath(data, id);
 	try {

@@ -51,10 +51,7 @@ type ReplicaDirectoryOptions = {
  */
 export async function openReplicaDirectory(
 	options: ReplicaDirectoryOptions & {
-		/**
-		 * Called with the replica directory's path once it is locked, while the data directory's lock is still
-		 * held.
-		 */
+		/** Called once the replica directory is locked, while the data directory still is. */
 		onLocked?(path: string): Promise<void>;
 	},
 ): Promise<ReplicaDirectory> {
@@ -153,10 +150,7 @@ function skipUnreadableLock(error: unknown): Unlock {
 	return async () => {};
 }
 
-/**
- * Throws a StorageError if the data directory has storage in another format. Other problems are left to the
- * replica that has them.
- */
+/** Throws a StorageError if any storage has another format. Other problems are left to their replica. */
 export async function refuseOtherVersion(data: string): Promise<void> {
 	for (const id of await replicaIds(systemDisk, data).catch(() => []))
 		await refuseOtherFormat(replicaPath(data, id));

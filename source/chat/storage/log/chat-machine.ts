@@ -47,9 +47,7 @@ function mayRepeatErasedText(
 	});
 }
 
-/**
- * The storage for a replica's chat log. Callbacks run in call order, and never after the replica has stopped.
- */
+/** A replica's chat log. Callbacks run in call order, and never after the replica has stopped. */
 export type ChatStorage = {
 	/**
 	 * Appends whole slots that end at `end`, and calls `done` once readers can see them. `redacted` lists the
@@ -69,9 +67,7 @@ export type ChatListener = {
 	onApplied?(slot: Slot, value: ChatValue, result: ApplyResult, state: ReplicatedState): void;
 	/** Called after slots fetched from a peer's chat log are applied. */
 	onFetched?(slots: readonly FetchedSlot[]): void;
-	/**
-	 * Called once the messages are in the chat log, so that they can be published and their clients answered.
-	 */
+	/** Called once the messages are in the chat log, and so may be published and acknowledged. */
 	onResults?(messages: readonly ChatMessage[], results: readonly RequestResult[]): void;
 };
 
@@ -100,9 +96,7 @@ export class ChatMachine<Storage extends ChatStorage = ChatStorage>
 	readonly state: ReplicatedState;
 	readonly storage: Storage;
 	readonly listeners: ChatListener[] = [];
-	/**
-	 * The hash chain after the first slot. The slot that `found` writes names the founder's random storage id.
-	 */
+	/** The hash chain after the first slot, in which `found` names the founder's random storage id. */
 	founding: string | undefined;
 	readonly #options: ChatMachineOptions<Storage>;
 	readonly #fetcher: LogFetcher;

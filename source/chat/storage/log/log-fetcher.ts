@@ -22,7 +22,6 @@ const maxPartBytes = 67_108_864;
 /** A slot fetched from a peer, as both decoded lines and the exact text to append. */
 export type FetchedSlot = {readonly end: LogPoint; readonly lines: readonly LogLine[]; readonly text: string};
 
-/** The parts of the replica that `LogFetcher` depends on. */
 type LogFetcherOptions = {
 	readonly transfers: TransferChannel<LogTransfer>;
 	readonly clock: Pick<Clock, 'now' | 'schedule'>;
@@ -67,9 +66,7 @@ export class LogFetcher {
 		this.#options = options;
 	}
 
-	/**
-	 * Requests the next part from `peer` if one is due. Called on each heartbeat from a peer that is far ahead.
-	 */
+	/** Requests the next part if one is due. Called on each heartbeat from a peer that is far ahead. */
 	requestFrom(peer: ReplicaId): void {
 		const now = this.#options.clock.now();
 		const isDeferred = this.#isLeaderDeferred(peer, now);
@@ -119,9 +116,7 @@ export class LogFetcher {
 		} else if (data !== '') this.#continue(from, receivedAtMs);
 	}
 
-	/**
-	 * Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means.
-	 */
+	/** Discards the buffered bytes if the local log has grown by other means. */
 	#findNextByte(): number {
 		const {bytes} = this.#options.end();
 		if (this.#startByte !== bytes) this.#received = Buffer.alloc(0);
@@ -155,9 +150,7 @@ export class LogFetcher {
 		clock.schedule(() => this.#request(peer), restMs);
 	}
 
-	/**
-	 * Empties the buffer and decodes it into slots. Returns undefined unless it is valid and leads to `hash`.
-	 */
+	/** Empties the buffer into slots. Returns undefined unless it is valid and leads to `hash`. */
 	#takeSlots(hash: string) {
 		const bytes = this.#received;
 		this.#received = Buffer.alloc(0);

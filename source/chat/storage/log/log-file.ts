@@ -98,9 +98,7 @@ export async function* walkPath(walk: LogWalk, path: string, toByte?: number) {
 	}
 }
 
-/**
- * Returns a progress callback that takes a fraction from 0 to 1, and logs it at most once per `progressMs`.
- */
+/** Returns a callback that logs a fraction from 0 to 1, at most once per `progressMs`. */
 export function logProgress(task: string, log: (line: string) => void): (share: number) => void {
 	let loggedAt = performance.now();
 	return share => {
@@ -148,7 +146,6 @@ export function refuseNewerVersion(path: string, version: number): void {
 		);
 }
 
-/** Builds the fatal error for a damaged chat log. */
 export const chatLogDamaged = (path: string, where: string): UserError =>
 	new UserError(`${path} is damaged ${where}`, exitCodes.storageLost, {
 		advice:

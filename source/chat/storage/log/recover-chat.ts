@@ -36,10 +36,7 @@ export async function recoverChat(options: RecoverOptions) {
 	return {state: chat, founding, chatLog};
 }
 
-/**
- * Rebuilds the state at the start of the journal, from the cache if it is usable and otherwise from the whole
- * log.
- */
+/** Rebuilds the state from the cache if that is usable, and otherwise from the whole log. */
 async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 	const {paths, start, log, disk} = options;
 	let cache = await readStateCache(paths.snapshot, disk);

@@ -3,16 +3,13 @@ import type {Logger} from '../../../../common/logger.ts';
 import {describeFileLimit, maxOpenFiles} from '../../../../common/open-files.ts';
 import type {ClusterConfig} from '../../../model/configuration/cluster.ts';
 
-/**
- * File descriptors reserved for storage, peers and Node itself: about twice what a cluster of seven needs.
- */
+/** Descriptors for storage, peers and Node itself: about twice what a cluster of seven needs. */
 const reservedFiles = 96;
 /** A replica refuses to start if it cannot accept at least this many connections. */
 const minConnections = 32;
 /** Extra connections for holders of the cluster secret: replicas, administrators and load tests. */
 const trustedConnections = 1100;
 
-/** Limits on the number of connections that a replica accepts. */
 export type ConnectionLimits = {
 	/** Quota for untrusted connections, including those that have not authenticated yet. */
 	readonly untrusted: number;

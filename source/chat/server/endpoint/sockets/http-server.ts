@@ -43,10 +43,7 @@ export function createReplicaHttpServer(
 	return {httpServer, quota};
 }
 
-/**
- * Schedules the handshakes of new connections fairly across networks. Sockets that close while queued are
- * skipped.
- */
+/** Schedules handshakes fairly across networks, and skips sockets that close while queued. */
 export function scheduleHandshakes(httpServer: Server, scheduler: Pick<WorkScheduler, 'add'>): void {
 	const [accept] = httpServer.listeners('connection');
 	const deferredMs = httpServer instanceof EncryptedServer ? handshakeMs : 0;

@@ -77,7 +77,6 @@ export class MeteredSocket implements ClientSocket {
 		conn.transport.on('drain', () => this.#onSent());
 	}
 
-	/** Starts to pass received events to the listener. */
 	start(listener: SocketListener): void {
 		this.#listener = listener;
 		// This middleware handles every event and never calls `next`, so socket.io's listeners see nothing.
@@ -135,9 +134,7 @@ export class MeteredSocket implements ClientSocket {
 		void closeEngineConnection(this.#socket.conn);
 	}
 
-	/**
-	 * Closes the connection immediately and discards its send queue. Used when the remote end stops reading.
-	 */
+	/** Closes at once and discards the send queue, for a remote end that has stopped reading. */
 	#destroy(): void {
 		this.isClosed = true;
 		this.#socket.conn.request.socket.destroy();

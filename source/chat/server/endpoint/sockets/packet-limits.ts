@@ -7,13 +7,9 @@ import type {WorkScheduler} from '../work-scheduler.ts';
 
 /** Maximum packet size until the hello has been accepted. */
 const helloPacketBytes = 16_384;
-/**
- * Bytes parsed per scheduler turn for one connection. If they are all tiny packets, this takes milliseconds.
- */
+/** Bytes parsed per connection and scheduler turn. As tiny packets, they take milliseconds. */
 const turnBytes = 4096;
-/**
- * Maximum JSON nesting depth. Valid events are nearly flat, and deeply nested arrays are very slow to parse.
- */
+/** Valid events are nearly flat, and deeply nested JSON is very slow to parse. */
 const maxDepth = 20;
 
 /** The private members of the `ws` frame receiver that this module relies on. */
@@ -102,10 +98,7 @@ export function scheduleReads(
 const receiverOf = ({transport}: EngineConnection): Receiver =>
 	(transport as unknown as {readonly socket: {readonly _receiver: Receiver}}).socket._receiver;
 
-/**
- * Sets one connection's maximum packet size. `ws` offers only a server-wide option, but stores it per
- * connection.
- */
+/** `ws` offers only a server-wide option for this, but stores it per connection. */
 export function setMaxPacketBytes(conn: EngineConnection, bytes: number): void {
 	const receiver = receiverOf(conn);
 	receiver._maxPayload = bytes;
