@@ -1,4 +1,5 @@
 import type {View} from '../consensus/index.ts';
+import type {Operation} from './operation-log.ts';
 
 /** Latencies of all acknowledged messages, in milliseconds; 0 if there are none. */
 export type Latency = {
@@ -14,11 +15,7 @@ export type Latency = {
 };
 
 /** The start and end time of a request, on the same clock. `end` is null unless it was acknowledged. */
-export type RequestTiming = {
-	readonly start: number;
-	readonly end: number | null;
-	readonly status: 'ok' | 'unknown' | 'failed';
-};
+export type RequestTiming = Pick<Operation, 'start' | 'end' | 'status'>;
 
 /** The current state of the clients of a running load. */
 export type LoadProgress = {

@@ -211,10 +211,7 @@ export class RunningLoad {
 		session.submitUntracked(text, onResult, target);
 	}
 
-	#onResult(
-		{client, text, start}: {client: string; text: string; start: number},
-		result: SubmitResult,
-	): void {
+	#onResult({client, text, start}: Pick<Operation, 'client' | 'text' | 'start'>, result: SubmitResult): void {
 		this.#completed++;
 		if (result.retries > 0) this.#retried++;
 		if (result.status === 'ok') this.#firstView ??= this.#highestView();
@@ -240,11 +237,6 @@ export class RunningLoad {
 		return views.length === 0 ? null : Math.max(...views);
 	}
 
-	#viewChanges(): number {
-		const view = this.#highestView();
-		return view === null || this.#firstView === null ? 0 : viewsBetween(this.#firstView, view);
-	}
-
 	/** The status of the first connection, which stands for all of them. */
 	get #connection(): ConnectionStatus | undefined {
 		return this.#clients[0]?.store.getSnapshot().connection;
@@ -260,6 +252,7 @@ export class RunningLoad {
 		);
 		const {p50, p95, p99, max} = latency;
 		const seconds = (elapsedMs - sinceLastAckMs) / 1000;
+		const view = this.#highestView();
 		return {
 			requested: this.messages,
 			acknowledged,
@@ -270,7 +263,7 @@ export class RunningLoad {
 			seconds: roundToThousandths(seconds),
 			throughput: seconds > 0 ? roundToThousandths(acknowledged / seconds) : 0,
 			latencyMs: acknowledged > 0 ? {p50, p95, p99, max} : {p50: null, p95: null, p99: null, max: null},
-			viewChanges: this.#viewChanges(),
+			viewChanges: view === null || this.#firstView === null ? 0 : viewsBetween(this.#firstView, view),
 		};
 	}
 }

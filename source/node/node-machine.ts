@@ -73,18 +73,13 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		options: NodeMachineOptions,
 		context: MachineContext<SnapshotTransfer>,
 	): Promise<NodeMachine> {
-		const snapshots = new SnapshotFiles(options.host, options.path, context.start);
-		const machine = new NodeMachine(options, context, snapshots);
-		const content = await snapshots.readLatest();
+		const machine = new NodeMachine(options, context);
+		const content = await machine.#snapshots.readLatest();
 		if (content !== undefined) machine.#restore(content);
 		return machine;
 	}
 
-	private constructor(
-		options: NodeMachineOptions,
-		context: MachineContext<SnapshotTransfer>,
-		snapshots: SnapshotFiles,
-	) {
+	private constructor(options: NodeMachineOptions, context: MachineContext<SnapshotTransfer>) {
 		this.state = new NodeState(options.application, {
 			onCommand: options.onCommand,
 			beforeUpgrade: to => this.#backUp(to),
@@ -93,7 +88,7 @@ export class NodeMachine implements StateMachine<NodeRequest, SnapshotTransfer> 
 		this.run = context.run;
 		this.#options = options;
 		this.#context = context;
-		this.#snapshots = snapshots;
+		this.#snapshots = new SnapshotFiles(options.host, options.path, context.start);
 		this.#fetcher = new SnapshotFetcher({
 			transfers: context.transfers,
 			now: options.host.clock.now,

@@ -60,7 +60,7 @@ const retainedHashes = 10_000;
 export class NodeState {
 	readonly #application: Application;
 	readonly #listener: StateListener | undefined;
-	#slot: Slot = 0;
+	appliedSlot: Slot = 0;
 	#hash = chainStart;
 	readonly #hashes = new RecentHashes(retainedHashes);
 	/** The time at which the last timestamped value was proposed, in Unix milliseconds; 0 if there is none. */
@@ -86,10 +86,6 @@ export class NodeState {
 		this.commandTypes = typesOf(application.apply);
 	}
 
-	get appliedSlot(): Slot {
-		return this.#slot;
-	}
-
 	/** Returns the state hash as of a slot; undefined if the slot is not applied yet, or too old. */
 	hashAt(slot: Slot): string | undefined {
 		return this.#hashes.at(slot);
@@ -104,7 +100,8 @@ export class NodeState {
 		{at, requests, next}: Value<NodeRequest>,
 		onOutcome?: (request: Pick<SessionRequest, 'node' | 'run' | 'sequence'>, outcome: Outcome) => void,
 	): void {
-		if (slot !== this.#slot + 1) throw new Error(`cannot apply slot ${slot} after slot ${this.#slot}`);
+		if (slot !== this.appliedSlot + 1)
+			throw new Error(`cannot apply slot ${slot} after slot ${this.appliedSlot}`);
 		// Raise the version first, so that all commands of a slot have the same one.
 		for (const request of requests)
 			if ('version' in request && !this.isObsolete(request)) this.#raiseVersion(request, slot, at);
@@ -124,7 +121,7 @@ export class NodeState {
 
 		if (next) this.#setVoters(next);
 		if (at > 0) this.time = at;
-		this.#slot = slot;
+		this.appliedSlot = slot;
 		this.#hash = nextHash(this.#hash, results.join('\n'));
 		this.#hashes.add(slot, this.#hash);
 	}
@@ -168,7 +165,7 @@ export class NodeState {
 	encode(): Buffer {
 		const {entries, clock, displaced} = this.#retries.content;
 		const header: SnapshotHeader = {
-			slot: this.#slot,
+			slot: this.appliedSlot,
 			format: snapshotFormat,
 			hash: this.#hash,
 			time: this.time,
@@ -203,7 +200,7 @@ export class NodeState {
 		const stateStart = headerEnd + 1 + (header.displacedBytes ?? 0);
 		const state = decodeSnapshotState(snapshot.subarray(stateStart), holder);
 		assertSynchronous('restore', this.#application.restore(state, {version}));
-		this.#slot = header.slot;
+		this.appliedSlot = header.slot;
 		this.#hash = header.hash;
 		this.#hashes.add(header.slot, header.hash);
 		this.time = header.time;

@@ -1,9 +1,15 @@
 import {resolve} from 'node:path';
 import type {Logger} from '../common/logger.ts';
-import type {Decision, JournalEntry, Slot} from '../consensus/index.ts';
+import type {Decision, Slot} from '../consensus/index.ts';
 import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
-import {journalPaths, randomId, readJournal, readReplicaIdentity, readVerdict} from '../replication/index.ts';
+import {
+	journalPaths,
+	randomId,
+	readReplicaIdentity,
+	readVerdict,
+	recoverJournal,
+} from '../replication/index.ts';
 import {replayAndCompare} from '../replication/runtime.ts';
 import {isBackupFile, readBackupFile} from './backup-file.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
@@ -73,10 +79,7 @@ async function replay(application: Application, host: Host, path: string, log: L
 	const {id, storageId} = await readReplicaIdentity(path, host.disk);
 	const divergence = await readVerdict(host.disk, path, 'diverged');
 	if (divergence) throw diverged(path, divergence);
-	const entries: JournalEntry<NodeRequest>[] = [];
-	const {start} = await readJournal(host.disk, nodeCodecs.values, journalPaths(path).journal, entry =>
-		entries.push(entry),
-	);
+	const {start, entries} = await recoverJournal(host.disk, nodeCodecs.values, journalPaths(path).journal);
 	const state = new NodeState(application);
 	const snapshot = await new SnapshotFiles(host, path, start).readLatest();
 	if (snapshot) state.restore(snapshot);

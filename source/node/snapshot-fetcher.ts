@@ -1,7 +1,7 @@
 import {hash} from 'node:crypto';
 import type {Logger} from '../common/logger.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
-import type {TransferChannel} from '../replication/index.ts';
+import type {Clock, TransferChannel} from '../replication/index.ts';
 import {TransferSource} from '../replication/runtime.ts';
 
 /**
@@ -40,14 +40,12 @@ const avoidMs = 5000;
 /** Interval between the log lines of a long download. */
 const progressMs = 3000;
 
-type SnapshotFetcherOptions = {
+type SnapshotFetcherOptions = Pick<Clock, 'now'> & {
 	readonly transfers: Pick<TransferChannel<SnapshotTransfer>, 'send' | 'onProgress'>;
 	appliedSlot(): Slot;
 	onSnapshot(content: Buffer): void;
 	/** Returns the address of a peer, for the log. */
 	nameOf(peer: ReplicaId): string;
-	/** Returns monotonic time in milliseconds. */
-	readonly now: () => number;
 	readonly log: Logger;
 };
 

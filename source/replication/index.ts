@@ -38,6 +38,7 @@ export {
 	readJournal,
 	readJournalStart,
 	readRunningJournal,
+	recoverJournal,
 } from './journal/recovery.ts';
 
 export type {Durations} from './latency/histogram.ts';

@@ -26,7 +26,7 @@ type SimulatedDirectory = {
 };
 type OpenFile = {readonly path: string; readonly file: SimulatedFile};
 type Inode = SimulatedFile | SimulatedDirectory;
-type DirectoryChange = ReadonlyMap<string, Inode | undefined>;
+type DirectoryChange = ReadonlyArray<readonly [name: string, node: Inode | undefined]>;
 
 const isDirectory = (node: Inode): node is SimulatedDirectory => 'entries' in node;
 const newDirectory = (): SimulatedDirectory => ({entries: new Map(), durableEntries: new Map(), changes: []});
@@ -216,9 +216,7 @@ export class SimulatedDisk implements Disk {
 
 	/** Returns the content that is certain to survive a power cut; undefined if the file may be missing. */
 	durableContentOf(path: string): Buffer | undefined {
-		let node: Inode | undefined = this.#root;
-		for (const name of path.split('/').filter(part => part !== ''))
-			node = node && isDirectory(node) ? node.durableEntries.get(name) : undefined;
+		const node = this.#findInode(path, 'durableEntries');
 		return node && !isDirectory(node) ? node.diskContent : undefined;
 	}
 
@@ -273,12 +271,7 @@ export class SimulatedDisk implements Disk {
 		throw errorWithCode('EIO', 'i/o error, fsync');
 	}
 
-	create: FileOperations['create'] = path =>
-		this.#promise(() => {
-			const file = newFile(Buffer.alloc(0));
-			this.#changeDirectory(path, file);
-			return this.#open(path, file);
-		});
+	create: FileOperations['create'] = path => this.#promise(() => this.#create(path));
 
 	close: FileOperations['close'] = fd => this.#promise(() => void this.#handles.delete(fd));
 
@@ -294,16 +287,10 @@ export class SimulatedDisk implements Disk {
 	#move(from: string, to: string): void {
 		const node = this.#findInode(from);
 		if (!node) throw errorWithCode('ENOENT', `no such file, ${from}`);
-		const [old, name] = [basename(from), basename(to)];
+		const added = [basename(to), node] as const;
+		const removed = [basename(from), undefined] as const;
 		// A crash may leave a file under both names, but not a directory.
-		const moves: DirectoryChange[] = isDirectory(node)
-			? [
-					new Map<string, Inode | undefined>([
-						[name, node],
-						[old, undefined],
-					]),
-				]
-			: [new Map([[name, node]]), new Map([[old, undefined]])];
+		const moves: DirectoryChange[] = isDirectory(node) ? [[added, removed]] : [[added], [removed]];
 		const directory = this.#parentDirectory(to);
 		for (const move of moves) applyChange(directory.entries, move);
 		directory.changes.push(...moves);
@@ -332,10 +319,7 @@ export class SimulatedDisk implements Disk {
 	openLog: LogFileSystem['openLog'] = async path => {
 		const fd = await this.#promise(() => {
 			const known = this.#findInode(path);
-			if (known && !isDirectory(known)) return this.#open(path, known);
-			const file = newFile(Buffer.alloc(0));
-			this.#changeDirectory(path, file);
-			return this.#open(path, file);
+			return known && !isDirectory(known) ? this.#open(path, known) : this.#create(path);
 		});
 		return this.#logFile(fd);
 	};
@@ -375,10 +359,10 @@ export class SimulatedDisk implements Disk {
 		};
 	}
 
-	#findInode(path: string): Inode | undefined {
+	#findInode(path: string, among: 'entries' | 'durableEntries' = 'entries'): Inode | undefined {
 		let node: Inode | undefined = this.#root;
 		for (const name of path.split('/').filter(part => part !== ''))
-			node = node && isDirectory(node) ? node.entries.get(name) : undefined;
+			node = node && isDirectory(node) ? node[among].get(name) : undefined;
 		return node;
 	}
 
@@ -405,9 +389,15 @@ export class SimulatedDisk implements Disk {
 
 	#changeDirectory(path: string, node: Inode | undefined): void {
 		const directory = this.#parentDirectory(path);
-		const change = new Map([[basename(path), node]]);
+		const change: DirectoryChange = [[basename(path), node]];
 		applyChange(directory.entries, change);
 		directory.changes.push(change);
+	}
+
+	#create(path: string): number {
+		const file = newFile(Buffer.alloc(0));
+		this.#changeDirectory(path, file);
+		return this.#open(path, file);
 	}
 
 	#open(path: string, file: SimulatedFile): number {

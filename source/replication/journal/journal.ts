@@ -352,13 +352,7 @@ export class Journal<Command> implements DurableLog<Command> {
 	#prepareNextSegment(): void {
 		const {directory, segmentBytes} = this.#options;
 		const number = this.#segment.number + 1;
-		this.#segmentPreparation = createSegment(
-			this.#files,
-			directory,
-			number,
-			segmentBytes,
-			Buffer.alloc(0),
-		).then(
+		this.#segmentPreparation = createSegment(this.#files, directory, number, segmentBytes).then(
 			segment => {
 				this.#nextSegment = segment;
 				if (this.#queue[0]?.isRotation) this.#write();

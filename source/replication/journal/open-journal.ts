@@ -1,17 +1,12 @@
 import {join} from 'node:path';
 import type {Logger} from '../../common/logger.ts';
-import type {Host} from '../environment.ts';
-import type {ValueCodec} from '../wire/value-codec.ts';
 import type {JournalOptions, OpenJournal} from './journal.ts';
 import {Journal} from './journal.ts';
 import {JournalLengths} from './journal-lengths.ts';
 
-type OpenJournalOptions<Command> = Pick<JournalOptions<Command>, 'beforeWriting'> & {
-	readonly host: Pick<Host, 'clock' | 'disk'>;
+type OpenJournalOptions<Command> = Omit<JournalOptions<Command>, 'directory' | 'lengths' | 'onError'> & {
 	/** The storage directory, created by `createStorage`. */
 	readonly directory: string;
-	readonly values: ValueCodec<Command>;
-	readonly segmentBytes: number;
 	/** Called with the first disk error. Nothing is written after it. */
 	readonly onError: (error: Error) => void;
 	readonly log: Logger;

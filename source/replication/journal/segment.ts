@@ -42,7 +42,7 @@ export async function createSegment(
 	directory: string,
 	number: number,
 	bytes: number,
-	head: Buffer,
+	head: Buffer = Buffer.alloc(0),
 ): Promise<Segment> {
 	const path = segmentPath(directory, number);
 	const unfinished = `${path}.new`;

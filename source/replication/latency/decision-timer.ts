@@ -1,8 +1,7 @@
+import type {Clock} from '../environment.ts';
 import {Histogram} from './histogram.ts';
 
-type DecisionTimerOptions = {
-	/** Returns monotonic time in milliseconds. */
-	now(): number;
+type DecisionTimerOptions = Pick<Clock, 'now'> & {
 	/** Returns whether the command with this key still waits in the core's queue. */
 	isPending(key: string): boolean;
 };

@@ -1,4 +1,5 @@
 import type {CommandFunctions, ReplicaId} from '../../consensus/index.ts';
+import type {Clock} from '../environment.ts';
 import {isCoreMessage, type Receipt, type Tagged} from '../wire/messages.ts';
 import {payloadKeyOf} from './payload.ts';
 
@@ -9,11 +10,9 @@ const minEarningBytes = 1024;
 /** How long a link counts as busy after it has last earned time. TCP stalls while it recovers from a loss. */
 const maxStallMs = 3000;
 
-type BusyLinksOptions<Command> = {
+type BusyLinksOptions<Command> = Pick<Clock, 'now'> & {
 	readonly commands: CommandFunctions<Command>;
 	readonly heartbeatMs: number;
-	/** Returns monotonic time in milliseconds. */
-	now(): number;
 	/** Returns a key that changes whenever the replica delivers a slot or enters a view. */
 	progress(): string;
 	send(to: ReplicaId, receipt: Receipt): void;

@@ -192,13 +192,6 @@ function decodeObject<Type>(
 	if (typeof data !== 'object' || data === null || Array.isArray(data)) return undefined;
 	const keys = Object.keys(guards) as Array<keyof Type & string>;
 	if (Object.keys(data).length !== keys.length) return undefined;
-	const result: Partial<Record<string, unknown>> = {};
-	for (const key of keys) {
-		if (!Object.hasOwn(data, key)) return undefined;
-		const value = (data as Record<string, unknown>)[key];
-		if (!guards[key](value)) return undefined;
-		result[key] = value;
-	}
-
-	return result as Type;
+	const isValid = keys.every(key => Object.hasOwn(data, key) && guards[key]((data as Type)[key]));
+	return isValid ? ({...data} as Type) : undefined;
 }

@@ -137,15 +137,11 @@ export class PeerConnection<Message> {
 		return this.sender !== undefined && this.sender.run !== run && isAlive;
 	}
 
-	start(): void {
-		this.#dial();
-	}
-
 	/** Skips the backoff, because the peer appears to be reachable. */
 	retryNow(): void {
 		if (this.#isClosed || this.#connection !== undefined || this.#cancelTimer === undefined) return;
 		this.isRefused = false;
-		this.#dial();
+		this.dial();
 	}
 
 	close(): void {
@@ -153,7 +149,7 @@ export class PeerConnection<Message> {
 		this.#hangUp();
 	}
 
-	#dial(): void {
+	dial(): void {
 		const {environment, version} = this.#options;
 		// Closing a connection may still produce callbacks, which must not affect its successor.
 		const ifCurrent: Guard =
@@ -356,10 +352,10 @@ export class PeerConnection<Message> {
 		const backoffMs = this.#attempts === 0 ? 0 : minReconnectMs * 2 ** (this.#attempts - 1);
 		const delayMs = Math.max(minDelayMs, Math.min(backoffMs, maxReconnectMs));
 		this.#attempts++;
-		if (delayMs === 0) this.#dial();
+		if (delayMs === 0) this.dial();
 		else {
 			const jitter = 1 - this.#options.environment.random() / 2;
-			this.#cancelTimer = this.#clock.schedule(() => this.#dial(), delayMs * jitter);
+			this.#cancelTimer = this.#clock.schedule(() => this.dial(), delayMs * jitter);
 		}
 
 		this.#link.onChange();

@@ -304,7 +304,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 
 	#dial(peer: Peer<Message>): void {
 		this.#expectConnection(peer);
-		peer.connection.start();
+		peer.connection.dial();
 	}
 
 	/** Runs the server's side of the handshake; see peer-events.ts. */

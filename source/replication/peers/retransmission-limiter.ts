@@ -7,6 +7,7 @@ import type {
 	View,
 } from '../../consensus/index.ts';
 import {noView} from '../../consensus/index.ts';
+import type {Clock} from '../environment.ts';
 import type {Probe} from '../wire/messages.ts';
 import {payloadBytesOf, payloadKeyOf} from './payload.ts';
 
@@ -31,11 +32,9 @@ type OutstandingProbe = {
 	skips: number | undefined;
 };
 
-type RetransmissionLimiterOptions<Command> = {
+type RetransmissionLimiterOptions<Command> = Pick<Clock, 'now'> & {
 	readonly self: ReplicaId;
 	readonly commands: CommandFunctions<Command>;
-	/** Returns the time in milliseconds on a monotonic clock. */
-	now(): number;
 	/** Returns whether a live peer has delivered more slots than this replica. */
 	isBehind(): boolean;
 	peers(): readonly ReplicaId[];

@@ -1,6 +1,7 @@
-import type {Configuration, JournalEntry, Slot} from '../../consensus/index.ts';
+import type {Configuration, Slot} from '../../consensus/index.ts';
 import type {Journal} from '../journal/journal.ts';
 import type {Checkpoint, StateMachine} from '../state-machine.ts';
+import type {ReplicaDriver} from './driver.ts';
 import type {FileKeeper} from './file-keeper.ts';
 import type {Lifecycle} from './lifecycle.ts';
 
@@ -10,15 +11,7 @@ type CheckpointsOptions<Command> = {
 		'appliedSlot' | 'configuration' | 'checkpoint' | 'isCheckpointDue'
 	>;
 	readonly journal: Pick<Journal<Command>, 'bytesSinceRotation' | 'readyToRotate' | 'rotate'>;
-	/** Lets the core drop the slots up to `slot`, and passes `rotate` the entries that it still needs. */
-	compact(
-		point: {
-			readonly slot: Slot;
-			readonly configuration: Configuration;
-			readonly extraRetainBytes: number | undefined;
-		},
-		rotate: (entries: readonly JournalEntry<Command>[]) => Promise<void>,
-	): Promise<void>;
+	readonly compact: ReplicaDriver<Command, never>['compact'];
 	readonly files: Pick<FileKeeper, 'check'>;
 	readonly lifecycle: Pick<Lifecycle, 'isStopped' | 'fail'>;
 };

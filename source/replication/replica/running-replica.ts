@@ -303,7 +303,7 @@ export class RunningReplica<
 				},
 			},
 			this.#flowControl,
-			this.#createDriverCallbacks(protocol.commands.keyOf),
+			this.#createDriverCallbacks(),
 			() => this.clusterClock.now(),
 			setup.traceCore?.(coreOptions, entries, checkpoint),
 		);
@@ -501,9 +501,7 @@ export class RunningReplica<
 		};
 	}
 
-	#createDriverCallbacks(
-		keyOf: (command: Command) => string,
-	): DriverCallbacks<Command, LibraryMessage | Transfer> {
+	#createDriverCallbacks(): DriverCallbacks<Command, LibraryMessage | Transfer> {
 		const {core, machine} = this;
 		return {
 			apply: decisions => {
@@ -515,7 +513,7 @@ export class RunningReplica<
 				this.#onStateChanged();
 			},
 			isObsolete: command => machine.isObsolete(command),
-			keyOf,
+			keyOf: this.#setup.protocol.commands.keyOf,
 			reject: commands => {
 				for (const observer of this.#observers) observer.onRejected?.(commands);
 			},

@@ -30,13 +30,14 @@ export async function startReplica<
 	openMachine: (context: MachineContext<Transfer>) => Promise<Machine>,
 ): Promise<RunningReplica<Command, Transfer, Machine>> {
 	const {directory, environment, identity, log, protocol, replayDiffers, settings} = setup;
+	const {id, storageId} = identity;
 	const lifecycle = new Lifecycle();
 	const {fail, guard} = lifecycle;
 	directory.lost.catch(fail);
 	const files = new FileKeeper({
 		disk: environment.disk,
 		directory: directory.path,
-		storageId: identity.storageId,
+		storageId,
 		isCheckpointFile: setup.isCheckpointFile,
 		lifecycle,
 		log,
@@ -44,11 +45,11 @@ export async function startReplica<
 	const {disk} = files;
 	let cleanups: Array<() => Promise<void>> = [() => files.close(), directory.unlock];
 	try {
-		if (await environment.disk.exists(releaseMarkerPath(directory.path))) throw releasedError(identity.id);
+		if (await environment.disk.exists(releaseMarkerPath(directory.path))) throw releasedError(id);
 		const divergence = await readVerdict(environment.disk, directory.path, 'diverged');
 		if (divergence) throw setup.diverged(divergence);
 		const outdated = await readVerdict(environment.disk, directory.path, 'outdated');
-		if (outdated) throw olderCopyError(directory.path, identity.id, outdated.peer);
+		if (outdated) throw olderCopyError(directory.path, id, outdated.peer);
 		await files.open();
 		const transfers = deferredChannel(() => replica.transfers);
 		const open = async ({start, run}: JournalContent<Command>): Promise<OpenMachine<Machine>> => {
@@ -62,12 +63,7 @@ export async function startReplica<
 			replayed = await open(content);
 			const {machine, checkpoint} = replayed;
 			// This core only yields the decisions. The one that runs skips those that have been applied.
-			const options = {
-				...toCoreOptions(settings),
-				id: identity.id,
-				storageId: identity.storageId,
-				skipSlots: [],
-			};
+			const options = {...toCoreOptions(settings), id, storageId, skipSlots: []};
 			const core = new Replica(options, protocol.commands, content.entries, checkpoint);
 			const {decisions} = core.step({type: 'tick', now: 0});
 			await replayAndCompare({

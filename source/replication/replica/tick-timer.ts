@@ -1,10 +1,7 @@
-export type TickTimerOptions = {
-	/** The length of a tick, in milliseconds. */
+import type {Clock} from '../environment.ts';
+
+export type TickTimerOptions = Pick<Clock, 'now' | 'schedule'> & {
 	readonly tickMs: number;
-	/** Returns monotonic time in milliseconds. */
-	readonly now: () => number;
-	/** Calls `run` after `ms` milliseconds. Returns a function that cancels the call. */
-	readonly schedule: (run: () => void, ms: number) => () => void;
 	/** Advances the core by one tick. */
 	readonly tick: () => void;
 	/** Returns the number of ticks until there is work to do; see `Replica.nextDueTick`. */

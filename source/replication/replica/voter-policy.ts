@@ -3,8 +3,9 @@ import {majorityOf} from '../../consensus/index.ts';
 import type {Clock} from '../environment.ts';
 import type {ReplicaSet} from '../state-machine.ts';
 
-/** The peers with a recent heartbeat, each with its storage id and its last delivered slot. */
-export type LivePeers = ReadonlyMap<ReplicaId, {readonly storageId: string; readonly deliveredSlot: Slot}>;
+type LivePeer = {readonly storageId: string; readonly deliveredSlot: Slot};
+/** The peers with a recent heartbeat. */
+export type LivePeers = ReadonlyMap<ReplicaId, LivePeer>;
 
 /**
  * The result of `VoterPolicy.replace`. `absent` lists the replicas to be replaced that are not responding.
@@ -31,10 +32,7 @@ type VoterPolicyOptions<Command> = {
  */
 export class VoterPolicy<Command> {
 	readonly #options: VoterPolicyOptions<Command>;
-	readonly #heartbeats = new Map<
-		ReplicaId,
-		{readonly storageId: string; readonly deliveredSlot: Slot; readonly atMs: number}
-	>();
+	readonly #heartbeats = new Map<ReplicaId, LivePeer & {readonly atMs: number}>();
 	/**
 	 * The current catch-up round of each non-voting replica, with the leader's delivered slot at the start of
 	 * the round (Ongaro, Consensus: Bridging Theory and Practice, section 4.2.1). Rounds are timed because lag

@@ -54,11 +54,7 @@ export function createValueCodec<Command>({
 	function parse(text: string): Value<Command> | undefined {
 		const parsed: unknown = attempt(() => JSON.parse(text));
 		if (typeof parsed !== 'object' || parsed === null) return undefined;
-		const {
-			at,
-			requests: rows,
-			next: nextObject,
-		} = parsed as {at?: unknown; requests?: unknown; next?: unknown};
+		const {at, requests: rows, next: nextObject} = parsed as Record<string, unknown>;
 		const next = nextObject === undefined ? undefined : decodeConfiguration(nextObject);
 		if (Object.keys(parsed).length !== (next ? 3 : 2)) return undefined;
 		if (!isCount(at) || !Array.isArray(rows)) return undefined;
