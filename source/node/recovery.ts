@@ -1,7 +1,6 @@
 import {resolve} from 'node:path';
 import type {Logger} from '../common/logger.ts';
-import type {Decision, Slot} from '../consensus/index.ts';
-import {defaultOptions, epochOf, Replica} from '../consensus/index.ts';
+import {type Decision, defaultOptions, epochOf, Replica, type Slot} from '../consensus/index.ts';
 import type {Host} from '../replication/index.ts';
 import {
 	journalPaths,

@@ -4,8 +4,7 @@ import {StorageError, storageLostError} from '../../common/errors.ts';
 import {attempt} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {decodeChecksummed, encodeChecksummed} from './checksummed-json.ts';
-import type {Disk, FileOperations} from './disk.ts';
-import {writeAtomically} from './disk.ts';
+import {type Disk, type FileOperations, writeAtomically} from './disk.ts';
 
 /** The content of the file `meta`, which identifies the owner of a storage directory. */
 export type ReplicaIdentity = {

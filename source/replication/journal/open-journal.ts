@@ -1,7 +1,6 @@
 import {join} from 'node:path';
 import type {Logger} from '../../common/logger.ts';
-import type {JournalOptions, OpenJournal} from './journal.ts';
-import {Journal} from './journal.ts';
+import {Journal, type JournalOptions, type OpenJournal} from './journal.ts';
 import {JournalLengths} from './journal-lengths.ts';
 
 type OpenJournalOptions<Command> = Omit<JournalOptions<Command>, 'directory' | 'lengths' | 'onError'> & {

@@ -1,6 +1,5 @@
 import {join} from 'node:path';
-import type {FileOperations, FileReader, LogFileSystem} from '../disk/disk.ts';
-import {writeAll} from '../disk/disk.ts';
+import {type FileOperations, type FileReader, type LogFileSystem, writeAll} from '../disk/disk.ts';
 
 export type Segment = {
 	readonly number: number;

@@ -10,8 +10,7 @@ import type {
 	PeerWelcome,
 	ReportedTimings,
 } from '../wire/peer-events.ts';
-import type {LogVersion} from '../wire/versions.ts';
-import {negotiateVersions} from '../wire/versions.ts';
+import {type LogVersion, negotiateVersions} from '../wire/versions.ts';
 
 /** The maximum length of a domain name. */
 const maxHostLength = 253;

@@ -1,5 +1,4 @@
-import type {CommandFunctions, Message} from '../../consensus/index.ts';
-import {sizeOfValue} from '../../consensus/index.ts';
+import {type CommandFunctions, type Message, sizeOfValue} from '../../consensus/index.ts';
 
 /** Returns a key that a message shares with its retransmissions; undefined if it carries no commands. */
 export function payloadKeyOf<Command>(

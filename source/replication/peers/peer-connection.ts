@@ -1,12 +1,10 @@
 import {noAnswer} from '../../common/sockets/address.ts';
 import {describeStall} from '../../common/sockets/connect-steps.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {Cancel, Clock, Environment} from '../environment.ts';
-import {randomId} from '../environment.ts';
+import {type Cancel, type Clock, type Environment, randomId} from '../environment.ts';
 import type {JournalLengths} from '../journal/journal-lengths.ts';
 import type {Guard} from '../state-machine.ts';
-import type {Handshake, Prover} from '../wire/authentication.ts';
-import {isValidProof, proofOf} from '../wire/authentication.ts';
+import {type Handshake, isValidProof, type Prover, proofOf} from '../wire/authentication.ts';
 import type {DialError, OutgoingConnection, PeerAddress} from '../wire/network.ts';
 import type {PacketCodec} from '../wire/packet-codec.ts';
 import type {ClusterIdentity, Founding, PeerHello, PeerReport, StorageClaim} from '../wire/peer-events.ts';

@@ -1,11 +1,9 @@
 import type {Logger} from '../../common/logger.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
-import type {Cancel} from '../environment.ts';
-import {randomId} from '../environment.ts';
+import {type Cancel, randomId} from '../environment.ts';
 import type {KnownLengths} from '../journal/journal-lengths.ts';
 import type {ReplicaSet} from '../state-machine.ts';
-import type {Handshake, Prover} from '../wire/authentication.ts';
-import {isValidProof, proofOf} from '../wire/authentication.ts';
+import {type Handshake, isValidProof, type Prover, proofOf} from '../wire/authentication.ts';
 import type {ConnectionListener, IncomingConnection, PeerAddress} from '../wire/network.ts';
 import type {
 	Founding,
@@ -29,8 +27,7 @@ import {
 	olderCopy,
 	ownId,
 } from './handshake.ts';
-import type {ConnectionOptions, Sender} from './peer-connection.ts';
-import {PeerConnection} from './peer-connection.ts';
+import {type ConnectionOptions, PeerConnection, type Sender} from './peer-connection.ts';
 import type {Transport} from './transport.ts';
 
 /** The time allowed for an incoming connection to send a valid hello. */

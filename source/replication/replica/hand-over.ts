@@ -1,5 +1,4 @@
-import type {Configuration, Message, ReplicaId} from '../../consensus/index.ts';
-import {epochOf} from '../../consensus/index.ts';
+import {type Configuration, epochOf, type Message, type ReplicaId} from '../../consensus/index.ts';
 import type {Transport} from '../peers/transport.ts';
 import type {ReplicaSet, StateMachine} from '../state-machine.ts';
 import type {Tagged} from '../wire/messages.ts';
