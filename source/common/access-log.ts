@@ -3,10 +3,7 @@ import {networkOf} from './local-address.ts';
 import type {Logger} from './logger.ts';
 
 const intervalMs = 60_000;
-/**
- * Limits on distinct lines per interval. The per-network limit keeps one network from crowding out the
- * others.
- */
+/** Limits on distinct lines per interval. The second keeps one network from crowding out the others. */
 const maxLines = 50;
 const maxLinesPerNetwork = 5;
 

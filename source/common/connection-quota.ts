@@ -1,9 +1,7 @@
 import type {Socket} from 'node:net';
 import {networksOf} from './local-address.ts';
 
-/**
- * A node in the usage tree: the total weight of the connections below it, and its subgroups, oldest first.
- */
+/** A node of the usage tree: the total weight below it, and its subgroups, oldest first. */
 type Group = {weight: number; readonly subgroups: Map<string, Group>};
 
 type Holder = {
@@ -43,10 +41,7 @@ export class ConnectionQuota {
 		this.resize(socket, 1);
 	}
 
-	/**
-	 * Charges a connection to `owner`, a user or a list of networks, from now on. `release` closes it on
-	 * eviction.
-	 */
+	/** Moves a connection to `owner`, a user or a list of networks. `release` closes it on eviction. */
 	assign(socket: Socket, owner: readonly string[], release: Holder['release']): void {
 		const key = keyOf(socket);
 		const holder = this.#holders.get(key);
@@ -63,10 +58,7 @@ export class ConnectionQuota {
 		this.#remove(keyOf(socket));
 	}
 
-	/**
-	 * Sets the weight of a connection, which grows with the memory that it holds, and evicts connections if
-	 * necessary.
-	 */
+	/** Sets a connection's weight, which grows with the memory that it holds. May evict connections. */
 	resize(socket: Socket, weight: number): void {
 		const holder = this.#holders.get(keyOf(socket));
 		if (!holder || holder.weight === weight) return;

@@ -1,4 +1,2 @@
-/**
- * Returns the system's monotonic time in milliseconds. Values are comparable across processes on one machine.
- */
+/** Returns monotonic milliseconds that are comparable across the processes of one machine. */
 export const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;

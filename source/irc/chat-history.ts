@@ -191,10 +191,7 @@ async function findLatestTimes(
 	return times;
 }
 
-/**
- * Selects up to `limit` targets strictly between two times, preferring those nearest `from`. Returns them
- * oldest first.
- */
+/** Returns the `limit` targets nearest `from` that lie strictly between the two times, oldest first. */
 function selectTargets(times: ReadonlyMap<string, number>, from: number, to: number, limit: number) {
 	const between = [...times].filter(([, at]) => Math.min(from, to) < at && at < Math.max(from, to));
 	between.sort(([, one], [, other]) => one - other);

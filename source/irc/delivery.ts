@@ -70,10 +70,7 @@ export type DeliveryHost = MentionsHost & {
 type Backlog = {
 	/** The position up to which messages have been replayed. */
 	next: number;
-	/**
-	 * Messages after this position were written while the client was connected, so they are not marked as
-	 * history.
-	 */
+	/** Later messages were written while the client was connected, and are not marked as history. */
 	newAfter: number;
 	/** Number of the oldest missed messages that are still to be skipped. */
 	leftOut: number;
@@ -161,10 +158,7 @@ export class Delivery {
 		return progress;
 	}
 
-	/**
-	 * Captures what has been sent before a PING. Returns a callback that marks it as received when the PONG
-	 * arrives.
-	 */
+	/** Returns the PONG's callback, which marks everything sent before this PING as received. */
 	onPing(): () => void {
 		if (this.#state === 'closed') return () => {};
 		const confirmWarning = this.written.onPing();
@@ -209,10 +203,7 @@ export class Delivery {
 		if (this.#isDelivering) this.#mentions.onMessage(message);
 	}
 
-	/**
-	 * Takes over the rooms of the connection's previous delivery after a nick change has switched to another
-	 * person.
-	 */
+	/** Takes over the previous delivery's rooms, after a nick change has switched to another person. */
 	continueFrom(earlier: Delivery): void {
 		earlier.written.release();
 		if (this.#state === 'closed') return;
@@ -262,7 +253,6 @@ export class Delivery {
 		this.#goLive(room);
 	}
 
-	/** Switches a room to live delivery. */
 	#goLive(room: string): void {
 		this.#progressOf(room).becomeLive();
 		this.#backlogs.delete(room);
@@ -277,10 +267,7 @@ export class Delivery {
 		this.#save();
 	}
 
-	/**
-	 * Stops all delivery. `isLost` means that the connection dropped, so unacknowledged messages must be
-	 * resent.
-	 */
+	/** Stops all delivery. `isLost`: the connection dropped, so unacknowledged messages must be resent. */
 	close(isLost: boolean): void {
 		if (this.#state === 'closed') return;
 		const {position} = this.#host;
@@ -327,10 +314,7 @@ export class Delivery {
 		if (this.canSend(privately, message, Buffer.byteLength(lines))) this.#connection.deliver(lines);
 	}
 
-	/**
-	 * Tells the client how many messages may be missing or duplicated because its last connection did not
-	 * acknowledge them.
-	 */
+	/** Tells the client how many messages may be missing or repeated, for lack of an acknowledgement. */
 	async #announceUnconfirmed(
 		room: string,
 		backlog: Backlog,
@@ -357,10 +341,7 @@ export class Delivery {
 		);
 	}
 
-	/**
-	 * Counts the missed messages in (`after`, `end`]. Returns 0 if the replay is cancelled or the gateway is
-	 * stopping.
-	 */
+	/** Counts the missed messages in (`after`, `end`]; 0 if the replay is cancelled or the gateway stops. */
 	async #countMissed(
 		room: string,
 		backlog: Backlog,
@@ -378,10 +359,7 @@ export class Delivery {
 		return count;
 	}
 
-	/**
-	 * Sends a notice about a room's history. If `after` is given, adds the CHATHISTORY command that reads from
-	 * there.
-	 */
+	/** Sends a notice about a room's history, with the CHATHISTORY command for `after` if given. */
 	#announce(room: string, toText: (noun: string) => string, after?: number): void {
 		const [to, noun, from] =
 			room === privately ? [this.#connection.nick, 'private message', 'NICK'] : [room, 'message', room];
@@ -390,9 +368,7 @@ export class Delivery {
 		this.#connection.send(`NOTICE ${to} :${toText(noun)}${help}`);
 	}
 
-	/**
-	 * Reads the next page of missed messages after a position. Returns undefined if the gateway is stopping.
-	 */
+	/** Reads the next page of missed messages; undefined if the gateway is stopping. */
 	async #readMissed(room: string, after: number, backlog: Backlog): Promise<MissedPart | undefined> {
 		const {history, position} = this.#host;
 		const isPrivateBuffer = room === privately;

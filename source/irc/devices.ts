@@ -126,9 +126,7 @@ export class Devices {
 		this.#log = log;
 	}
 
-	/**
-	 * Returns the most up-to-date device with this name that is not in `connected`, creating one if necessary.
-	 */
+	/** Returns the most up-to-date device of this name outside `connected`, or a new one. */
 	get(name: string, connected: ReadonlySet<Device> = new Set()): Device {
 		const known = this.#named(name).filter(device => !connected.has(device));
 		const [latest] = known.toSorted((one, other) => lastConfirmed(other) - lastConfirmed(one));
@@ -141,9 +139,7 @@ export class Devices {
 		return device;
 	}
 
-	/**
-	 * Whether several devices have this name, so that a reconnecting client could be matched to the wrong one.
-	 */
+	/** Whether a reconnecting client could be matched to the wrong one of several devices. */
 	isAmbiguous(name: string): boolean {
 		return this.#named(name).length > 1;
 	}

@@ -24,10 +24,7 @@ export class History {
 		this.#store = store;
 	}
 
-	/**
-	 * The position after which every message is in memory. A replay reads the log up to here, then continues in
-	 * memory.
-	 */
+	/** The position after which every message is in memory. A replay reads the log up to here. */
 	get #start(): number {
 		const [first] = this.#store.getSnapshot().entries;
 		return isUnloaded(first) ? first.position : 0;
@@ -86,10 +83,7 @@ export class History {
 		return page ?? emptyRange(after);
 	}
 
-	/**
-	 * Returns the position just before the last `count` messages of a room, or before all of them if there are
-	 * fewer.
-	 */
+	/** Returns the position just before a room's last `count` messages, or before all if there are fewer. */
 	async startOfLast(count: number, room: string): Promise<number> {
 		const start = this.#start;
 		const latest = this.latest(start)!.filter(message => !isPrivate(message) && roomOf(message) === room);

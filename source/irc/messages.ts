@@ -52,7 +52,6 @@ export type Envelope = {
 	readonly heading?: string;
 };
 
-/** Returns the envelope of a message in a room. */
 export const roomEnvelopeOf = (message: ChatMessage): Envelope => ({
 	mask: maskOf(safeNick(message.nick)),
 	to: ircText(roomOf(message)),
@@ -77,9 +76,7 @@ export type TagOptions = {
 	readonly foundings: readonly LoggedFounding[];
 };
 
-/**
- * Formats a chat message as CRLF-terminated IRC lines: one per line of text, or more if a line is too long.
- */
+/** Formats a message as IRC lines with CRLF: one per line of text, or more for a long one. */
 export function toLines(message: ChatMessage, tags: TagOptions, envelope: Envelope): string {
 	const {nick, target, text} = message;
 	const {mask, to} = envelope;
@@ -129,9 +126,7 @@ export function toHistoryLines(
 const timeOf = ({at}: ChatMessage): string =>
 	`${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
 
-/**
- * Formats a message's IRC commands as complete lines, each with tags (including a msgid), sender and CRLF.
- */
+/** Completes each command with its tags, its sender and CRLF. */
 function formatLines(
 	{at, position}: ChatMessage,
 	commands: readonly string[],
@@ -198,9 +193,7 @@ function marksOf(
 	return isAction ? ['\u0001ACTION ', '\u0001'] : ['', ''];
 }
 
-/**
- * Returns the text of an INVITE, which is sent as a private message so that it also reaches non-IRC clients.
- */
+/** An INVITE is sent as a private message with this text, so that it also reaches other clients. */
 export const invitationTo = (nick: string, room: string): string => `* ${nick} invites you to ${room}`;
 const invitation = /^\* \S+ invites you to (#\S+)$/;
 

@@ -10,9 +10,7 @@ export type PeopleChange = {
 	readonly hasLeft: boolean;
 };
 
-/**
- * How long to ignore the cluster's presence entry for a user who has left this gateway, since that list lags.
- */
+/** How long the cluster's lagging presence list is ignored for a user who has left this gateway. */
 const leavingMs = 5000;
 const maxEarlier = 1000;
 

@@ -75,10 +75,7 @@ const rules = [
 	check: (input: CheckInput, report: ReportViolation) => void;
 }>;
 
-/**
- * Checks client histories, replica logs and reads against every rule. `histories` must include every client
- * that sent a request.
- */
+/** Checks every rule. `histories` must include every client that sent a request. */
 export function checkHistories(
 	histories: ReadonlyArray<readonly Operation[]>,
 	logs: readonly ReplicaLog[],

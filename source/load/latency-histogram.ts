@@ -10,14 +10,11 @@ export class LatencyHistogram {
 		this.#histogram.record(Math.max(1, Math.round(ms * microsecondsPerMs)));
 	}
 
-	/**
-	 * Returns the nearest-rank quantile for `share` (0 to 1) in milliseconds, or null if nothing was recorded.
-	 */
+	/** Returns the nearest-rank quantile for `share` (0 to 1); null if nothing was recorded. */
 	quantile(share: number): number | null {
 		const {count} = this.#histogram;
 		if (count === 0) return null;
-		// The nearest-rank method rounds the rank up, whereas the histogram would round it to the nearest
-		// integer.
+		// Round the rank up, because the histogram would round it to the nearest integer.
 		const rank = Math.max(1, Math.ceil(share * count));
 		return this.#histogram.percentile((100 * rank) / count) / microsecondsPerMs;
 	}

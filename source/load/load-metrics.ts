@@ -7,10 +7,7 @@ export type Latency = {
 	readonly p95: number;
 	readonly p99: number;
 	readonly max: number;
-	/**
-	 * The number of latencies in each bucket of `latencyBucketsMs`. The last entry counts those above the
-	 * highest bound.
-	 */
+	/** The count in each bucket of `latencyBucketsMs`, and last of those above the highest bound. */
 	readonly counts: readonly number[];
 };
 

@@ -17,16 +17,11 @@ const operationSchema = v.strictObject({
 	text: v.string(),
 	/** Submission time in milliseconds on the machine's monotonic clock, which all its processes share. */
 	start: v.pipe(v.number(), v.finite()),
-	/**
-	 * Acknowledgement time. Null unless the status is `ok`: an unacknowledged operation may take effect at any
-	 * time.
-	 */
+	/** Null unless the status is `ok`: an unacknowledged operation may take effect at any time. */
 	end: v.nullable(v.pipe(v.number(), v.finite())),
 	position: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
 	slot: v.nullable(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
-	/**
-	 * `unknown`: the message may be in the log, now or later. `failed`: it is not in the log and never will be.
-	 */
+	/** `unknown`: the message may be in the log, now or later. `failed`: it is not, and never will be. */
 	status: v.picklist(['ok', 'unknown', 'failed']),
 });
 
@@ -88,10 +83,7 @@ export class OperationLog {
 		this.#fd = fd;
 	}
 
-	/**
-	 * Creates the file, overwriting any existing one. Rejects with the file system error if it cannot be
-	 * opened.
-	 */
+	/** Creates or overwrites the file. Rejects with the system's error. */
 	static async create(path: string): Promise<OperationLog> {
 		const fd = await promisify(open)(path, 'w', 0o600);
 		// A pipe or a terminal cannot be synced.
@@ -104,10 +96,7 @@ export class OperationLog {
 		this.#stream.write(`${JSON.stringify({client, sequence, text, start, end, position, slot, status})}\n`);
 	}
 
-	/**
-	 * Syncs and closes the file. Rejects with the first file system error, including that of an earlier
-	 * write or sync.
-	 */
+	/** Syncs and closes the file. Rejects with the first error, even of an earlier write or sync. */
 	async close(): Promise<void> {
 		try {
 			if (this.#stream.errored !== null) throw this.#stream.errored;

@@ -56,10 +56,7 @@ export type LoadReport = {
 	/** Time from the start of the load to the last acknowledgement. */
 	readonly seconds: number;
 	readonly throughput: number;
-	/**
-	 * Time from submission to acknowledgement. For the first message of a session, this includes opening the
-	 * session.
-	 */
+	/** From submission to acknowledgement, including the opening of a session for its first message. */
 	readonly latencyMs: Readonly<Record<Exclude<keyof Latency, 'counts'>, number | null>>;
 	/** The number of view changes since the first acknowledgement. */
 	readonly viewChanges: number;

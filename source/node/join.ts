@@ -74,10 +74,7 @@ const isSigned = (proof: unknown, key: Buffer, ...content: readonly unknown[]): 
 /** The part of a running node that handles join requests. */
 type JoinHandler = {
 	readonly description: ClusterDescription;
-	/**
-	 * Adds a member and resolves with its id; undefined if the request is stale. Rejects if the outcome is
-	 * unknown.
-	 */
+	/** Resolves with the new member's id; undefined if the request is stale. Rejects if the outcome is unknown. */
 	addMember(join: Join): Promise<ReplicaId | undefined>;
 };
 

@@ -43,9 +43,7 @@ export async function lockNodeDirectory(
 	};
 }
 
-/**
- * Creates the storage of a new cluster. Its first slot makes this node the only member and the only voter.
- */
+/** Creates a new cluster's storage, whose first slot makes this node the only member and voter. */
 export async function foundCluster(
 	host: Host,
 	path: string,

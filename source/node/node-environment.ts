@@ -1,10 +1,7 @@
 import type {Environment, Settings} from '../replication/index.ts';
 import type {JoinChannel} from './join.ts';
 
-/**
- * The replication library's `Environment`, extended with settings, a join channel and a key. `startNode` passes the
- * real one.
- */
+/** What a node needs from the outside world. `startNode` passes the real one. */
 export type NodeEnvironment = Environment & {
 	readonly settings: Settings;
 	readonly joinChannel: JoinChannel;

@@ -44,7 +44,6 @@ export function toSourceError(error: unknown): Error {
 	return refusal('DIRECTORY_UNUSABLE', `${error.message}: ${advice}`, {cause: error});
 }
 
-/** Creates the error for a call whose signal was aborted. */
 export const abortedError = ({reason}: AbortSignal, outcome: CommandOutcome): NodeError =>
 	new NodeError('ABORTED', outcome, `the call was aborted: ${messageOf(reason)}`, {cause: reason});
 
@@ -68,7 +67,6 @@ export function abortedStartError(
 export const backupFailed = (path: string, problem: string, options?: ErrorOptions): NodeError =>
 	refusal('BACKUP_FAILED', `cannot write the backup ${path}: ${problem}`, options);
 
-/** Creates the error for a call to a stopped node, given the reason why it stopped. */
 export function stoppedError(reason: Error, outcome: CommandOutcome): NodeError {
 	const code = reason instanceof NodeError && reason.code === 'REMOVED' ? 'REMOVED' : 'STOPPED';
 	return new NodeError(code, outcome, reason.message, {cause: reason});
@@ -81,14 +79,12 @@ export const diverged = (path: string, {slot, against}: Divergence): Error =>
 		`this node has computed different results from ${against.length === 1 ? 'the only voter' : `${against.length} voters`} up to slot ${slot}, and stays stopped: it ran different code, \`apply\` is not deterministic, or the directory is damaged; start it with the others' code, an empty directory and \`join\`; if no majority is left, call \`recoverCluster\` with another node's directory, or with this one after deleting ${verdictPath(path, 'diverged')}`,
 	);
 
-/** Creates the error for a replay whose results differ from those that the node had recorded. */
 export const replayDiffers = (slot: Slot): Error =>
 	refusal(
 		'INCOMPATIBLE_CODE',
 		`replaying the log up to slot ${slot} gives different results than before: \`apply\` has changed without a new \`version\`, or is not deterministic; no file was changed: start this node with the code that it ran before, or with an empty directory and \`join\``,
 	);
 
-/** Creates the error for a snapshot or a backup whose format only a newer release can read. */
 export const snapshotTooNew = (format: number, latest: number): Error =>
 	refusal(
 		'INCOMPATIBLE_CODE',
@@ -111,10 +107,7 @@ const problems: Partial<Record<HandshakeError['kind'], string>> = {
 		'runs with an older copy of its directory, and is refused: if this node has a quorum, start that one with an empty directory and `join`, and otherwise see `recoverCluster`',
 };
 
-/**
- * Describes a peer connection problem, with advice that refers to `NodeOptions`. The text is meant to be
- * appended to the peer's name.
- */
+/** Describes a problem with advice that refers to `NodeOptions`, phrased to follow the peer's name. */
 export const describePeerProblem = ({kind, text}: HandshakeError): string =>
 	kind === 'certificate' ? describeTlsProblem(text) : (problems[kind] ?? text);
 

@@ -22,13 +22,9 @@ import {SnapshotFiles} from './snapshot-files.ts';
 import {maxStateBytes} from './state-encoding.ts';
 import {type UpgradeBackup, writeUpgradeBackup} from './upgrade-backup.ts';
 
-/** The default journal size at which a snapshot is taken. */
 const defaultSnapshotBytes = 16_777_216;
 
-/**
- * The minimum backoff after a failed snapshot. The backoff is also at least ten times the duration of the
- * attempt.
- */
+/** The minimum backoff after a failed snapshot; a slow attempt waits ten times its duration instead. */
 const snapshotRetryMs = 10_000;
 
 /** A snapshot that blocks the process for longer than this is logged. */

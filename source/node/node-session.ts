@@ -1,9 +1,7 @@
 import type {Outcome} from './outcome.ts';
 import type {Change, SessionRequest} from './requests.ts';
 
-/**
- * The limit on the total size of the results that a session keeps, because they are part of every snapshot.
- */
+/** Limits the total size of a session's results, which are part of every snapshot. */
 const maxResultBytes = 4_194_304;
 
 /** The serializable form of a session, as stored in snapshots. */
@@ -61,10 +59,7 @@ export class NodeSession {
 		}
 	}
 
-	/**
-	 * Stores an outcome for the submitting node, which never applies the request itself if it catches up from a
-	 * snapshot.
-	 */
+	/** Keeps an outcome for the submitting node, which may catch up from a snapshot instead of applying it. */
 	#keep(sequence: number, outcome: Outcome): void {
 		const fits = this.#resultBytes + resultBytesOf(outcome) <= maxResultBytes;
 		this.outcomes.set(sequence, fits ? outcome : resultNotKept);

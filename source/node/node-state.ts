@@ -12,7 +12,6 @@ import {deserialize} from './serialization.ts';
 import {decodeSnapshotState, encodeSnapshotState} from './state-encoding.ts';
 import {assertImplemented, upgradeFailed, versionsOf} from './versions.ts';
 
-/** The application's state machine. */
 type Application = Pick<
 	NodeOptions<unknown, unknown, unknown>,
 	'apply' | 'snapshot' | 'restore' | 'upgrade' | 'version' | 'oldestVersion'
@@ -140,18 +139,13 @@ export class NodeState {
 		return session.run > run || session.has(sequence);
 	}
 
-	/**
-	 * Returns the outcomes that a node may have missed during the given run. Used after installing a snapshot.
-	 */
+	/** Returns the outcomes of a run that a node may have missed by installing a snapshot. */
 	outcomesFor(node: ReplicaId, run: number): ReadonlyMap<number, Outcome> {
 		const session = this.#sessions.get(node);
 		return session?.run === run ? session.outcomes : new Map();
 	}
 
-	/**
-	 * Turns this into the initial state of a new one-member cluster, keeping the application's state and the
-	 * retry window.
-	 */
+	/** Starts a new one-member cluster, keeping the application's state and the retry window. */
 	refound(founder: Member, generation: number): void {
 		const {id, storageId} = founder;
 		this.generation = generation;
@@ -248,8 +242,7 @@ export class NodeState {
 
 	#applyChange(change: Change, context: ApplyContext): Outcome {
 		const applyCommand = (text: string) => {
-			// A decoding failure stops this node instead of failing the command, because other nodes may have
-			// applied it.
+			// A decoding failure stops this node, not just the command, which other nodes may have applied.
 			const command = deserialize(text);
 			const refusal = refuseUnlisted(command, {version: context.version, commandTypes: this.commandTypes});
 			if (refusal) return refusal;

@@ -53,7 +53,6 @@ export class Notifier {
 		this.#add(() => ({type: 'upgrade', from, ...context, isReplayed}));
 	}
 
-	/** Reports that a snapshot has replaced the state. */
 	snapshotRestored(slot: Slot): void {
 		this.#add(() => ({type: 'snapshot', slot}));
 	}

@@ -314,10 +314,7 @@ export function refuseAsync(subject: string, candidate: unknown): void {
 	if (isAsyncFunction(candidate)) throw asyncError(subject);
 }
 
-/**
- * Returns `result`, or throws a TypeError if it is a promise. Catches functions that are not declared
- * `async`.
- */
+/** Throws a TypeError if `result` is a promise, as from a function that is not declared `async`. */
 export function assertSynchronous<Result>(name: 'apply' | 'restore' | 'upgrade', result: Result): Result {
 	if (typeof (result as Partial<PromiseLike<unknown>> | null)?.then !== 'function') return result;
 	// An unhandled rejection would end the process, on every node and at every replay.

@@ -50,7 +50,6 @@ export function sizeOfChange(change: Change): number {
 		: otherFields;
 }
 
-/** A request in the log. */
 export type NodeRequest = SessionRequest | VersionRequest;
 
 /**

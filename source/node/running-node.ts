@@ -72,10 +72,7 @@ type NodeParts = {
 type Application = NodeOptions<unknown, unknown, unknown>;
 type NodeReplica = RunningReplica<NodeRequest, SnapshotTransfer, NodeMachine>;
 
-/**
- * The `Node` implementation returned to applications. It translates their calls into requests and reads on a
- * running replica.
- */
+/** Translates an application's calls into requests and reads on a running replica. */
 export class RunningNode implements Node<unknown, unknown> {
 	readonly #application: Application;
 	readonly #parts: NodeParts;
@@ -199,9 +196,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		this.#replica.peers.introduce(members.map(peerAddressOf));
 	}
 
-	/**
-	 * Completes start-up: later failures are reported to `onStop`. Rejects if the replica has already failed.
-	 */
+	/** Reports later failures to `onStop`. Rejects if the replica has already failed. */
 	async activate(): Promise<void> {
 		if (this.#replica.isStopped) throw await this.#replica.failure;
 		void this.#replica.failure.then(error => this.#onFailure(error));
@@ -225,8 +220,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		const cancelRead = replica.read(resolve);
 		const cancelAbort = onAbort(signal, () => reject(abortedError(signal!, 'not applied')));
 		this.#pendingReads.add(reject);
-		// Count timer intervals instead of elapsed time, so that a suspended process does not time out on
-		// resuming.
+		// Count timer intervals, not elapsed time, so that a suspended process does not time out on resuming.
 		let waitedMs = 0;
 		let isInLog = false;
 		const check = () => {
@@ -330,17 +324,13 @@ export class RunningNode implements Node<unknown, unknown> {
 		return this.#state.members.some(({id, isLeaving}) => isLeaving && id === this.#parts.identity.id);
 	}
 
-	/**
-	 * True if a request can succeed: this node hears from a majority, or from a leader that it does not
-	 * suspect.
-	 */
+	/** Whether this node hears from a majority, or from a leader that it does not suspect. */
 	get #reachesCluster(): boolean {
 		const {core, voters} = this.#replica;
 		const followsLeader = core.leader !== null && core.leader !== core.options.id;
 		return (followsLeader && !core.failureDetector.isSuspecting) || voters.hasQuorum;
 	}
 
-	/** The reason why a read cannot complete, for the timeout error. */
 	get #readFailureReason(): string {
 		const {core, voters} = this.#replica;
 		if (!voters.hasQuorum) return 'no quorum';
@@ -417,8 +407,7 @@ export class RunningNode implements Node<unknown, unknown> {
 		const error = toNodeError(cause);
 		await this.#close().catch(() => {});
 		const {onStop = rethrow} = this.#application;
-		// Call `onStop` outside this promise, so that the default handler ends the process with an uncaught
-		// exception.
+		// Leave this promise, so that the default `onStop` ends the process with an uncaught exception.
 		this.#parts.environment.clock.defer(() => onStop.call(this.#application, error));
 	}
 }

@@ -4,10 +4,7 @@ import type {ReplicaId, Slot} from '../consensus/index.ts';
 import type {Clock, TransferChannel} from '../replication/index.ts';
 import {TransferSource} from '../replication/runtime.ts';
 
-/**
- * Requests the snapshot of `slot`, starting at `fromByte`. If that snapshot is gone, the peer sends its
- * latest one.
- */
+/** Asks for the snapshot of `slot`. If that is gone, the peer sends its latest one. */
 export type SnapshotRequest = {
 	readonly type: 'snapshotRequest';
 	readonly slot: Slot;
@@ -30,10 +27,7 @@ export type SnapshotTransfer = SnapshotRequest | SnapshotPart;
 
 export const hashOf = (content: Buffer): string => hash('sha256', content);
 
-/**
- * How long the source may be silent before another peer is asked. A source pauses while taking its own
- * snapshot.
- */
+/** Another peer is asked after this silence. A source pauses while taking its own snapshot. */
 const sourceTimeoutMs = 3000;
 /** How long a peer is avoided after it has sent a damaged snapshot. It may be the only source. */
 const avoidMs = 5000;
@@ -76,10 +70,7 @@ export class SnapshotFetcher {
 		this.#source = new TransferSource(options.now, sourceTimeoutMs);
 	}
 
-	/**
-	 * Starts or resumes downloading from this peer, unless another peer is the current source. Called on each
-	 * of the peer's heartbeats.
-	 */
+	/** Starts or resumes a download, unless another peer is the source. Called on each heartbeat of `peer`. */
 	requestFrom(peer: ReplicaId): void {
 		const {appliedSlot, now, transfers} = this.#options;
 		const isAvoided = now() < (this.#avoidedUntilMs.get(peer) ?? Number.NEGATIVE_INFINITY);

@@ -14,7 +14,6 @@ export type VersionOptions = {
 	readonly oldestVersion?: number | undefined;
 };
 
-/** Returns the oldest and the latest version that a program implements. */
 export const versionsOf = ({version = 1, oldestVersion = 1}: VersionOptions) => ({
 	oldest: oldestVersion,
 	latest: version,
@@ -35,7 +34,6 @@ export function assertImplemented(options: VersionOptions, version: number, hold
 	);
 }
 
-/** Creates the error with which a node stops when `upgrade` throws. */
 export const upgradeFailed = (from: number, to: number, slot: Slot, cause: unknown): Error =>
 	refusal(
 		'UPGRADE_FAILED',

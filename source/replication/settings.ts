@@ -22,9 +22,7 @@ export type Settings = {
 	readonly batchBytes: number;
 	/** Size of the log that stays in memory after a checkpoint, for lagging replicas. */
 	readonly retainBytes: number;
-	/**
-	 * The maximum log growth after a checkpoint. Beyond it, the replica stops voting until the next checkpoint.
-	 */
+	/** Log growth after a checkpoint beyond which the replica stops voting until the next one. */
 	readonly backlogBytes: number;
 	/** Number of queued commands at which further ones are rejected. */
 	readonly queueRequests: number;

@@ -14,9 +14,7 @@ import type {LogVersion} from './wire/versions.ts';
 export type StateMachine<Command, Transfer> = {
 	/** The last slot that the state reflects. After a state transfer it is ahead of the consensus core. */
 	readonly appliedSlot: Slot;
-	/**
-	 * The voters that decide the slot after `appliedSlot`, taken from the last value with `next` (rule R12).
-	 */
+	/** The voters of the slot after `appliedSlot`, from the last value with `next` (rule R12). */
 	readonly configuration: Configuration;
 	/** The replicas as of `appliedSlot`. Return the same object until they change. */
 	readonly replicaSet: ReplicaSet;
@@ -33,10 +31,7 @@ export type StateMachine<Command, Transfer> = {
 	apply(decisions: readonly Decision<Command>[]): void;
 	/** Deduplication: returns true if the command has been applied, or can no longer have an effect. */
 	isObsolete(command: Command): boolean;
-	/**
-	 * Returns the hash used to compare replicas at a slot; undefined if the slot is not applied yet, or too
-	 * old.
-	 */
+	/** Returns the hash by which replicas compare a slot; undefined if it is not applied yet, or too old. */
 	hashAt(slot: Slot): string | undefined;
 
 	/** Polled while the replica is active. `journalBytes` have been written since the last checkpoint. */
@@ -59,36 +54,25 @@ export type StateMachine<Command, Transfer> = {
 	close(): Promise<void>;
 };
 
-/**
- * A captured state. The library calls `persist`, truncates the journal, and then calls `release` (rule R8).
- */
+/** The library calls `persist`, truncates the journal, and then calls `release` (rule R8). */
 export type Checkpoint = {
-	/**
-	 * Bytes of log to keep in memory on top of `Settings.retainBytes`, for a peer that is downloading an older
-	 * state.
-	 */
+	/** Log to keep on top of `Settings.retainBytes`, for a peer that is downloading an older state. */
 	readonly extraRetainBytes?: number;
 	/** Makes the state durable. Resolves with the point at which the next journal starts. */
 	persist(): Promise<LogPoint>;
-	/**
-	 * Called once the journal starts at `start`. Data that only the older journal needed may then be deleted.
-	 */
+	/** Called once the journal starts at `start`, so data that only the older one needed may be deleted. */
 	release(start: LogPoint): Promise<void>;
 };
 
 /** The replicas of the cluster. The library connects to them, and moves the voters toward `wantedVoters`. */
 export type ReplicaSet = {
-	/**
-	 * All replicas, including this one. A leaving replica stays listed until it is released; see `releases`.
-	 */
+	/** All replicas, including this one, and leaving ones until they are released; see `releases`. */
 	readonly peers: readonly PeerAddress[];
 	/** The lowest id that the log has never used. A lower id that is not in `peers` has been released. */
 	readonly nextId: ReplicaId;
 	/** The replicas that should be voters. Any other voter is demoted as soon as that is safe. */
 	readonly wantedVoters: readonly ReplicaId[];
-	/**
-	 * Returns whether the next epoch may have this many voters. `isRemoving` is true if the change demotes any.
-	 */
+	/** Whether the next epoch may have this many voters. `isRemoving`: the change demotes some. */
 	allowsVoters(count: number, isRemoving: boolean): boolean;
 };
 
@@ -102,10 +86,7 @@ export type MachineContext<Transfer> = {
 	readonly disk: Disk;
 	/** The channel for state transfers. Usable from the first call of `fetchState` or `onTransfer`. */
 	readonly transfers: TransferChannel<Transfer>;
-	/**
-	 * Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it
-	 * throws.
-	 */
+	/** Makes a callback do nothing once the replica has stopped, and stop the replica if it throws. */
 	readonly guard: Guard;
 	/** Stops the replica permanently, for example after a disk error. */
 	fail(error: unknown): void;
@@ -119,10 +100,7 @@ export type Guard = <Arguments extends unknown[]>(
 export type TransferChannel<Transfer> = {
 	/** Sends a small message, such as the request for a page. */
 	send(to: ReplicaId, message: Transfer): void;
-	/**
-	 * Returns the size in bytes of the page to send to a peer that requested `offset`; 0 while that page is in
-	 * flight.
-	 */
+	/** Returns the size of the page for a peer that requested `offset`; 0 while that page is in flight. */
 	pageBytes(to: ReplicaId, offset: number): number;
 	/** Sends a page of the state. The time until the next request measures the bandwidth. */
 	sendPage(to: ReplicaId, message: Transfer, page: Page): void;
@@ -130,14 +108,9 @@ export type TransferChannel<Transfer> = {
 	leader(): ReplicaId | null;
 	/** Reports that a page has arrived, so that the leader is not suspected while the transfer is running. */
 	onProgress(): void;
-	/**
-	 * Reports that the fetched state is applied. The library takes a checkpoint, and the core resumes there.
-	 */
+	/** Reports that the fetched state is applied. The core resumes at a new checkpoint of it. */
 	onComplete(): void;
-	/**
-	 * Reports that a peer's state is not an extension of this replica's. If too many voters differ, the
-	 * replica stops.
-	 */
+	/** Reports that a peer's state does not extend this one. If too many voters differ, the replica stops. */
 	onMismatch(peer: ReplicaId): void;
 };
 

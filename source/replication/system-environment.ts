@@ -17,10 +17,7 @@ const clock: Clock = {
 /** The real clock, randomness and disk. */
 export const systemHost: Host = {clock, random: Math.random, randomBytes, disk: systemDisk};
 
-/**
- * The real `ReplicaSetup.sleptMs`. The system's uptime includes suspensions, and the monotonic clock does
- * not.
- */
+/** The real `ReplicaSetup.sleptMs`. Unlike the monotonic clock, the uptime includes suspensions. */
 export const systemSleptMs = (): number => 1000 * uptime() - performance.now();
 
 /** The socket module, loaded lazily because clients also import this library and need no socket.io server. */

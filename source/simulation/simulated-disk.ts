@@ -75,10 +75,7 @@ export class SimulatedDisk implements Disk {
 	/** The number of steps that the disk has executed. A crash can occur between any two. */
 	steps = 0;
 	onStep: () => void = () => {};
-	/**
-	 * Schedules the disk's next step. Only a sync takes time; `syncedPath` is the file or directory being
-	 * synced.
-	 */
+	/** Schedules the next step. Only a sync takes time, and has the `syncedPath` of its file or directory. */
 	schedule: (run: () => void, syncedPath?: string) => void = run => queueMicrotask(run);
 	/** Called after a file was synced, with the path under which it was opened and its durable content. */
 	onSynced: (path: string, content: Buffer) => void = () => {};
@@ -112,10 +109,7 @@ export class SimulatedDisk implements Disk {
 		this.#logSyncCount = 0;
 	}
 
-	/**
-	 * Simulates a process crash: abandons all pending operations, and returns the disk as the next process sees
-	 * it.
-	 */
+	/** Abandons all pending operations, and returns the disk as the next process sees it. */
 	killProcess(): SimulatedDisk {
 		this.#isProcessKilled = true;
 		const next = new SimulatedDisk(this.#random, new Map());
@@ -265,8 +259,7 @@ export class SimulatedDisk implements Disk {
 
 	#failSync(file: SimulatedFile): never {
 		this.faultPlan = {};
-		// After a failed fsync the kernel marks the pages clean: they are never written, but reads still return
-		// them.
+		// The kernel marks the pages clean after a failed fsync: reads return them, but they are never written.
 		file.dirtySectors.clear();
 		throw errorWithCode('EIO', 'i/o error, fsync');
 	}

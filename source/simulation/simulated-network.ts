@@ -95,9 +95,7 @@ export class NetworkInterface implements Network {
 		this.shutDown(true);
 	}
 
-	/**
-	 * Ends all connections. If `isNoticed` is false the host has lost power, and its peers have to time out.
-	 */
+	/** Ends all connections. Unless `isNoticed`, the host has lost power, and its peers have to time out. */
 	shutDown(isNoticed: boolean): void {
 		const {servers, silentHosts} = this.network;
 		this.#isShutDown = true;
@@ -143,9 +141,7 @@ export class NetworkInterface implements Network {
 	}
 }
 
-/**
- * Data that has been sent and not delivered yet. `run` is called once it and all earlier data have arrived.
- */
+/** Data in transit. `run` is called once it and all earlier data have arrived. */
 type Segment = {readonly run: () => void; hasArrived: boolean};
 
 /** One end of a connection. */

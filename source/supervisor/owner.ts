@@ -5,10 +5,7 @@ import type {ReplicaId} from '../consensus/index.ts';
 /** How often a replica checks that its owner is alive. */
 const pollMs = 500;
 
-/**
- * Called in a replica process: resolves when its owner exits for any reason. Never resolves if it has no
- * owner.
- */
+/** Resolves in a replica process when its owner exits for any reason; never if it has no owner. */
 export async function waitForOwnerExit(data: string, id: ReplicaId): Promise<void> {
 	while (firstOwner !== null && isAlive(firstOwner)) await sleep(pollMs);
 	// The owner may have given up this replica before exiting; see `Supervisor.leaveRunning`.

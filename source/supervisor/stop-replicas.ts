@@ -15,10 +15,7 @@ export const refuseRequestsSignal = 'SIGURG';
  * keep running, such as the chat client, ignore it.
  */
 export const stoppedSignal = 'SIGURG';
-/**
- * The number of consecutive polls in which the logs must match. A single match could be a coincidence while a
- * decision is in flight.
- */
+/** The logs must match in this many polls in a row, since a decision may be in flight during one. */
 const stablePolls = 3;
 const pollMs = 25;
 

@@ -18,8 +18,7 @@ export function filterFrames({io: {engine}}: {readonly io: Socket['io']}, onUnex
 			return;
 		}
 
-		// Leave `error` packets alone: engine.io uses one shared object for all unparsable frames, and they are
-		// harmless.
+		// Leave `error` packets alone: they are harmless, and engine.io uses one object for all of them.
 		if (packet.type !== 'error') packet.type = 'noop';
 		onUnexpected();
 	});
@@ -35,9 +34,7 @@ function isOpenFrame({type, data}: Frame): boolean {
 	);
 }
 
-/**
- * Returns whether a frame is valid after `open`: a control packet, or a connect, disconnect or event message.
- */
+/** After `open`, only control packets and connect, disconnect and event messages are valid. */
 function isExpectedFrame({type, data}: Frame): boolean {
 	if (type === 'message') return typeof data === 'string' && /^(?:0\{|1$|2\[)/.test(data);
 	return type === 'ping' || type === 'noop' || type === 'close';

@@ -10,10 +10,7 @@ export function expect(what: string, isTrue: boolean, seen: string | number): as
 	if (!isTrue) throw new Error(`expected: ${what}; seen: ${seen}`);
 }
 
-/**
- * Asserts a precondition without which a pass would prove nothing. A violation makes the scenario
- * inconclusive.
- */
+/** Asserts a precondition without which a pass would prove nothing; see `NoVerdictError`. */
 export function assume(what: string, isTrue: boolean, seen: string | number): asserts isTrue {
 	if (!isTrue) throw new NoVerdictError(`needed: ${what}; seen: ${seen}`);
 }

@@ -20,10 +20,7 @@ export class IrcWitness implements Witness {
 	readonly #directory: string;
 	#hasJoined = false;
 
-	/**
-	 * Starts the IRC gateway and ii, and waits until ii has joined. Resolves with undefined if ii is not
-	 * installed.
-	 */
+	/** Starts the gateway and ii, and waits until ii has joined; undefined if ii is not installed. */
 	static async start(
 		cluster: ScenarioCluster & {readonly files: ClusterFiles; readonly programs: Programs},
 	): Promise<IrcWitness | undefined> {
@@ -55,10 +52,7 @@ export class IrcWitness implements Witness {
 		});
 	}
 
-	/**
-	 * True once ii has joined the room used by the load clients. As a side effect, polling this getter sends
-	 * the join command once the server has welcomed ii.
-	 */
+	/** True once ii has joined the load's room. Polling this also sends the join command after the welcome. */
 	get #isListening(): boolean {
 		if (!this.#hasJoined && this.#read('out').includes('Welcome')) {
 			appendFileSync(join(this.#directory, host, 'in'), `/j ${loadRoom}\n`);
@@ -68,9 +62,7 @@ export class IrcWitness implements Witness {
 		return this.#read(loadRoom, 'out').includes('joined');
 	}
 
-	/**
-	 * Asserts that ii has received every message acknowledged since it joined, exactly once and in log order.
-	 */
+	/** Asserts that ii has each message acknowledged since it joined, exactly once and in log order. */
 	async expectMessages(cluster: ScenarioCluster, operations: readonly Operation[]): Promise<void> {
 		const written = operations
 			.filter(({status}) => status === 'ok')

@@ -76,9 +76,7 @@ export class LoadClients {
 		return new Set(this.answersSince(since).map(({client}) => client)).size;
 	}
 
-	/**
-	 * Stops the clients with SIGINT, which lets in-flight requests finish. Resolves with all their operations.
-	 */
+	/** Sends SIGINT, which lets in-flight requests finish, and resolves with all operations. */
 	async stop(): Promise<readonly Operation[]> {
 		this.signal('SIGINT');
 		for (const client of this.#processes) await client.expectExit(130);

@@ -13,9 +13,7 @@ type ProgramOptions = {
 
 export type Program = {
 	readonly process: ChildProcess;
-	/**
-	 * Waits for the program to exit. Rejects with its last stderr line if the exit code differs from `code`.
-	 */
+	/** Waits for the exit, and rejects with the last stderr line unless it has this code. */
 	expectExit(code: number): Promise<void>;
 };
 

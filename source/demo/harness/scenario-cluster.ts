@@ -9,9 +9,7 @@ import type {Caption} from './presenter.ts';
 type WaitOptions = {
 	/** Timeout in seconds. Default: 20. */
 	readonly seconds?: number;
-	/**
-	 * A progress indicator. The timeout restarts whenever its value changes, which accommodates slow machines.
-	 */
+	/** The timeout restarts whenever this value changes, which accommodates slow machines. */
 	readonly progress?: () => unknown;
 };
 
@@ -85,9 +83,7 @@ export abstract class ScenarioCluster {
 	/** Throws if a background error has made it impossible to continue the phase. */
 	protected abstract checkErrors(): void;
 
-	/**
-	 * The leader of the highest view among the running replicas, or undefined if that view has no leader yet.
-	 */
+	/** The leader of the running replicas' highest view; undefined if it has none yet. */
 	get leader(): ReplicaId | undefined {
 		const statuses = this.alive.map(id => this.status(id));
 		const highest = Math.max(...statuses.map(status => status?.view ?? 0));
@@ -183,9 +179,7 @@ export abstract class ScenarioCluster {
 		else expect(what, isTrue, seen);
 	}
 
-	/**
-	 * Asserts that at most `atMost` view changes have occurred after view `since`, and returns their number.
-	 */
+	/** Asserts a limit on the view changes after `since`, and returns their number. */
 	expectViewChanges(since: View, atMost = 0): number {
 		const count = viewsBetween(since, this.view);
 		this.expectInTime(`at most ${atMost} view changes after view ${viewName(since)}`, count <= atMost, count);

@@ -10,16 +10,12 @@ import type {Read} from '../../load/history-checker.ts';
 export class StatusMonitor {
 	/** Each status, recorded as a possibly stale read for the history checker. */
 	readonly reads: Read[] = [];
-	/** The highest message count that any replica has reported. */
 	highestMessageCount = 0;
 	highestView: View = 0;
 	readonly #monitor: Monitor;
 	readonly #onViolation: (error: Error) => void;
 	readonly #lastSeenAt = new Map<ReplicaId, number>();
-	/**
-	 * The number of starts of each replica. A restarted replica may report a shorter log than before it was
-	 * killed.
-	 */
+	/** The starts of each replica, after which it may report a shorter log than before. */
 	readonly #runs = new Map<ReplicaId, number>();
 	readonly #views = new Map<ReplicaId, View>();
 	readonly #unsubscribe: () => void;

@@ -67,7 +67,6 @@ const stableStatusMs = 250;
 /** A `ScenarioCluster` whose replicas and clients are real processes. */
 export class TestCluster extends ScenarioCluster {
 	readonly title: string;
-	/** The initial number of replicas. Reconfigurations do not update it. */
 	readonly replicaCount: number;
 	readonly files: ClusterFiles;
 	readonly context: TestClusterContext;
@@ -188,7 +187,6 @@ export class TestCluster extends ScenarioCluster {
 		return this.context.presenter && IrcWitness.start(this);
 	}
 
-	/** Kills a replica with SIGKILL and resolves with the monotonic time of the kill. */
 	async kill(id: ReplicaId): Promise<number> {
 		expect(`replica ${id} is running`, this.#alive.has(id), 'it is down');
 		const status = this.status(id);
@@ -326,9 +324,7 @@ export class TestCluster extends ScenarioCluster {
 
 	// Shutdown
 
-	/**
-	 * Stops the clients, waits for the running replicas to converge, and checks the logs against the histories.
-	 */
+	/** Stops the clients, lets the replicas converge, and checks the logs against the histories. */
 	async finish(): Promise<PhaseFacts> {
 		const operations = await this.stopClients();
 		await Promise.all(this.alive.map(id => this.#sendFaultCommand(id, {kind: 'heal'})));
@@ -412,10 +408,7 @@ export class TestCluster extends ScenarioCluster {
 		for (const loadClients of this.#loadClients) loadClients.signal(signal);
 	}
 
-	/**
-	 * Waits for the monitor to lose its connection, so that any later status comes from the replica's next
-	 * process.
-	 */
+	/** After this, any status comes from the replica's next process. */
 	async #waitUntilDisconnected(id: ReplicaId): Promise<void> {
 		await this.waitUntil(
 			`the connection to replica ${id} is closed`,

@@ -6,9 +6,7 @@ import {singleClusterScenario} from '../harness/scenario.ts';
 import type {TestCluster} from '../harness/test-cluster.ts';
 import {summaryOf} from '../scenario-names.ts';
 
-/**
- * Scenarios that change the replica set under load. The log determines the voters, so clients need no update.
- */
+/** Changes of the replica set under load. The log determines the voters, so clients need no update. */
 
 export const replaceMachine = singleClusterScenario({
 	...summaryOf('replace-machine'),
@@ -89,9 +87,7 @@ function expectVoterChanges(cluster: TestCluster, atLeast: number): void {
 	expect(`the voters change at least ${atLeast} times`, epoch >= atLeast, epoch);
 }
 
-/**
- * Kills the leader to prove that the new replicas vote: with one of three down, every decision needs them.
- */
+/** Proves that the new replicas vote: with one of three down, every decision needs them. */
 async function killNextLeader(cluster: TestCluster): Promise<string> {
 	await cluster.waitForMessages(100);
 	const leader = await cluster.waitForLeader();

@@ -5,9 +5,7 @@ import {summaryOf} from '../scenario-names.ts';
 /** Durations of the pauses, in election timeouts. */
 const pauseTimeouts = [1, 3, 10];
 
-/**
- * Suspends the leader, which does not notice the pause and still considers itself the leader when it resumes.
- */
+/** Suspends the leader, which still considers itself the leader when it resumes. */
 export const pausedLeader = singleClusterScenario({
 	...summaryOf('paused-leader'),
 

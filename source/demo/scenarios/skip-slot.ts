@@ -37,8 +37,7 @@ export const skipSlot = singleClusterScenario<ScenarioCluster>({
 				},
 				{pausesClients: true},
 			);
-			// Real replicas elect a new leader within milliseconds of the kill, so the election is explained
-			// beforehand.
+			// Explain the election beforehand, because it follows the kill within milliseconds.
 			await cluster.explain(
 				{
 					now: `Once r${leader} is dead, may the next leader simply leave out slot ${slot}? No: it sees only its own log.`,

@@ -54,9 +54,7 @@ function* jsonPieces(value: unknown): Generator<string> {
 	} else yield JSON.stringify(value);
 }
 
-/**
- * Decodes a line; undefined if its checksum is wrong. JSON alone would not detect a flipped bit in a number.
- */
+/** Decodes a line; undefined if its checksum is wrong. JSON alone would miss a flipped bit in a number. */
 export function decodeChecksummed(line: string): Readonly<Record<string, unknown>> | undefined {
 	const checksum = createHash('sha256').update(line.slice(0, -endLength)).update('}').digest('hex');
 	if (!line.startsWith('{') || !line.endsWith(endOfLine(checksum))) return undefined;

@@ -8,7 +8,6 @@ import {isPresent, refuseSpecialFile} from '../../common/regular-file.ts';
 import {codeOf, toUserError} from '../../common/system-errors.ts';
 import type {LockOptions, Unlock} from './disk.ts';
 
-/** The name of the lock file within a directory. */
 export const lockName = 'lock';
 /** A lock file is empty, except that SQLite writes one byte on FAT under macOS. */
 const maxLockBytes = 1;
@@ -114,8 +113,7 @@ function toLockError(path: string, cause: unknown): UserError {
 
 /** Returns whether any process holds the lock of the directory, as far as a reader can tell. */
 export async function isLocked(directory: string): Promise<boolean> {
-	// Without a lock file there is no lock. Do not create one: a file created by root would lock the replica
-	// out.
+	// Do not create a missing lock file: one created by root would lock the replica out.
 	if (!isPresent(join(directory, lockName))) return false;
 	const unlock = await lockDirectory(directory, {isReader: true});
 	await unlock?.();

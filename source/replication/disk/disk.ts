@@ -52,9 +52,7 @@ export type LockOptions = {
 export type Unlock = () => Promise<void>;
 
 export type Lease = {
-	/**
-	 * Rejects with a UserError if this machine failed to renew the lease in time and another one has taken it.
-	 */
+	/** Rejects with a UserError if another machine has taken the lease after a missed renewal. */
 	readonly lost: Promise<never>;
 	readonly release: () => Promise<void>;
 };
@@ -100,9 +98,7 @@ export type LogFile = ReadableFile & {
 	size(): Promise<number>;
 	/** Returns whether `path` names this very file, which it does not after a deletion or replacement. */
 	isAt(path: string): boolean;
-	/**
-	 * Writes synchronously into the page cache. Returns the number of bytes written, or throws a system error.
-	 */
+	/** Writes to the page cache, and returns the number of bytes written. Throws a system error. */
 	write(bytes: Buffer, from: number, length: number, position: number): number;
 	truncate(bytes: number): Promise<void>;
 	datasync(): Promise<void>;

@@ -43,7 +43,6 @@ export async function readReplicaIdentity(
 	return identity;
 }
 
-/** Throws a StorageError if the storage belongs to another replica or cluster. */
 export function checkReplicaIdentity(
 	directory: string,
 	found: ReplicaIdentity,

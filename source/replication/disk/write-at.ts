@@ -1,9 +1,6 @@
 import type {LogFile} from './disk.ts';
 
-/**
- * Writes synchronously to the page cache, resuming after short writes (as on a nearly full disk). Throws on
- * error.
- */
+/** Writes to the page cache, resuming after short writes (as on a nearly full disk). Throws on error. */
 export function writeAt(file: LogFile, bytes: Buffer, position: number): void {
 	for (let from = 0; from < bytes.length; ) {
 		const count = file.write(bytes, from, bytes.length - from, position + from);

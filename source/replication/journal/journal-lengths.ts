@@ -96,7 +96,6 @@ export class JournalLengths {
 		return durableRecords + 1 >= (known.get(storageId) ?? 0);
 	}
 
-	/** Returns the lengths that are known now. */
 	snapshot(): KnownLengths {
 		return new Map(this.#lengths);
 	}

@@ -52,9 +52,7 @@ const maxSegments = 100;
 type PendingRecord = {
 	readonly buffer: RecordBuffer;
 	readonly callbacks: (() => void)[];
-	/**
-	 * True if the record holds entries from `append`. A record with only deferred entries may safely be lost.
-	 */
+	/** True if the record holds entries from `append`. Deferred ones may safely be lost. */
 	isAwaited: boolean;
 	/** True if the record starts a new segment and supersedes all older ones. */
 	readonly isRotation: boolean;
@@ -260,9 +258,7 @@ export class Journal<Command> implements DurableLog<Command> {
 		else if (!this.#isClosedOrFailed) this.#restartIdleTimer();
 	}
 
-	/**
-	 * Postpones the idle deadline. This runs after every write, so it reuses the timer instead of replacing it.
-	 */
+	/** Postpones the idle deadline. Reuses the timer, because this runs after every write. */
 	#restartIdleTimer(): void {
 		const {clock} = this.#options.host;
 		const check = () => {

@@ -17,9 +17,7 @@ export const journalPaths = (directory: string) => ({
 	journalLengths: join(directory, 'peers'),
 });
 
-/**
- * Recovers the journal of a storage directory, and checks it against its known length. See `Journal.open`.
- */
+/** Runs `Journal.open` on a storage directory, with the length that its journal is known to have. */
 export async function openJournal<Command>(
 	options: OpenJournalOptions<Command>,
 ): Promise<OpenJournal<Command> & {readonly lengths: JournalLengths}> {

@@ -36,9 +36,7 @@ export function writeHeader(buffer: Buffer, payloadBytes: number, number: number
 	return checksum;
 }
 
-/**
- * Returns the record at this offset if it is complete and intact. Throws a UserError for an unknown format.
- */
+/** Returns the record at this offset, if it is intact. Throws a UserError for an unknown format. */
 export function recordAt(buffer: Buffer, offset: number): JournalRecord | undefined {
 	if (offset + headerBytes > buffer.length) return undefined;
 	if (buffer.readUInt32BE(offset) !== magic.readUInt32BE(0)) return undefined;

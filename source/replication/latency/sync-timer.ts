@@ -22,9 +22,7 @@ export class SyncTimer {
 	readonly #now: () => number;
 	/** When the running sync began; undefined if none is running. */
 	#startedAtMs: number | undefined;
-	/**
-	 * How long the process has been awake during the running sync. A suspended process must not blame its disk.
-	 */
+	/** The time awake during the running sync, so that a suspended process does not blame its disk. */
 	#awakeMs = 0;
 	#endedAtMs = 0;
 

@@ -15,10 +15,7 @@ import {type LogVersion, negotiateVersions} from '../wire/versions.ts';
 /** The maximum length of a domain name. */
 const maxHostLength = 253;
 
-/**
- * The reason why a connection to a peer failed. Applications choose their advice by `kind`, and each kind is
- * reported once.
- */
+/** Why a connection to a peer failed. Applications choose their advice by `kind`; each is reported once. */
 export type HandshakeError = {
 	readonly kind:
 		| 'absent'
@@ -103,7 +100,6 @@ export function identityMismatch(
 	return undefined;
 }
 
-/** Returns an error if both replicas have a log, and the two logs began separately. */
 export function foundingMismatch(own: Founding, other: Founding): HandshakeError | undefined {
 	if (own === null || other === null || own === other) return undefined;
 	return {
@@ -142,33 +138,25 @@ export const invalidProof: HandshakeError = {
 	text: 'cannot prove that it knows the secret',
 };
 
-/**
- * Creates the error for a peer that runs on an older copy of its storage, and so could contradict its earlier
- * votes.
- */
+/** A peer with an older copy of its storage could contradict its earlier votes. */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
 	text: 'runs with an older copy of its storage, and is refused',
 	replica: peer,
 });
 
-/**
- * Creates the error for a second process with the same id. The two would keep displacing each other's
- * connection, so the one at the known address wins.
- */
+/** Two processes with one id would keep displacing each other, so the one at the known address wins. */
 export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 	kind: 'process',
 	text: `is not the replica ${peer} that answers at its address: stop one of them`,
 });
 
-/** Creates the error for an address at which a replica other than `expected` answers. */
 export const idMismatch = (expected: ReplicaId, found: ReplicaId): HandshakeError => ({
 	kind: 'address',
 	text: `claims to be replica ${found}`,
 	replica: expected,
 });
 
-/** Creates the error for a dialer that claims this replica's own id. */
 export const ownId = (id: ReplicaId): HandshakeError => ({
 	kind: 'id',
 	text: `claims to be replica ${id}, which is this replica's id: the same id was started twice`,

@@ -30,10 +30,7 @@ const minReconnectMs = 20;
 const maxReconnectMs = 500;
 /** Only a connection that has lasted this long resets the backoff. */
 const stableConnectionMs = 100;
-/**
- * How recently a peer must have sent something to count as alive. After a longer silence it may have lost
- * power.
- */
+/** After a longer silence a peer no longer counts as alive, since it may have lost power. */
 const aliveMs = 2000;
 /**
  * A connection is closed after 10 s without a byte; peers report at least every 5 s. The silence is counted in
@@ -59,9 +56,7 @@ export type ConnectionOptions<Message> = {
 	readonly journalLengths: Pick<JournalLengths, 'of' | 'isCurrent' | 'snapshot' | 'update'>;
 	onMessages(from: ReplicaId, messages: readonly Message[]): void;
 	onReport(peer: ReplicaId, report: PeerReport): void;
-	/**
-	 * Called when a peer proves that this replica runs on an older copy of its storage, and so must not vote.
-	 */
+	/** Called when a peer proves that this replica's storage is an older copy, which must not vote. */
 	onStorageLost(peer: ReplicaId): void;
 	/** Called when a peer proves that the cluster has released this replica. */
 	onReleased(): void;
@@ -71,7 +66,6 @@ export type ConnectionOptions<Message> = {
 type Link = {
 	readonly peer: PeerAddress;
 	readonly self: PeerAddress;
-	/** Returns the current state of this replica's storage. */
 	storage(): StorageClaim;
 	/** Handles an event that is not part of the library's protocol. Returns false if it is malformed. */
 	onOtherEvent(event: unknown, data: unknown): boolean;
@@ -324,9 +318,7 @@ export class PeerConnection<Message> {
 		}
 	}
 
-	/**
-	 * Returns the server's storage claim, provided that the server is the expected peer and its proof is valid.
-	 */
+	/** Returns the storage claim if the server is the expected peer and its proof is valid. */
 	#verifyClaim(prover: Prover, handshake: Handshake, data: unknown): StorageClaim | undefined {
 		const welcome = decodePeerWelcome(data);
 		if (welcome?.id !== this.#link.peer.id) return undefined;
@@ -335,10 +327,7 @@ export class PeerConnection<Message> {
 		return isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;
 	}
 
-	/**
-	 * Reports a handshake failure and reconnects with the maximum backoff, because a quick retry would fail
-	 * too.
-	 */
+	/** Reconnects with the maximum backoff, because a quick retry would fail too. */
 	#fail(problem: HandshakeError): void {
 		this.#reconnect(maxReconnectMs);
 		this.#link.onProblem(problem);

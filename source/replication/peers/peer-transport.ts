@@ -144,14 +144,12 @@ export class PeerTransport<Message> implements Transport<Message> {
 		return this.#peers.get(peer)?.connection.supportedVersion;
 	}
 
-	/** Starts accepting connections from peers. */
 	listen(): Promise<void> {
 		const {environment, founding, maxBurstBytes} = this.#options;
 		this.#reportedFounding = founding();
 		return environment.network.listen(connection => this.#accept(connection), maxBurstBytes);
 	}
 
-	/** Starts dialing all known peers. */
 	start(): void {
 		this.#isStarted = true;
 		for (const peer of this.#peers.values()) {
@@ -211,7 +209,6 @@ export class PeerTransport<Message> implements Transport<Message> {
 		this.#publish(`replica:${to}`, messages);
 	}
 
-	/** Sends a `PeerReport` to all peers. */
 	sendReport(): void {
 		this.#reportedFounding = this.#options.founding();
 		this.sendEvent('peerReport', this.#report);
@@ -384,8 +381,7 @@ export class PeerTransport<Message> implements Transport<Message> {
 			return undefined;
 		}
 
-		// An unknown dialer must have joined while this replica was down, and may be the only one that still has
-		// the log.
+		// An unknown dialer joined while this replica was down, and may be the only one that still has the log.
 		const peer = this.#peers.get(id) ?? this.#addPeer({...this.#ownAddress, id, host, port});
 		// The dialer's reports travel on the other connection, and may have overtaken its hello. So what the same
 		// process has reported since the challenge is no evidence against it.

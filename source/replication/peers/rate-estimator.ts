@@ -48,10 +48,7 @@ export class RateEstimator {
 		return this.#pageBytes;
 	}
 
-	/**
-	 * Records that the range [`first`, `next`) was sent. `hasMore`: the peer will request the next page at
-	 * once.
-	 */
+	/** Records that [`first`, `next`) was sent. */
 	onSent(first: number, next: number, bytes: number, hasMore: boolean, nowMs: number): void {
 		this.#pageStart = first;
 		this.#pageEnd = next;

@@ -63,10 +63,7 @@ export class RetransmissionLimiter<Command> {
 	/** The last retransmission of large commands to each peer. */
 	readonly #resentCommands = new Map<ReplicaId, {readonly key: string; readonly at: number}>();
 	#lastNumber = 0;
-	/**
-	 * The first slots of the promise pages already sent, tracked here because the core does not mark them with
-	 * `isRepeat`.
-	 */
+	/** The first slots of the promise pages already sent, which the core does not mark with `isRepeat`. */
 	#promised: {readonly view: View; readonly pages: Set<number>} = {view: noView, pages: new Set()};
 
 	constructor(options: RetransmissionLimiterOptions<Command>) {

@@ -35,9 +35,7 @@ export class TransferSource {
 		this.#minTimeoutMs = minTimeoutMs;
 	}
 
-	/**
-	 * Returns whether to request the page at this position from this peer now, and if so records the request.
-	 */
+	/** Returns whether to ask this peer for the page at `position` now, and if so records the request. */
 	tryRequest(peer: ReplicaId, position: number): boolean {
 		const active = this.#activePeer;
 		if (active === undefined) return !this.#isReceivingFrom(peer) && this.#tryStart(peer, position);
@@ -46,10 +44,7 @@ export class TransferSource {
 		return true;
 	}
 
-	/**
-	 * Records the arrival of a page from a peer. `hasMore` is true if further pages are needed, and `isLarge`
-	 * if a copy from every peer would be costly.
-	 */
+	/** `hasMore`: further pages are needed. `isLarge`: a copy from every peer would be costly. */
 	onPage(peer: ReplicaId, hasMore: boolean, isLarge = false): void {
 		if ((this.#activePeer ?? peer) !== peer) return;
 		this.#endedWithLargePage = isLarge && !hasMore;

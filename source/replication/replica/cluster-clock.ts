@@ -18,10 +18,7 @@ type ClusterClockOptions = {
  */
 export class ClusterClock {
 	readonly #options: ClusterClockOptions;
-	/**
-	 * Each peer's last reported wall clock time minus `#steadyMs`. The offset stays valid while the peer is
-	 * down.
-	 */
+	/** Each peer's last reported wall clock time minus `#steadyMs`, which stays valid while it is down. */
 	readonly #peerOffsets = new Map<ReplicaId, number>();
 	#isWithinTolerance = true;
 	/** The wall clock's offset from the monotonic clock, and the total time suspended, as of the last jump. */
@@ -61,10 +58,7 @@ export class ClusterClock {
 		return differenceMs;
 	}
 
-	/**
-	 * Returns monotonic time including suspensions, during which the peers' clocks kept running. `own` is the
-	 * wall clock time.
-	 */
+	/** Returns monotonic time plus suspensions, during which the peers' clocks ran. `own` is the wall clock. */
 	#steadyMs(own: number): number {
 		const steady = this.#options.steadyClock();
 		if (Math.abs(own - steady - this.#offset) > toleranceMs) {

@@ -19,16 +19,12 @@ import type {Transport} from '../peers/transport.ts';
 import {isCoreMessage, type Tagged} from '../wire/messages.ts';
 import {toleranceMs} from './cluster-clock.ts';
 
-/**
- * The driver's callbacks into the state machine and its clients. `Other` is the type of peer messages that
- * are not for the core.
- */
+/** Callbacks into the state machine and its clients. `Other` are the peer messages that are not for the core. */
 export type DriverCallbacks<Command, Other> = {
 	/** Called in slot order, without gaps, once for each slot. */
 	apply(decisions: readonly Decision<Command>[]): void;
 	/** Returns true if the request has been applied, or never can be, so that it need not enter the core. */
 	isObsolete(request: Command): boolean;
-	/** Returns the key by which the core identifies the request. */
 	keyOf(request: Command): string;
 	/** Called with the requests that were dropped because the queue is full. */
 	reject(requests: readonly Command[]): void;
@@ -36,9 +32,7 @@ export type DriverCallbacks<Command, Other> = {
 	fetchState(from: ReplicaId): void;
 	onPeerMessage(from: ReplicaId, message: Other): void;
 	onEvents(events: readonly ProtocolEvent[]): void;
-	/**
-	 * Returns the messages of a step that should be sent. The rest are dropped as if the network had lost them.
-	 */
+	/** Returns the messages of a step to send. The rest are dropped, as if by the network. */
 	filterMessages(messages: readonly OutgoingMessage<Command>[]): readonly OutgoingMessage<Command>[];
 };
 
@@ -75,10 +69,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 	 */
 	readonly #ineffective = new Set<string>();
 
-	/**
-	 * Creates the driver and synchronously applies the decisions in the journal. `now` returns Unix
-	 * milliseconds.
-	 */
+	/** Synchronously applies the decisions in the journal. `now` returns Unix milliseconds. */
 	constructor(
 		replica: Replica<Command>,
 		log: DurableLog<Command>,
@@ -255,10 +246,7 @@ export class ReplicaDriver<Command, Other extends Tagged> {
 		for (const entry of entries) if (entry.type === 'view') this.#durableView = entry.view;
 	}
 
-	/**
-	 * Sends one broadcast packet, then one packet per addressed peer, and finally feeds the core its messages
-	 * to itself.
-	 */
+	/** Sends one broadcast packet, then one per addressed peer, and finally the core's messages to itself. */
 	#sendMessages(outputs: readonly Output<Command>[]) {
 		const {id} = this.replica.options;
 		const toAll: Message<Command>[] = [];

@@ -56,8 +56,7 @@ export class HandOver<Sent extends Tagged> implements Transport<Sent> {
 	#isWithheld(sent: Tagged): boolean {
 		const message = sent as Message<unknown>;
 		switch (message.type) {
-			// Let proposals of earlier epochs through: batching may have delayed the one that removed the replica's
-			// vote.
+			// Let earlier epochs through: batching may have delayed the proposal that removed the replica's vote.
 			case 'accept':
 				return epochOf(message.view) >= this.#machine.configuration.epoch;
 			case 'request':

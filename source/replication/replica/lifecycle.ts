@@ -1,12 +1,9 @@
 import {toError} from '../../common/errors.ts';
 import type {Guard} from '../state-machine.ts';
 
-/**
- * Tracks whether a replica has stopped. The first error is final: nothing is sent or acknowledged after it.
- */
+/** Whether a replica has stopped. The first error is final: nothing is sent or acknowledged after it. */
 export class Lifecycle {
 	isStopped = false;
-	/** True if an error has stopped the replica. */
 	hasFailed = false;
 	readonly #failure = Promise.withResolvers<Error>();
 	/** Resolves with the error that has stopped the replica. Stays pending after a normal stop. */

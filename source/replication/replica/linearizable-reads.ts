@@ -116,10 +116,7 @@ export class LinearizableReads<Command> {
 		this.#onAnswer(core.options.id, core.options.storageId, this.#answer(number));
 	}
 
-	/**
-	 * Builds this replica's answer from memory, so that it covers every vote that has been or is about to be
-	 * sent.
-	 */
+	/** Answers from memory, which covers every vote that has been or is about to be sent. */
 	#answer(round: number): AcceptedSlot {
 		const {acceptor, voters} = this.#options.core;
 		return {

@@ -21,10 +21,7 @@ import type {Versioning} from './version-policy.ts';
 export type ReplicaSetup<Command, Transfer> = {
 	readonly environment: Environment;
 	readonly settings: Settings;
-	/**
-	 * The storage directory, created by `createStorage` and locked by the caller. The replica unlocks it on
-	 * stopping.
-	 */
+	/** Created by `createStorage`, and locked by the caller. The replica unlocks it on stopping. */
 	readonly directory: LockedDirectory;
 	readonly identity: ReplicaIdentity;
 	/**

@@ -61,13 +61,10 @@ export type ReplicaObserver<Command> = {
 	onClockDifference?(differenceMs: number): void;
 	/** Called when this replica's disk has become slow or much slower, and with null when that has ended. */
 	onSlowSync?(sync: SlowSync | null): void;
-	/** Called when the state machine's replica set has changed. */
 	onReplicaSet?(): void;
 	/** Called about once a second, when the replica reports to its peers; less often while it is idle. */
 	onReport?(): void;
-	/**
-	 * Called whenever the replica wakes up. Periodic work belongs here, so that it needs no timer of its own.
-	 */
+	/** Called whenever the replica wakes up, so that periodic work needs no timer of its own. */
 	onWake?(): void;
 	/** Returns how long an idle replica may sleep before it must call `onWake`, in milliseconds. */
 	wakeInMs?(): number;
@@ -156,9 +153,7 @@ export class RunningReplica<
 	/** The slow sync that the peers and observers were last told about. */
 	#slowSync: SlowSync | null = null;
 	readonly #observers: ReplicaObserver<Command>[] = [];
-	/**
-	 * Events emitted during recovery, buffered until observers have been added. Undefined once the loop runs.
-	 */
+	/** The events of the recovery, held until observers have been added. Undefined once the loop runs. */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
 	#replicaSet: ReplicaSet | undefined;
 	/** The pending write of the release marker; set when the cluster releases this replica. Never rejects. */
@@ -190,8 +185,7 @@ export class RunningReplica<
 		this.#decisionTimer = new DecisionTimer({now: clock.now, isPending: key => core.requests.has(key)});
 		this.#peerTimings = new PeerTimings(id, clock.now);
 
-		// Outgoing messages pass through flow control, batching, the hand-over filter, fault injection and the
-		// transport.
+		// Outgoing messages pass through flow control, batching, the hand-over filter and fault injection.
 		this.peers = this.#createTransport(lengths);
 		this.faults = new NetworkFaults({
 			random: environment.random,
@@ -406,10 +400,7 @@ export class RunningReplica<
 		})();
 	}
 
-	/**
-	 * Wraps a callback so that it does nothing once the replica has stopped, and stops the replica if it
-	 * throws.
-	 */
+	/** Like `MachineContext.guard`, and first delivers the ticks that an idle core has slept through. */
 	readonly guard: Guard = run => this.#lifecycle.guard((...args) => this.#input(() => run(...args)));
 
 	/** Stops the replica permanently, and resolves `failure` with the error. */
@@ -455,8 +446,7 @@ export class RunningReplica<
 			supportedVersion: versioning.supportedVersion,
 			founding: () => this.machine.founding ?? null,
 			packets: createPacketCodec(protocol),
-			// A new leader proposes a whole window in one step. That burst must not be mistaken for a slow
-			// consumer.
+			// A new leader proposes a whole window at once, which must not be mistaken for a slow consumer.
 			maxBurstBytes: 4 * settings.windowSlots * settings.batchBytes,
 			journalLengths,
 			durableRecords: () => this.#journal.durableRecords,
@@ -525,9 +515,7 @@ export class RunningReplica<
 		};
 	}
 
-	/**
-	 * Runs an operation that feeds the core, after delivering any ticks that an idle core has slept through.
-	 */
+	/** Feeds the core, after delivering any ticks that it has slept through. */
 	#input<Result>(run: () => Result): Result {
 		this.#tickTimer.beforeInput();
 		const result = run();
@@ -610,9 +598,7 @@ export class RunningReplica<
 		);
 	}
 
-	/**
-	 * The ids of the other two replicas, if the cluster has exactly three and every connected one is a voter.
-	 */
+	/** The other two replicas, if there are exactly three and every connected one is a voter. */
 	get #twoPeers(): readonly ReplicaId[] | undefined {
 		const {voters} = this.core.voters.configuration;
 		if (voters.length !== 3 || this.machine.replicaSet.peers.length !== 3) return undefined;

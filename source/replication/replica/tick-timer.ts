@@ -43,10 +43,7 @@ export class TickTimer {
 		this.#count(Math.min(this.#ticks - 1, Math.floor((now() - this.#countedMs) / tickMs)));
 	}
 
-	/**
-	 * Reschedules the timer. Call it after any input other than a tick, which may have changed the next due
-	 * tick.
-	 */
+	/** Call it after any input other than a tick, which may have changed the next due tick. */
 	afterInput(): void {
 		if (this.#ticks === 1) return;
 		const ticks = this.#options.nextDueTick();
@@ -63,8 +60,7 @@ export class TickTimer {
 	#wake(): void {
 		const {now, onDue, nextDueTick, tickMs} = this.#options;
 		this.#count(this.#ticks);
-		// Timers always fire slightly late, and the next sleep compensates. A delay of a whole tick counts as a
-		// pause.
+		// The next sleep makes up for a late timer, but a delay of a whole tick counts as a pause.
 		if (now() - this.#countedMs >= tickMs) this.#countedMs = now();
 		onDue();
 		this.#sleep(nextDueTick());

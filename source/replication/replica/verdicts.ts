@@ -16,7 +16,6 @@ export type Verdicts = {
 	readonly outdated: {readonly peer: ReplicaId};
 };
 
-/** Returns the path of a verdict in a storage directory. */
 export const verdictPath = (directory: string, kind: keyof Verdicts): string => join(directory, kind);
 
 /** Records a verdict durably. */

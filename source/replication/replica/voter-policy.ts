@@ -7,9 +7,7 @@ type LivePeer = {readonly storageId: string; readonly deliveredSlot: Slot};
 /** The peers with a recent heartbeat. */
 export type LivePeers = ReadonlyMap<ReplicaId, LivePeer>;
 
-/**
- * The result of `VoterPolicy.replace`. `absent` lists the replicas to be replaced that are not responding.
- */
+/** `absent` lists the replicas to be replaced that are not responding. */
 export type ReplaceResult =
 	| {readonly ok: true}
 	| {readonly ok: false; readonly reason: string; readonly absent?: readonly ReplicaId[]};
@@ -48,7 +46,6 @@ export class VoterPolicy<Command> {
 		this.#options = options;
 	}
 
-	/** True after `pause`. */
 	get isPaused(): boolean {
 		return this.#isPaused;
 	}
@@ -135,15 +132,11 @@ export class VoterPolicy<Command> {
 		this.#isPaused = true;
 	}
 
-	/** Undoes `pause`. */
 	resume(): void {
 		this.#isPaused = false;
 	}
 
-	/**
-	 * Makes these replicas voters with their current storage. Call it on the leader repeatedly until the result
-	 * is `ok`.
-	 */
+	/** Makes these replicas voters with their current storage. Repeat it on the leader until it is `ok`. */
 	replace(ids: readonly ReplicaId[]): ReplaceResult {
 		const {core, changeVoters} = this.#options;
 		const {options, proposer, voters} = core;
@@ -151,8 +144,7 @@ export class VoterPolicy<Command> {
 		if (proposer.phase !== 'leading') return {ok: false, reason: `r${options.id} is no longer the leader`};
 		const next = nextVoters(core, livePeers, ids);
 		if (next === undefined) return {ok: true};
-		// Check the quorum first: without one, no replica may discard its storage, because its votes may still be
-		// needed.
+		// Without a quorum no replica may discard its storage, whose votes may be needed, so check that first.
 		if (active.length < voters.majority)
 			return {ok: false, reason: `no quorum: only ${namesOf(active)} of ${namesOf(voters.ids)} can vote`};
 		if (typeof next === 'string')
@@ -170,10 +162,7 @@ export class VoterPolicy<Command> {
 		this.#rounds.set(peer, {slot, atMs: clock.now(), wasShort});
 	}
 
-	/**
-	 * Returns true if both the peer's last catch-up round and its current one are shorter than an election
-	 * timeout.
-	 */
+	/** Whether the peer's last and current catch-up rounds are both shorter than an election timeout. */
 	#keepsUp(peer: ReplicaId): boolean {
 		const round = this.#rounds.get(peer);
 		return round?.wasShort === true && this.#isRecent(round.atMs);
@@ -258,9 +247,7 @@ export function nextVoters<Command>(
 	return {epoch: configuration.epoch + 1, voters};
 }
 
-/**
- * Sorts voters by preference to lead the next epoch: the current leader, then live replicas, then the rest.
- */
+/** Sorts voters by preference to lead the next epoch: the leader, live replicas, the rest. */
 function inLeadingOrder(voters: readonly Voter[], leader: ReplicaId, livePeers: LivePeers): readonly Voter[] {
 	const rankOf = (id: ReplicaId) => (id === leader ? 0 : livePeers.has(id) ? 1 : 2);
 	return voters.toSorted((one, other) => rankOf(one.id) - rankOf(other.id) || one.id - other.id);

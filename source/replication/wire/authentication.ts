@@ -15,9 +15,7 @@ export type Handshake = ClusterIdentity & {
 	/** The replica that was dialed, and the nonce of its challenge. */
 	readonly server: ReplicaId;
 	readonly serverNonce: string;
-	/**
-	 * The id of the dialing replica (null for a client), and the nonce of its hello (a client's public key).
-	 */
+	/** The dialing replica (null for a client), and the nonce of its hello (a client's public key). */
 	readonly dialer: ReplicaId | null;
 	readonly dialerNonce: string;
 	/**

@@ -1,11 +1,8 @@
 import type {Epoch, Message, Slot} from '../../consensus/index.ts';
 
-/** A message that is discriminated by its `type`. */
 export type Tagged = {readonly type: string};
 
-/**
- * Everything that replicas send each other: messages of the core, of the library and of the state machine.
- */
+/** Everything that replicas send each other. `Transfer` belongs to the state machine. */
 export type PeerMessage<Command, Transfer> = Message<Command> | LibraryMessage | Transfer;
 
 export type LibraryMessage = LogHash | ReadMessage | Probe | Receipt;

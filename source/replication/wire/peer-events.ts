@@ -18,10 +18,7 @@ import type {SlowSync} from '../latency/sync-timer.ts';
  */
 export const peersPath = '/peers/';
 
-/**
- * The identity that all replicas of a cluster share. `rules` is a fingerprint of the settings that affect the
- * state.
- */
+/** What all replicas of a cluster share. For `rules`, see `Protocol.rules`. */
 export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
 
 /** A replica's `StateMachine.founding`; null while it has none, and may therefore join any cluster. */

@@ -36,14 +36,10 @@ export type SocketNetworkOptions = {
 	readonly query?: Readonly<Record<string, string>>;
 };
 
-/**
- * The frame size limit for dialers, which send only a hello. A longer frame closes the connection unparsed.
- */
+/** Dialers send only a hello. A longer frame closes the connection unparsed. */
 const maxHelloBytes = 16_384;
 const maxFrameBytes = 16_777_216;
-/**
- * Limits on the send queue of a slow peer. Exceeding one closes the connection, and the peer may reconnect.
- */
+/** A slow peer whose send queue exceeds one of these limits is disconnected, and may reconnect. */
 const maxQueuedPackets = 10_000;
 const minBacklogLimitBytes = 33_554_432;
 

@@ -17,10 +17,7 @@ export function negotiateVersions(current: number, oldest = 0) {
 		 */
 		chooseVersion: (announced: unknown): number => (Number(announced) >= current ? current : previous),
 		isSupported: (version: number): boolean => version <= current && version >= Math.max(previous, oldest),
-		/**
-		 * Explains why two programs are incompatible and which to update. The text is meant to be appended to the
-		 * other side's name.
-		 */
+		/** Explains the mismatch and which program to update, phrased to follow the other side's name. */
 		describeMismatch(version: number): string {
 			if (version < oldest) return `speaks protocol ${version}, but at least ${oldest} is needed: update it`;
 			const versions = `speaks protocol ${version}, but this program speaks ${current}`;
