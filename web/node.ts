@@ -37,7 +37,7 @@ export const hash = (algorithm: 'sha256', data: Data): string =>
 /** This comparison is not constant-time, which is fine because a simulated cluster has no secrets. */
 export const timingSafeEqual = (one: Buffer, other: Buffer): boolean => one.equals(other);
 
-export const crc32 = (data: Uint8Array): number => signedCrc32(data) >>> 0;
+export const crc32 = (data: Uint8Array, seed = 0): number => signedCrc32(data, seed) >>> 0;
 
 /** Returns bytes derived from the simulation's seed. They are not cryptographically secure. */
 export const randomBytes = (length: number): Buffer =>

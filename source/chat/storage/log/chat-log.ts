@@ -16,7 +16,7 @@ import type {MessageRange, SlotReport} from '../../model/protocol/events.ts';
 import {slotsAround} from '../../model/protocol/limits.ts';
 import {kindOf} from '../../model/state/log-lines.ts';
 import {type LogSlot, LogWalk} from '../../model/state/log-walk.ts';
-import {isUnbounded, type Period, reachesInto, timeSpanOf} from '../../model/state/period.ts';
+import {isUnbounded, type Period, reachesInto} from '../../model/state/period.ts';
 import {
 	findText,
 	type RedactedSlot,
@@ -26,7 +26,7 @@ import {
 } from '../../model/state/redaction.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import {chatLogDamaged, checkWalk, linesOf, overwriteTexts, readSlots} from './log-file.ts';
-import {addMark, type LogMark} from './log-marks.ts';
+import {addMark, type LogMark, summarize} from './log-marks.ts';
 
 /** Number of log sections verified per scrub step. Together they are about the size of one disk read. */
 const marksPerCheck = 4;
@@ -86,8 +86,6 @@ export class ChatLog {
 	readonly #unrecorded = new Set<Slot>();
 	/** The slots in `#redacted` that may still have texts in the file. */
 	readonly #pendingOverwrites = new Set<Slot>();
-	/** The CRC-32 that each section had when `readSection` last verified it, by the index of its mark. */
-	readonly #checksums = new Map<number, number>();
 	/** The index of the mark at which the next scrub step starts. */
 	#checked = 0;
 	#finalError: Error | undefined;
@@ -203,26 +201,23 @@ export class ChatLog {
 
 	/**
 	 * Reads the section that contains `position`, or the last section. Rejects with a UserError if it is damaged.
-	 * Its hashes cost more than a search, so they are verified only if its checksum is new or has changed. `spare` is
+	 * Its hashes cost more than a search, so they are verified only if its checksum is unknown or has changed. `spare` is
 	 * reused as the buffer if it is large enough, because a search reads thousands of sections.
 	 */
 	async readSection(position: number, spare?: Buffer): Promise<LogSection> {
 		const mark = this.#lastMark(each => each.position < position);
 		const [from, to = this.#end] = this.#marks.slice(mark, mark + 2);
 		const bytes = await readAt(this.#file, from!.bytes, to.bytes - from!.bytes, spare);
-		// The seed tells a section that has grown from its former self.
-		const checksum = crc32(bytes, to.bytes >>> 0);
-		if (this.#checksums.get(mark) !== checksum) {
+		if (from!.summary?.checksum !== crc32(bytes)) {
 			const walk = new LogWalk(from!, this.#redacted);
 			walk.add(bytes);
 			walk.finish();
 			checkWalk(this.#path, walk, from!, to);
-			this.#checksums.set(mark, checksum);
+			// The last section may have grown during the read.
+			if (to === (this.#marks[mark + 1] ?? this.#end))
+				this.#marks[mark] = {...from!, summary: summarize(bytes)};
 		}
 
-		// A stored index may lack the times. Those of the last section can still change.
-		if (!from!.times && to === this.#marks[mark + 1])
-			this.#marks[mark] = {...from!, times: timeSpanOf(bytes)};
 		return {after: from!.position, end: to.position, bytes};
 	}
 
@@ -232,7 +227,7 @@ export class ChatLog {
 		for (let mark = this.#lastMark(each => each.position < position); ; mark += by) {
 			const [from, to] = [this.#marks[mark], this.#marks[mark + 1]];
 			if (!from) return 0;
-			if (!to || !from.times || reachesInto(from.times, period))
+			if (!to || !from.summary || reachesInto(from.summary.times, period))
 				return Math.min(Math.max(position, from.position + 1), to?.position ?? Number.POSITIVE_INFINITY);
 		}
 	}

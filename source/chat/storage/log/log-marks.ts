@@ -1,9 +1,26 @@
 /** The chat log's sparse index. Reads and checks always cover whole sections, from one mark to the next. */
+import {crc32} from 'node:zlib';
 import type {LogPoint} from '../../../replication/index.ts';
 import {type TimeSpan, timeSpanOf} from '../../model/state/period.ts';
 
-/** The start of a section, with a span that covers the times in that section, if it is known. */
-export type LogMark = LogPoint & {readonly times?: TimeSpan};
+/** What is known about the lines of a section, without reading them. */
+type SectionSummary = {
+	/** A span that covers the times of their messages. */
+	readonly times: TimeSpan;
+	/** Their CRC-32 when they were last known to be intact. Erasing a text changes it. */
+	readonly checksum: number;
+};
+
+/** The start of a section. A stored index may lack the summary. */
+export type LogMark = LogPoint & {readonly summary?: SectionSummary};
+
+const noLines: SectionSummary = {times: [], checksum: 0};
+
+/** Returns the summary of the lines that `before` summarizes, followed by `lines`. */
+export const summarize = (lines: Buffer, before = noLines): SectionSummary => ({
+	times: timeSpanOf(lines, before.times),
+	checksum: crc32(lines, before.checksum),
+});
 
 /** The distance between marks. */
 const markBytes = 65_536;
@@ -14,9 +31,12 @@ const markBytes = 65_536;
  */
 export function addMark(marks: LogMark[], lines: Buffer, end: LogPoint, start = end): void {
 	const isSkippable = end.position === start.position && end.bytes >= start.bytes + markBytes;
-	if (isSkippable && start.bytes > marks.at(-1)!.bytes) marks.push({...start, times: []});
+	if (isSkippable && start.bytes > marks.at(-1)!.bytes) marks.push(start);
 	const last = marks.at(-1)!;
-	const times = last.bytes + lines.length === end.bytes ? ([] as const) : last.times;
-	if (times && !isSkippable) marks[marks.length - 1] = {...last, times: timeSpanOf(lines, times)};
-	if (end.bytes >= last.bytes + markBytes) marks.push({...end, times: []});
+	const before = last.bytes + lines.length === end.bytes ? noLines : last.summary;
+	const summary = isSkippable
+		? {times: [] as const, checksum: crc32(lines)}
+		: before && summarize(lines, before);
+	if (summary) marks[marks.length - 1] = {...last, summary};
+	if (end.bytes >= last.bytes + markBytes) marks.push(end);
 }

@@ -41,13 +41,20 @@ type Content = {
 	readonly state: ReturnType<typeof encodeState>;
 };
 
-type Row = readonly [slot: number, position: number, bytes: number, hash: string, times?: TimeSpan];
-const toRow = ({slot, position, bytes, hash, times}: LogMark): Row =>
-	times ? [slot, position, bytes, hash, times] : [slot, position, bytes, hash];
-const fromRow = ([slot, position, bytes, hash, times]: Row): LogMark => ({
+type Row = readonly [
+	slot: number,
+	position: number,
+	bytes: number,
+	hash: string,
+	times?: TimeSpan,
+	checksum?: number,
+];
+const toRow = ({slot, position, bytes, hash, summary}: LogMark): Row =>
+	summary ? [slot, position, bytes, hash, summary.times, summary.checksum] : [slot, position, bytes, hash];
+const fromRow = ([slot, position, bytes, hash, times, checksum]: Row): LogMark => ({
 	slot,
 	position,
 	bytes,
 	hash,
-	...(times && {times}),
+	...(times && checksum !== undefined && {summary: {times, checksum}}),
 });

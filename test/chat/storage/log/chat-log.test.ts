@@ -1,6 +1,6 @@
 import {readFileSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, test} from '@jest/globals';
+import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {encodeLogLine} from '../../../../source/chat/model/state/log-lines.ts';
 import {LogWalk} from '../../../../source/chat/model/state/log-walk.ts';
@@ -313,6 +313,21 @@ test.each([
 	await log.close();
 });
 
+test('a search after a restart checks the stored checksums instead of the hashes', async () => {
+	const all = slotsOf(Array.from({length: 300}, () => 'z'.repeat(1000)));
+	const first = await logOf(all);
+	await first.close();
+	const cache = join(directory, 'snapshot');
+	const state = new ReplicatedState({sessions: 1}).state();
+	await writeStateCache(cache, {state, marks: first.marks}, systemDisk);
+	const log = await open({marks: (await readStateCache(cache, systemDisk))!.marks, end: all.at(-1)!.end});
+	const walk = jest.spyOn(LogWalk.prototype, 'add');
+	for (const position of [1, 150, 300]) await log.readSection(position);
+	expect(walk).not.toHaveBeenCalled();
+	walk.mockRestore();
+	await log.close();
+});
+
 test('a search does not mistake an erased text or a new message for damage', async () => {
 	const all = slotsOf(['first', 'second']);
 	const log = await logOf(all.slice(0, -1));
@@ -459,7 +474,7 @@ describe('a search by time', () => {
 		const all = slotsOf(texts, timeOf);
 		const first = await logOf(all);
 		await first.close();
-		const log = await open({marks: first.marks.map(({times: _, ...mark}) => mark), end: all.at(-1)!.end});
+		const log = await open({marks: first.marks.map(({summary: _, ...mark}) => mark), end: all.at(-1)!.end});
 		expect(await sectionsRead(log, 1100, 1)).toHaveLength(first.marks.length);
 		expect(await sectionsRead(log, 1100, 1)).toHaveLength(3);
 		await log.close();
