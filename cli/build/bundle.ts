@@ -13,9 +13,15 @@ export async function bundle({external = [], ...options}: BuildOptions): Promise
 		format: 'esm',
 		platform: 'node',
 		metafile: true,
-		// Select React's production build. With DEV=true, Ink would load its developer tools from beside the
-		// program, where another user may have put them, unless it fails to resolve their package.
-		define: {'process.env.NODE_ENV': '"production"', 'import.meta.resolve': 'undefined'},
+		define: {
+			// Selects React's production build.
+			'process.env.NODE_ENV': '"production"',
+			// With DEV=true, Ink would load its developer tools from beside the program, where another user may have
+			// put them, unless it fails to resolve their package.
+			'import.meta.resolve': 'undefined',
+			// Yoga would load all of Node's `fetch`, only to read its own WebAssembly from a data URL.
+			fetch: 'undefined',
+		},
 		// `ws` works without its native add-ons, and Ink without its developer tools.
 		external: ['bufferutil', 'utf-8-validate', '*/devtools.js', ...external],
 		...options,

@@ -200,14 +200,15 @@ export class ScreenController {
 /** Structural sharing: reuses the parts of `previous` that equal `next`, so that React can skip them. */
 function reuseUnchanged<Value>(next: Value, previous: unknown): Value {
 	if (next === previous || !isObject(next) || !isObject(previous)) return next;
-	const entries = Object.entries(next).map(
-		([key, value]) => [key, reuseUnchanged(value, previous[key])] as const,
-	);
-	const isSame =
-		entries.length === Object.keys(previous).length &&
-		entries.every(([key, value]) => key in previous && value === previous[key]);
-	if (isSame) return previous as Value;
-	return (Array.isArray(next) ? entries.map(([, value]) => value) : Object.fromEntries(entries)) as Value;
+	const keys = Object.keys(next);
+	const shared = (Array.isArray(next) ? [] : {}) as Record<string, unknown>;
+	let isSame = keys.length === Object.keys(previous).length;
+	for (const key of keys) {
+		shared[key] = reuseUnchanged(next[key], previous[key]);
+		isSame &&= shared[key] === previous[key] && key in previous;
+	}
+
+	return (isSame ? previous : shared) as Value;
 }
 
 const isObject = (value: unknown): value is Record<string, unknown> =>

@@ -6,9 +6,9 @@ export type Tone = keyof typeof dark;
 
 const nickTones = ['nick0', 'nick1', 'nick2', 'nick3', 'nick4', 'nick5', 'nick6'] as const;
 
-type TextStyle = {
+export type TextStyle = {
 	readonly color?: string;
-	readonly backgroundColor?: string;
+	readonly backgroundColor?: 'blue';
 	readonly bold?: boolean;
 	readonly italic?: boolean;
 	readonly dimColor?: boolean;

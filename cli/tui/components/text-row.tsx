@@ -1,33 +1,32 @@
+import chalk, {type ForegroundColorName, type ModifierName} from 'chalk';
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
 import type {Hyperlink} from '../../../source/chat/model/text/links.ts';
 import {toAscii} from '../../../source/screen/glyphs.ts';
 import {type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
-import {themes} from '../../../source/screen/theme.ts';
+import {type TextStyle, themes} from '../../../source/screen/theme.ts';
 
 /** Provides the theme and the ASCII-only flag to all components. */
 export const StyleContext = createContext({theme: themes.dark, isAscii: false});
 
-/** One row of styled text. */
+/** One row of styled text. It is one string, because Ink composes nested `Text` elements anew for every frame. */
 export const TextRow = memo(({row}: {readonly row: Row}) => {
 	const {theme, isAscii} = use(StyleContext);
-	return (
-		<Text wrap="truncate-end">
-			{mergeSpans(row).map(({text, tone, link}, index) => {
-				const shown = withLink(withFillers(isAscii ? toAscii(text) : text), link);
-				if (Object.keys(theme[tone]).length === 0) return shown;
-				return (
-					// biome-ignore lint/suspicious/noArrayIndexKey: spans are identified by their index
-					<Text key={index} {...theme[tone]}>
-						{shown}
-					</Text>
-				);
-			})}
-		</Text>
+	const parts = mergeSpans(row).map(({text, tone, link}) =>
+		withStyle(withLink(withFillers(isAscii ? toAscii(text) : text), link), theme[tone]),
 	);
+	return <Text wrap="truncate-end">{parts.join('')}</Text>;
 });
 
-/** Merges adjacent spans of the same tone, because every `Text` element adds rendering time. */
+function withStyle(text: string, {color, backgroundColor, dimColor, ...modifiers}: TextStyle): string {
+	let style = dimColor ? chalk.dim : chalk;
+	if (color) style = color.startsWith('#') ? style.hex(color) : style[color as ForegroundColorName];
+	if (backgroundColor) style = style.bgBlue;
+	for (const [name, isOn] of Object.entries(modifiers)) if (isOn) style = style[name as ModifierName];
+	return style(text);
+}
+
+/** Merges adjacent spans of the same tone, which would otherwise repeat its escape sequences. */
 function mergeSpans(row: Row): readonly Span[] {
 	const spans: Span[] = [];
 	for (const each of row) {

@@ -53,18 +53,18 @@ export function withLineCache(InkGrid: new (size: Size) => Grid): new (size: Siz
 	};
 }
 
-/**
- * Joins the texts of a line, each of which ends its own styles. Returns undefined if they overlap, or have characters
- * without a width, which Ink drops or widens.
- */
+/** Matches a character without a width, which Ink drops or widens, unless it is a mark on the character before it. */
+const invisible = /^\p{M}|[\p{Cc}\p{Cf}\p{Cs}\p{Cn}\p{Default_Ignorable_Code_Point}]/u;
+
+/** Joins the texts of a line, each of which ends its own styles. Returns undefined if only Ink can compose them. */
 function concatenate(writes: readonly Write[]): string | undefined {
 	let line = '';
 	let column = 0;
 	for (const [x, text] of writes.toSorted(([one], [other]) => one - other)) {
-		const bare = text.replace(styleOrLink, '');
-		if (x < column || /[\p{M}\p{C}\p{Default_Ignorable_Code_Point}]/u.test(bare)) return undefined;
+		const runs = text.split(styleOrLink);
+		if (x < column || runs.some(run => invisible.test(run))) return undefined;
 		line += ' '.repeat(x - column) + text;
-		column = x + measure(bare);
+		column = x + measure(runs.join(''));
 	}
 
 	return line.trimEnd();

@@ -64,7 +64,7 @@ export function screenOutput(terminal: NodeJS.WriteStream, kittyReply?: Promise<
 			drawn = [];
 		}
 
-		const [, up = 0, column] = cursorPlacement.exec(data) ?? [];
+		const [, up = 0, column] = cursorPlacement.exec(data.slice(-32)) ?? [];
 		const cursor = column === undefined ? '' : `\u001b[${lineCount - Number(up)};${column}H\u001b[?25h`;
 		return `\u001b[?25l${autoWrap.off}${changes}${autoWrap.on}${cursor}`;
 	};

@@ -12,12 +12,12 @@ function render(ink: string): {readonly frames: readonly string[]; readonly segm
 	const script = String.raw`
 		import {createElement as h} from 'react';
 		const {Box, Text, renderToString} = await import('${ink}');
-		const texts = ['zażółć ψυχρό', '漢字かな 가나 漢字漢字漢字漢字漢字漢字', '👩🏽‍💻 🇵🇱🇩🇪 ❤️ 1️⃣', '\u0301e\u0301 क्षि น้ำ', '🏽x\u200by',
+		const texts = ['zażółć ψυχρό', '漢字かな 가나 漢字漢字漢字漢字漢字漢字', '👩🏽‍💻 🇵🇱🇩🇪 ❤️ 1️⃣', '\u0301e\u0301 क्षि น้ำ', 'e\u0301 क्षि \u093f\ue000 น้ำ ကါ', '🏽x\u200by',
 			'\u001b]8;id=chat;https://example.org/\u0007漢 a link that is too long for its row\u001b]8;;\u0007', 'a\u001b[2Jb\u0007'];
 		const row = text => h(Text, {wrap: 'truncate-end'}, '> ', h(Text, {color: 'red', bold: true}, text), text);
 		const frameOf = shift => renderToString(h(Box, {width: 30 + (shift >> 2), flexDirection: 'column', borderStyle: 'round', borderDimColor: true},
 			...texts.map(row),
-			h(Box, {position: 'absolute', left: shift, top: shift % 5, borderStyle: 'round'}, h(Text, {inverse: true}, texts[shift % 7])),
+			h(Box, {position: 'absolute', left: shift, top: shift % 5, borderStyle: 'round'}, h(Text, {inverse: true}, texts[shift % 8])),
 		));
 		const frames = [0, 1, 2, 3, 4, 5, 6, 7, 8].map(frameOf);
 		let segmented = 0;

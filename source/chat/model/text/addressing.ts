@@ -49,7 +49,9 @@ const canMention = ({target}: ChatMessage): boolean => target?.room !== loadRoom
 
 /** Whether a message has `@all`, which is meant for those who have joined its room. */
 export function addressesRoom(message: ChatMessage): boolean {
-	if (isPrivate(message) || message.target?.isTopic || !addressedNicks(message).has(everybody)) return false;
+	if (isPrivate(message) || message.target?.isTopic) return false;
+	if (!foldCase(message.text).includes(`@${everybody}`) || !addressedNicks(message).has(everybody))
+		return false;
 	// It disturbs many, so it does not count in a quotation, an untidy code block, or an address without a scheme.
 	const own = message.text
 		.replace(/```[\s\S]*?(?:```|(?![\s\S]))|^ {0,3}>+ .*/gm, ' ')
