@@ -56,7 +56,7 @@ const action = v.variant('type', [
 		target: v.optional(v.custom<Destination>(isDestination)),
 	}),
 	v.object({type: v.literal('withdraw'), key: count}),
-	v.object({type: v.literal('rename'), nick: v.string()}),
+	v.object({type: v.picklist(['rename', 'ignore']), nick: v.string()}),
 	v.object({type: v.literal('fault'), fault}),
 	v.object({type: v.literal('batch'), messages: count, clients: upTo(10_000), nick: v.string()}),
 	v.object({type: v.literal('stopBatch')}),

@@ -124,6 +124,8 @@ describe('the playground in a browser', () => {
 			await waitForScreen(page, 'decided #2');
 			await write(page, '/topic with a target');
 			await waitForScreen(page, 'decided #3');
+			await write(page, '/ignore nobody');
+			await waitForScreen(page, 'cannot ignore nobody');
 			const url = await share(page);
 			const other = await open(url);
 			await other.getByText('This is the state after').waitFor();
