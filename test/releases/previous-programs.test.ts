@@ -13,7 +13,7 @@ import {linkCheckout} from '../support/project-folder.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {TestTerminal} from '../support/terminal.ts';
 import {testWithTools} from '../support/tools.ts';
-import {buildPreviousRelease, obstacle} from './previous-release.ts';
+import {buildRelease, obstacleTo} from './previous-release.ts';
 
 jest.setTimeout(600_000);
 
@@ -49,10 +49,10 @@ function startPython(release: string, {cwd, environment}: Member): void {
 
 const connectionsOf = ({events}: JsonProgram) => events.filter(({type}) => type === 'connection');
 
-testWithTools(['git', 'tar', 'python3'], obstacle)(
-	"the previous release's programs keep working through an upgrade, and get no text of a group",
+testWithTools(['git', 'tar', 'python3'], obstacleTo('5e70627a'))(
+	'the programs of 5e70627a keep working through an upgrade, and get no text of a group',
 	async () => {
-		const release = buildPreviousRelease();
+		const release = buildRelease('5e70627a');
 		const oldProgram = join(release, 'cli/bin.js');
 		const directory = await TestDirectory.create(1, {open: false});
 		const operate = (...args: string[]) => runCommand(args, {cwd: directory.path, script: oldProgram});
