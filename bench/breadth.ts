@@ -109,7 +109,7 @@ function cellsOf(result: Result): readonly string[] {
 function printTable(usual: readonly Result[], large: readonly Result[]): void {
 	const print = (name: string, left: readonly string[], right: readonly string[], baseline = '') => {
 		const sides = [left, right].map(cells => cells.map(cell => cell.padStart(8)).join(''));
-		process.stdout.write(`${`${name.padEnd(25)}${sides.join(' |')}  ${baseline}`.trimEnd()}\n`);
+		process.stdout.write(`${`${name.padEnd(30)}${sides.join(' |')}  ${baseline}`.trimEnd()}\n`);
 	};
 	const columns = checkouts.length > 1 ? 6 : 5;
 	const titles = ['program', 'servers', 'program', 'servers', '÷ base', '÷ other'].slice(0, columns);

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import {readFileSync} from 'node:fs';
+import {homedir} from 'node:os';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import type {TestTerminal} from '../../test/support/terminal.ts';
@@ -156,12 +158,12 @@ export const rows: readonly Row[] = [
 	['command export --json', ['start', 'parse'], stage => stage.measureCommand(['export', '--json'])],
 	['command export @NICK', ['start', 'grep'], stage => stage.measureCommand(['export', '@person0'])],
 	[
-		'command export --since, after the last message',
+		'command export --since 2100',
 		['start', 'grep'],
 		stage => stage.measureCommand(['export', '--since', '2100-01-01']),
 	],
 	[
-		'command export --since, the last minute',
+		'command export --since, 1 min',
 		['start', 'grep'],
 		stage => {
 			const since = new Date(Date.UTC(2026, 0) + (stage.workload.size.history - 60) * 1000);
@@ -186,7 +188,11 @@ export const rows: readonly Row[] = [
 		['start', 'grep'],
 		stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid])),
 	],
-	['tui search', ['grep'], stage => measureScreen(stage, [[`/search ${rareWord}`], ['\r', /\b1 message\b/]])],
+	[
+		'tui search',
+		['start', 'grep'],
+		stage => measureScreen(stage, [[`/search ${rareWord}`], ['\r', /\b1 message\b/]]),
+	],
 	[
 		'tui /thread',
 		['start', 'grep'],
@@ -218,6 +224,25 @@ export const rows: readonly Row[] = [
 			return stage.measureDuring(await connect(), async () => {
 				for (let count = 0; count < 40; count++) {
 					const irc = await connect();
+					irc.send('QUIT');
+					await irc.expect(/^ERROR /);
+				}
+			});
+		},
+	],
+	[
+		'irc password, 40 logins',
+		Array(40).fill('start'),
+		async stage => {
+			const connect = await stage.startGateway();
+			const first = await connect();
+			await joinIrc(first);
+			const password = readFileSync(join(homedir(), '.local/share/paxos-chat/identity'), 'utf8').trim();
+			return stage.measureDuring(first, async () => {
+				for (let count = 0; count < 40; count++) {
+					const irc = await connect();
+					irc.send(`PASS ${password}`, 'NICK owner', 'USER owner 0 * :owner');
+					await irc.expect(/ 001 /);
 					irc.send('QUIT');
 					await irc.expect(/^ERROR /);
 				}
