@@ -80,7 +80,7 @@ export function logError(error: unknown): number {
 	return isUserError ? error.exitCode : exitCodes.failure;
 }
 
-/** Paths, arguments and system messages can contain characters that would forge or hide a log line. */
+/** Escapes characters that could forge or hide a log line. Paths, arguments and OS messages can contain anything. */
 const toSingleLine = (text: string): string => escapeUnprintable(text).replace(/[\n\t]/g, ' ');
 
 let needsReader = false;

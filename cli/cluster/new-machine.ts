@@ -15,7 +15,10 @@ import type {Context} from './context.ts';
 
 const pollMs = 500;
 
-/** Waits until the log lists the replicas, and resolves with the new configuration. Rejects if one was removed. */
+/**
+ * Waits until the log lists the given replicas, and resolves with the updated configuration. Rejects with a
+ * UserError if one of them has already been removed.
+ */
 export function untilAdded(context: Context, ids: readonly ReplicaId[]): Promise<ClusterConfig> {
 	return withMonitor(context, async monitor => {
 		const findMissing = () => ids.find(id => !addressOf(monitor.cluster, id));

@@ -94,7 +94,10 @@ export function cancel(flags: Flags): Promise<void> {
 	});
 }
 
-/** Refuses a cluster without a majority, where a change would stay pending and take effect unexpectedly later. */
+/**
+ * Runs `use` with a monitor, unless the cluster has no majority: a change would then stay pending and take
+ * effect unexpectedly later.
+ */
 async function withWorkingCluster(
 	flags: Flags,
 	use: (monitor: Monitor, context: Context) => Promise<void>,
@@ -113,7 +116,7 @@ async function withWorkingCluster(
 	});
 }
 
-/** Prefers the addresses in the log, because those in cluster.json may work only from this machine. */
+/** Returns the replicas in the log, or else those in cluster.json, whose addresses may work only from here. */
 const placesOf = ({known, cluster}: Monitor): readonly ReplicaPlace[] =>
 	known.places.length > 0
 		? known.places.map(withLowerCaseHost)

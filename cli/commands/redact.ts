@@ -26,7 +26,10 @@ export async function redact([text = '']: readonly string[], flags: Flags): Prom
 	log('it may already have been read or copied: if it was a password, change it');
 }
 
-/** Lists the directories of removed replicas, and those that `replace`, `restore` or `enroll` has set aside. */
+/**
+ * Lists the directories that may still contain redacted text: those of removed replicas, and those set aside
+ * by `replace`, `restore` or `enroll`.
+ */
 async function findLeftovers({cluster, known}: Monitor, data: string): Promise<readonly string[]> {
 	const names = await readdir(data).catch((): string[] => []);
 	const formerIds = Array.from({length: known.nextId}, (_, id) => id).filter(id => !addressOf(cluster, id));

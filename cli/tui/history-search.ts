@@ -3,7 +3,10 @@ import {findFirst, readMatching, readParts} from '../../source/chat/client/log-r
 import type {SearchedPart} from '../../source/screen/conversations.ts';
 import {type HistorySearch, matches} from '../../source/screen/message-search.ts';
 
-/** Results per request. Some may be false positives, such as a nick inside a longer word. */
+/**
+ * The number of search results fetched per request. Some may be false positives, such as a nick inside a
+ * longer word.
+ */
 const candidates = 20;
 
 /**

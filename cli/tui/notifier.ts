@@ -23,7 +23,7 @@ export class NotifierRunner {
 		this.#run = run;
 	}
 
-	/** Of the messages that arrive during the pause after a run, the last is announced when it ends. */
+	/** Announces a message. Of those that arrive during the pause after a run, the last is announced when it ends. */
 	notify(program: string, message: NotifiedMessage): void {
 		this.#waiting = {program, message};
 		if (this.#timer === undefined) this.#runWaiting();

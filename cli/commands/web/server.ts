@@ -34,7 +34,7 @@ export type WebServerOptions = {
 };
 
 const maxConnections = 1000;
-/** A viewer with more unsent data is disconnected. Its browser reconnects and gets the current state. */
+/** A viewer with more unsent data than this is disconnected. The browser reconnects and gets the current state. */
 const maxUnreadBytes = 4_194_304;
 /** The interval of the comments that keep proxies from closing an idle stream, and let the page notice silence. */
 const heartbeatMs = 5000;

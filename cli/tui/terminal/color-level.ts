@@ -19,8 +19,8 @@ export function colorLevelOf(environment: Readonly<NodeJS.ProcessEnv>): ColorLev
 }
 
 /**
- * Runs `load`, which must be the first to import Ink and chalk, and gives them the terminal's level. chalk reads FORCE_COLOR
- * once, when it is loaded, and prefers it to the command line and to its own list of terminals.
+ * Runs `load`, which must be the first to import Ink and chalk, and gives them the terminal's level. chalk reads
+ * FORCE_COLOR once, when it is loaded, and prefers it to the command line and to its own list of terminals.
  */
 export async function withColorLevel<Loaded>(load: () => Promise<Loaded>): Promise<Loaded> {
 	const {FORCE_COLOR} = process.env;

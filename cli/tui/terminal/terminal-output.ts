@@ -5,6 +5,7 @@
 export class TerminalOutput {
 	/** The real stdout, for use by the TUI only. */
 	readonly stream: NodeJS.WriteStream;
+	/** Restores normal writing to stdout and stderr. */
 	readonly release: () => void;
 
 	constructor() {

@@ -19,7 +19,7 @@ export class WindowTitle {
 		this.#shown = title;
 	}
 
-	/** A terminal without a title stack is left with an empty title, and so with its default. */
+	/** Restores the earlier title. A terminal without a title stack is left with an empty one, and so its default. */
 	restore(): void {
 		if (this.#shown !== null) this.#write(setTitle('') + restoreTitle);
 		this.#shown = null;
