@@ -35,7 +35,7 @@ class Announcement<Item> {
 		this.sendIfDue(connection, now);
 	}
 
-	/** Call it periodically with the time in milliseconds, or with Infinity to flush. */
+	/** Sends the list if it has changed. Call periodically with the time in milliseconds, or with Infinity to flush. */
 	sendIfDue(connection: ReplicaConnection, now: number): void {
 		if (this.#isSent || now - this.#sentAt < minIntervalMs) return;
 		// Drop invalid items, because a single one would make the replica reject the whole list.

@@ -67,7 +67,7 @@ export type ClientOptions = LogReadsOptions & {
 	readonly onDenied?: ((error: ClientError) => void) | undefined;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */
 	readonly requestTimeoutMs?: number;
-	/** Calls `onTimeout` if no pending message is acknowledged for this long. Default: never. */
+	/** Calls `onTimeout` if messages are pending and none is acknowledged for this many milliseconds. Default: never. */
 	readonly timeoutMs?: number;
 	/** Suspends `timeoutMs` while messages wait for a slot that the leader has skipped. Default: false. */
 	readonly waitsForSkips?: boolean;
@@ -76,7 +76,7 @@ export type ClientOptions = LogReadsOptions & {
 	 * means that a replica is faulty or an impostor. Requires a subscription.
 	 */
 	readonly onMismatch?: (reason: string) => void;
-	/** Called when the replica list changes. Store it for `withReplicas` at the next start. */
+	/** Called when the replica list changes. Store it and pass it to `withReplicas` to find the replicas next time. */
 	readonly onReplicas?: (replicas: KnownReplicas) => void;
 	/** Called with the device ids (see `deviceIdOf`) of other users whom the replica does not serve. */
 	readonly onPeopleDenied?: (people: readonly string[]) => void;

@@ -162,6 +162,7 @@ export class Client {
 		return this.#userSession;
 	}
 
+	/** Returns the id of a session's person if it is known, or '' if they have lost access. */
 	personOf(session: Session): string | undefined {
 		return this.#profiles.personOf(session);
 	}
@@ -250,7 +251,7 @@ export class Client {
 		this.#subscription?.addLoads();
 	}
 
-	/** Publishes the user's read positions. Across devices, the highest per room wins. */
+	/** Publishes this user's read positions. The highest position per room wins; the store merges all devices. */
 	setReadMarks(marks: ReadMarks): void {
 		// A replica would close the connection. Groups go by their `groupKey`.
 		const valid = marks.filter(([room]) => checkedNamePattern.test(room));

@@ -23,7 +23,7 @@ export class KnownPeople {
 	#ownRename: Profile | null = null;
 	readonly correspondents = new Correspondents(() => this.renames);
 
-	/** Users missing from an incomplete list are kept, since they may be reconnecting. */
+	/** Updates the presence list. Users missing from an incomplete list are kept, since they may be reconnecting. */
 	setPeople({people, isComplete}: PeopleList): void {
 		this.#announced = isComplete ? people : [...people, ...this.#missingFrom(people)];
 		this.present = this.renames.presenceOf(this.#announced);

@@ -56,7 +56,7 @@ export function messageAt(entries: readonly HistoryEntry[], position: number): C
 	return entry && isMessage(entry) && entry.position === position ? entry : undefined;
 }
 
-/** Single messages from unloaded parts of the chat, by position; null where the user can read none. */
+/** Single messages from unloaded parts of the chat, by position. Null means that the user can read no message there. */
 export type Originals = ReadonlyMap<number, ChatMessage | null>;
 
 /**

@@ -24,7 +24,10 @@ const isSameRoom = (requested = '', logged = ''): boolean =>
  * cannot acknowledge a message that it never committed.
  */
 export class OwnMessages {
-	/** The acknowledged requests and the messages that have arrived first, by position. */
+	/**
+	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the messages
+	 * that arrived before their acknowledgement.
+	 */
 	readonly #requests = new Map<number, ClientMessage>();
 	readonly #messages = new Map<number, ChatMessage>();
 	#lastPosition = 0;

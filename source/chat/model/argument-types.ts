@@ -89,7 +89,7 @@ export const hostAndPort: ArgumentType<{readonly host: string; readonly port: nu
 	},
 };
 
-/** Strips the trailing slash that shell completion adds, because other names are derived from the path. */
+/** A file path, without the trailing slash that shell completion adds, because other names are derived from it. */
 export const path: ArgumentType<string> = {
 	expected: 'a path',
 	parse: text => (text === '' || text.includes('\0') ? undefined : text.replace(/(?<=[^/])\/+$/, '')),

@@ -62,7 +62,7 @@ export class ChatVoters {
 		return hasQuorum && !isBehind;
 	}
 
-	/** Set while the cluster has too few voters to store each message on f+1 disks. */
+	/** The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks. */
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;
 		const {replicasToStart} = this;
@@ -103,7 +103,7 @@ export class ChatVoters {
 		return this.#replica.machine.replicaSet.cluster;
 	}
 
-	/** Whether the quorum size exceeds f, or the replica list has changed. */
+	/** Whether the cluster has finished bootstrapping: its quorum size exceeds f, or its replica list has changed. */
 	get #isFounded(): boolean {
 		const {core, machine} = this.#replica;
 		const {ids, majority} = core.voters;

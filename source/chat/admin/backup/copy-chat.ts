@@ -69,7 +69,7 @@ export type CopiedChat = StateCache & {
 	readonly isUnconfirmedBackup: boolean;
 	/** Whether the source has the journals of a majority of the voters, for every slot after `decidedSlot`. */
 	readonly hasMajority: boolean;
-	/** Unless the source holds a majority, the voters that it lacks, which may have newer messages. */
+	/** The voters missing from the source, which may have newer messages. Empty if the source holds a majority. */
 	readonly absentReplicas: readonly ReplicaId[];
 	/** The last slot that is known to be decided. Without a majority, later ones may differ from the cluster's. */
 	readonly decidedSlot: Slot;

@@ -50,14 +50,14 @@ import {encodeOrigin, originPath, readOrigin} from './origin.ts';
 const longCopyBytes = 100_000_000;
 
 export type RestoreOptions = {
-	/** See `copyChat`. */
+	/** A chat.jsonl, a replica directory or a data directory. Its replicas may be running. */
 	readonly source: string;
 	/** The new cluster's data directory. Must be empty or not exist. */
 	readonly dataDirectory: string;
 	readonly cluster: Pick<ClusterConfig, 'replicas' | 'sessions'>;
 	/** The TLS key that the new cluster inherits, in PEM format, so that members connect as before. */
 	readonly privateKey?: string | undefined;
-	/** A backup stores the log only once, and keeps the log's replica list regardless of `cluster`. */
+	/** Whether this is a backup, which stores the log once, and keeps the log's replica list regardless of `cluster`. */
 	readonly isBackup?: boolean;
 	/** Whether to use the replicas in `cluster` even if the log names different ones. */
 	readonly asConfigured?: boolean;

@@ -12,7 +12,7 @@ import {
 	type OperatorCommand,
 } from '../../model/protocol/events.ts';
 
-/** `isReached` is true if the client and the replica have authenticated each other. */
+/** The result of an admin command. `isReached` is true if client and replica have authenticated each other. */
 export type AdminCommandResult = CodedResult & {readonly isReached: boolean};
 
 type CodedResult =

@@ -8,7 +8,7 @@ export type ComparableReplica = {readonly id: ReplicaId; readonly appliedSlot: S
 export type RequestHash = (id: ReplicaId, slot: Slot) => Promise<HashResponse | null>;
 
 const emptyLogHash = '0'.repeat(64);
-/** A limit in case of bogus responses. Each round excludes a replica or moves to a lower slot. */
+/** Limits the comparison rounds in case of bogus responses. Each round excludes a replica or moves to a lower slot. */
 const maxRounds = 20;
 
 /**

@@ -99,7 +99,7 @@ export const defaults = {...constants, ...mapKeys<Tunable, number>(tunables, nam
 /** The `bind` address for all interfaces: IPv4, and IPv6 if available. */
 export const allAddresses = '::';
 
-/** Host names are never looked up, as they may not resolve yet. */
+/** Returns the default `bind` address for a host. Host names are never looked up, as they may not resolve yet. */
 export const defaultBind = (host: string): string => (literalHostPattern.test(host) ? host : allAddresses);
 const literalHostPattern = /^localhost$|^[\d.]+$|:/;
 

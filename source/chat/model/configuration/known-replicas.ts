@@ -9,7 +9,7 @@ import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 import {type ClusterConfig, withReplicas} from './cluster.ts';
 
-/** Running replicas maintain this list, so that local commands can find the whole cluster. */
+/** Path of the replica list that running replicas maintain, so that local commands can find the whole cluster. */
 export const knownReplicasPath = (data: string): string => join(data, 'replicas');
 
 /** Returns the content of the file, for a caller that must notice if the write fails. */

@@ -81,7 +81,7 @@ export const decodeRangeRequest = createDecoder(
 
 // Requests, results and messages are on the hot path, so they are encoded as rows and decoded by hand.
 
-/** Checks only the shape; see `validateRequest`. `clients` maps indexes to attached ids. */
+/** Decodes requests, checking only their shape (see `validateRequest`). `clients` maps indexes to attached ids. */
 export function decodeRequests(
 	value: unknown,
 	clients: ReadonlyMap<number, string>,

@@ -51,7 +51,7 @@ export type AttachSessions = FromClient['attachSessions'];
 export type SignedPerson = NonNullable<AttachSessions['person']>;
 
 export type ResultRow = FromServer['results'][number];
-/** The result of a request that was not proposed: `busy` means retry later, and `refused` invalid. */
+/** The result of a request that was not proposed. `busy` means retry later; `refused` means that it is invalid. */
 export type Rejection = ResultId & {
 	readonly status: 'busy' | 'refused';
 	/** A `Denial` code or a human-readable reason. */

@@ -35,7 +35,7 @@ const sortMarks = (name: string): string =>
 
 const replaceForeign = (text: string): string => text.replace(/\P{ASCII}+/gu, unhomoglyph);
 
-/** The confusables table treats these as distinct letters, although they look like capitals. */
+/** Small capitals, which the confusables table treats as distinct letters even though they look like capitals. */
 const smallCapitals: Readonly<Record<string, string>> = {
 	ᴀ: 'a',
 	ʙ: 'b',

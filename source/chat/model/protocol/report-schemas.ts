@@ -84,7 +84,7 @@ export const status = object({
 			views: list(view, 1000),
 		}),
 	),
-	/** The slot skipped by fault injection, and how much longer followers tolerate it; null means forever. */
+	/** The slot skipped by fault injection, and how much longer followers tolerate the hole; null means forever. */
 	skippedSlot: v.nullable(object({slot: positiveInteger, remainingMs: v.nullable(count)})),
 	/** Whether the free disk space is below twice the reserve. */
 	isDiskLow: v.boolean(),

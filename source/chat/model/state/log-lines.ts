@@ -37,7 +37,7 @@ export type LogLine =
 	| (LineHead & {readonly endSession: string})
 	/** Uses up the sequence number of a message with an invalid target, so duplicates are declined too. */
 	| (LineHead & {readonly declined: Declined})
-	/** Evictions are logged because the session limit is a setting that may change. */
+	/** Evicts these clients' sessions. This is logged because the session limit is a setting that may change. */
 	| (LineHead & {readonly evicted: readonly string[]})
 	/** Sets the voters for the following slots. */
 	| (LineHead & Configuration)
@@ -75,7 +75,7 @@ export function kindOf(line: LogLine): LineKind {
 	return lineKinds.find(kind => kind in line)!;
 }
 
-/** Includes the newline. The bytes are hashed, so they must be identical on every replica. */
+/** Encodes a line, including its newline. The bytes are hashed, so they must be identical on every replica. */
 export function encodeLogLine(line: LogLine): string {
 	if ('text' in line) return encodeChatMessage(line);
 	if ('state' in line) return `${encodeVisibly({...line, state: encodeState(line.state)})}\n`;

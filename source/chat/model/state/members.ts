@@ -280,7 +280,7 @@ export class Members {
 		if (this.#denials.size > maxDenials) this.#denials.delete(firstKey(this.#denials));
 	}
 
-	/** Returns why a session is denied at `time`, or redeems the invitation and claims the name. */
+	/** Authorizes a session opened at `time`. Returns the denial, or redeems the invitation and claims the name. */
 	open(opener: Opener, nick: string, time: number): Denial | undefined {
 		const asker = this.#askerOf(opener);
 		const name = this.statusOf(opener.nameKey, this.personOf(opener.device), time);
@@ -532,7 +532,7 @@ export class Members {
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
-	/** Returns the least recently seen among the strangers with the fewest messages. */
+	/** Returns the stranger to evict: the one with the fewest messages, and among those the least recently seen. */
 	#quietestStranger(): string {
 		let quietest = firstKey(this.#strangers);
 		let fewest = regularMessages;

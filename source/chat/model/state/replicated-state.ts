@@ -309,7 +309,7 @@ export class ReplicatedState {
 		return objectionToReference(requested, target, this.members) ?? target;
 	}
 
-	/** All state changes go through here, except for the evictions that `apply` chooses. */
+	/** Applies one log line. All state changes go through here, except for the evictions that `apply` chooses. */
 	#change(line: LogLine): void {
 		if ('text' in line) this.#addMessage(line);
 		else if ('request' in line) this.#applySessionless(line.request, line.slot, line.at);

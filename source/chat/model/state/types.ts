@@ -200,7 +200,7 @@ export type Invite = {
 	readonly reissues?: true;
 };
 
-/** Removes the owner of the request's `nick`, retires their names, and cancels its invitations. */
+/** Removes the owner of the request's `nick`, retires their names, and cancels the invitations for that name. */
 type Revoke = {readonly type: 'revoke'};
 
 /** Erases the text of a message from all logs. The redaction is attributed to the request's `nick`. */
@@ -269,6 +269,7 @@ export const denials = [
 	/** A load session sent something other than a plain message to #load. */
 	'loadOnly',
 	'notMember',
+	/** The invitation is read-only. */
 	'readOnly',
 	'invitationUnknown',
 	'invitationExpired',
@@ -291,9 +292,13 @@ export const denials = [
 	'nameUnknown',
 	/** The connection has more users than a non-gateway may have. */
 	'tooManyPeople',
+	/** The replica list was changed concurrently. */
 	'replicasChanged',
+	/** Another replica already uses the address. */
 	'addressUsed',
+	/** The number of replicas would be even. */
 	'replicasEven',
+	/** There is no message at the given position. */
 	'messageUnknown',
 	'messageRedacted',
 	'notAuthor',
@@ -351,9 +356,9 @@ type Outcome =
 			readonly sequence: 0;
 			readonly denial: Denial;
 	  }
-	/** The target is invalid, and the sequence number is used up. For `name`, see `Objection`. */
+	/** The message has an invalid target, and has only used up its sequence number. For `name`, see `Objection`. */
 	| {readonly status: 'declined'; readonly denial: Denial; readonly name?: string}
-	/** If the request was applied at all, it was in slot `unknownThrough` or earlier. */
+	/** The session has expired. If the request was applied at all, it was in slot `unknownThrough` or earlier. */
 	| {readonly status: 'expired'; readonly unknownThrough: Slot}
 	/**
 	 * The request refers to a message that its replica did not have yet. It was not applied, and can be sent

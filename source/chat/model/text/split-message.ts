@@ -61,7 +61,7 @@ function splitGraphemes(text: string): readonly string[] {
 	return graphemes;
 }
 
-/** From coarse to fine: into words, graphemes, or code points if a single grapheme is too long. */
+/** Ways to split text, from coarse to fine: into words, graphemes, or code points if a grapheme is too long. */
 const splitters: ReadonlyArray<(text: string) => readonly string[]> = [
 	text => text.split(/(?<=\s)(?=\S)/),
 	splitGraphemes,

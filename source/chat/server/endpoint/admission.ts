@@ -81,7 +81,7 @@ export type AdmissionOptions = {
 /** Authenticates connections, checks their rights, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
-	/** Signatures and proofs cover the certificate's pin, which binds them to the TLS server. */
+	/** The pin of this replica's certificate. Signatures and proofs cover it, which binds them to the TLS server. */
 	readonly #pin: string | undefined;
 
 	constructor(options: AdmissionOptions) {

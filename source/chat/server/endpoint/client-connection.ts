@@ -116,7 +116,7 @@ export class ClientConnection implements ConnectionUsage {
 			.find(other => other && hasAccess(other));
 	}
 
-	/** Even trusted connections see only their own private messages. */
+	/** Whether this connection may see a message. Even trusted connections see only their own private messages. */
 	mayRead({target}: ChatMessage): boolean {
 		return target?.readers === undefined || this.isAmong(target.readers);
 	}

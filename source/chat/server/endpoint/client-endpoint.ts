@@ -91,7 +91,7 @@ type EventHandler = (
 ) => 'unexpected' | 'malformed' | undefined;
 const allRoles: ReadonlyArray<ClientConnection['role']> = ['client', 'monitor', 'administrator'];
 
-/** Only `roles` may send the event, and a payload that `decode` rejects is malformed. */
+/** Creates a handler for an event that only `roles` may send. A payload that `decode` rejects is malformed. */
 function createEventHandler<Event>(
 	roles: ReadonlyArray<ClientConnection['role']>,
 	decode: (payload: unknown, connection: ClientConnection) => Event | undefined,
@@ -328,7 +328,7 @@ export class ClientEndpoint {
 		if (!this.#isClosed) this.#enforceRemovals();
 	}
 
-	/** Sends newly applied messages to subscribers, in order. They must already be on disk. */
+	/** Sends newly applied messages to subscribers, in order. The messages must already be in the on-disk log. */
 	publishMessages(messages: readonly ChatMessage[]): void {
 		if (this.#isClosed) return;
 		this.#enforceRemovals();

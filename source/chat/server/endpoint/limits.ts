@@ -6,6 +6,7 @@ const ownLimits = {
 	/** Number of events that the connection's role may not send, after which it is closed. */
 	protocolErrors: 10,
 	clientsPerConnection: maxSessionsPerConnection,
+	/** Maximum number of pending requests per connection. */
 	requestsPerConnection: 8192,
 	/** Maximum number of log bytes scanned for one read request. The default takes about 200 ms. */
 	searchedBytes: 16_777_216,

@@ -19,7 +19,7 @@ const maxLost = 5000;
 type People = readonly Presence[];
 /** A client connection. It may announce only nicks that are unclaimed or owned by one of its users. */
 type Connection = Pick<ClientConnection, 'visitor' | 'network' | 'findPerson'>;
-/** `nameKeys` is computed lazily, since a client can send many lists per second. */
+/** A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second. */
 type NamedPeople = {readonly people: People; nameKeys?: readonly string[]};
 /** A disconnected person within the grace period. `isOwn` is true if they were connected to this replica. */
 type Lost = {readonly presence: Presence; readonly lostAt: number; readonly isOwn: boolean};

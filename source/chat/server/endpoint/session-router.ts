@@ -7,7 +7,7 @@ import type {Admission, Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
-/** The text is omitted to save memory, since an entry can live as long as the connection. */
+/** Identifies a pending request. Its text is omitted to save memory, since it can live as long as the connection. */
 type PendingRequest = ReturnType<typeof resultIdOf>;
 
 /** A client's most recent connection and its pending requests, oldest first. */

@@ -4,7 +4,10 @@ import {isNewcomerShare} from './fair-share.ts';
 
 /** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
 const workMs = 5;
-/** The client work before throttling starts: a thousand clients failing over, but no sustained attack. */
+/**
+ * How much client work may run before throttling starts. It covers a thousand clients failing over at once,
+ * but not a sustained attack.
+ */
 const defaultBurstMs = 1000;
 
 type Work = {

@@ -14,7 +14,7 @@ export async function replicaIds(disk: Disk, data: string, suffix = ''): Promise
 	return [...new Set(ids)].sort((one, other) => one - other);
 }
 
-/** This empty file records that a replica's directory has been used, so that its loss is detected. */
+/** Returns the path of the empty file that marks a replica's directory as used, so that its loss is detected. */
 export const markerPath = (data: string, id: ReplicaId): string => `${replicaPath(data, id)}.used`;
 
 /** Returns the path of the empty file that marks the replica directory of a backup that may not be the current chat. */

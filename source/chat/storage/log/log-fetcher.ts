@@ -116,7 +116,7 @@ export class LogFetcher {
 		} else if (data !== '') this.#continue(from, receivedAtMs);
 	}
 
-	/** Discards the buffered bytes if the local log has grown by other means. */
+	/** Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means. */
 	#findNextByte(): number {
 		const {bytes} = this.#options.end();
 		if (this.#startByte !== bytes) this.#received = Buffer.alloc(0);
@@ -150,7 +150,7 @@ export class LogFetcher {
 		clock.schedule(() => this.#request(peer), restMs);
 	}
 
-	/** Empties the buffer into slots. Returns undefined unless it is valid and leads to `hash`. */
+	/** Empties the buffer and decodes it into slots. Returns undefined unless it is valid and leads to `hash`. */
 	#takeSlots(hash: string) {
 		const bytes = this.#received;
 		this.#received = Buffer.alloc(0);

@@ -11,7 +11,7 @@ type SectionSummary = {
 	readonly checksum: number;
 };
 
-/** The start of a section. A stored index may lack the summary. */
+/** The start of a section. It has no summary while the section is empty, or if a stored index lacks one. */
 export type LogMark = LogPoint & {readonly summary?: SectionSummary};
 
 const noLines: SectionSummary = {times: [], checksum: 0};

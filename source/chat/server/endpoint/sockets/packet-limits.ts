@@ -9,7 +9,7 @@ import type {WorkScheduler} from '../work-scheduler.ts';
 const helloPacketBytes = 16_384;
 /** Bytes parsed per connection and scheduler turn. As tiny packets, they take milliseconds. */
 const turnBytes = 4096;
-/** Valid events are nearly flat, and deeply nested JSON is very slow to parse. */
+/** Maximum JSON nesting depth. Valid events are nearly flat, and deeply nested arrays are very slow to parse. */
 const maxDepth = 20;
 
 /** The private members of the `ws` frame receiver that this module relies on. */
@@ -98,7 +98,7 @@ export function scheduleReads(
 const receiverOf = ({transport}: EngineConnection): Receiver =>
 	(transport as unknown as {readonly socket: {readonly _receiver: Receiver}}).socket._receiver;
 
-/** `ws` offers only a server-wide option for this, but stores it per connection. */
+/** Sets one connection's maximum packet size. `ws` has only a server-wide option, but stores it per connection. */
 export function setMaxPacketBytes(conn: EngineConnection, bytes: number): void {
 	const receiver = receiverOf(conn);
 	receiver._maxPayload = bytes;
