@@ -97,7 +97,7 @@ export class Page {
 		requestAnimationFrame(onFrame);
 	}
 
-	/** The player triggers the new screen's redraws, not the stores, because its time may be paused. */
+	/** Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused. */
 	openScreen({client, monitor, info, nick, view, keepsPlace, room, ...options}: ScreenOptions): void {
 		const place = keepsPlace && this.screen && placeOf(this.screen.state);
 		this.screen?.close();
@@ -243,7 +243,7 @@ export class Page {
 		}
 	}
 
-	/** F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
+	/** Installs the page's shortcuts. F6 moves the focus out of the terminal and back, because the terminal uses Tab. */
 	#listenForKeys(): void {
 		const {toggle, step} = this.#player;
 		const leaveTerminal = () =>

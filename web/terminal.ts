@@ -6,7 +6,7 @@ import {themes} from '../source/screen/theme.ts';
 import {isAmbiguousRead} from '../source/screen/update/held-input.ts';
 import {createElement, find} from './element.ts';
 
-/** The browser keeps all other Ctrl and Alt shortcuts, such as zoom and find. */
+/** The only Ctrl and Alt shortcuts that the terminal captures. The browser keeps the rest, such as zoom and find. */
 const terminalShortcuts =
 	/^(?:ctrl\+(?:[cegosy]|up|down|left|right|home|end|backspace)|alt\+(?:[ms]|enter|backspace|up|down))$/;
 
@@ -18,7 +18,7 @@ export const isCaptured = (name: string): boolean =>
 const namedKeys =
 	/^(?:Arrow)?(Up|Down|Left|Right|PageUp|PageDown|Home|End|Enter|Escape|Tab|Backspace|Delete)$/;
 
-/** Group 1 has the characters of every monospace font. The fallback font of the others may be wider. */
+/** Splits text into characters that every monospace font has (group 1) and others, whose fallback font may be wider. */
 const partPattern = /([ -~\u00a0-\u00ff\u2500-\u259f]+)|[^ -~\u00a0-\u00ff\u2500-\u259f]+/gu;
 
 /** Renders the TUI as selectable, searchable HTML text, and turns keyboard input into TUI events. */
@@ -27,7 +27,7 @@ export class Terminal {
 	readonly #element = find('#terminal');
 	readonly #screen = find('#terminal .screen');
 	readonly #cursor = find('#terminal .cursor');
-	/** This invisible text area also receives the text of input methods and on-screen keyboards. */
+	/** An invisible text area that receives typed text, including from input methods and on-screen keyboards. */
 	readonly #input = find<HTMLTextAreaElement>('#terminal textarea');
 	readonly #dispatch: (event: UiEvent) => void;
 
@@ -146,7 +146,7 @@ export class Terminal {
 	}
 }
 
-/** Keeps the rows that have not changed, so that a text selection survives. */
+/** Makes the children of `parent` match `wanted`. Unchanged rows are kept, so that a text selection survives. */
 function patchChildren(parent: Element, wanted: readonly Element[]): void {
 	while (parent.childElementCount > wanted.length) parent.lastElementChild!.remove();
 	for (const [index, element] of wanted.entries()) {

@@ -58,7 +58,7 @@ const clearCaption = () => find('#caption').replaceChildren();
 const page = new Page({speeds, frameMs, onFrame, toggle, step, takeInput, onTextClosed: clearCaption});
 const timeLine = find<HTMLInputElement>('#line');
 
-/** Also erases the texts that the line redacts or deletes from earlier lines, so that rewinding cannot reveal them. */
+/** Appends a line, and erases the texts that it redacts or deletes from earlier ones, so rewinding cannot show them. */
 function addLine(line: RecordedLine): void {
 	const {redacted = [], revised} = line.change;
 	const emptied = revised?.messages.filter(({text}) => text === '') ?? [];

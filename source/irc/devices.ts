@@ -139,7 +139,7 @@ export class Devices {
 		return device;
 	}
 
-	/** Whether a reconnecting client could be matched to the wrong one of several devices. */
+	/** Whether several devices have this name, so that a reconnecting client could be matched to the wrong one. */
 	isAmbiguous(name: string): boolean {
 		return this.#named(name).length > 1;
 	}

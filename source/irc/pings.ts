@@ -9,6 +9,7 @@ const idleMs = 120_000;
 const answerMs = 2000;
 /** Minimum ping interval for clients that count PONGs against their flood limit. */
 const slowIntervalMs = 3000;
+/** Flow control window for a replay: the maximum number of unacknowledged messages. */
 const unconfirmedMessages = 50;
 /** Upper bound on the round-trip time estimate. */
 const maxRoundTripMs = 100;
@@ -124,7 +125,7 @@ export class Pings {
 		return first === undefined ? 0 : performance.now() - first.at;
 	}
 
-	/** How many messages to replay before awaiting `ready`, and so can be in doubt after a failure. */
+	/** Number of messages to replay before awaiting `ready`, which bounds how many are in doubt after a failure. */
 	get maxUnconfirmed(): number {
 		return this.#isQuick ? unconfirmedMessages : Number.POSITIVE_INFINITY;
 	}

@@ -8,7 +8,10 @@ import {
 	type RequestTiming,
 } from './load-metrics.ts';
 
-/** At this limit, adjacent intervals are merged, so that the chart covers the whole run. */
+/**
+ * The maximum number of intervals. At the limit, adjacent pairs are merged, so the chart always covers the
+ * whole run.
+ */
 const maxIntervals = 480;
 
 /** Collects throughput and latency metrics. All times must come from the clock that times the operations. */

@@ -56,7 +56,7 @@ export type LoadReport = {
 	/** Time from the start of the load to the last acknowledgement. */
 	readonly seconds: number;
 	readonly throughput: number;
-	/** From submission to acknowledgement, including the opening of a session for its first message. */
+	/** The time from submission to acknowledgement. For a session's first message, it includes opening the session. */
 	readonly latencyMs: Readonly<Record<Exclude<keyof Latency, 'counts'>, number | null>>;
 	/** The number of view changes since the first acknowledgement. */
 	readonly viewChanges: number;

@@ -24,7 +24,7 @@ import {type UpgradeBackup, writeUpgradeBackup} from './upgrade-backup.ts';
 
 const defaultSnapshotBytes = 16_777_216;
 
-/** The minimum backoff after a failed snapshot; a slow attempt waits ten times its duration instead. */
+/** The minimum backoff after a failed snapshot. The backoff is also at least ten times the attempt's duration. */
 const snapshotRetryMs = 10_000;
 
 /** A snapshot that blocks the process for longer than this is logged. */

@@ -4,7 +4,7 @@ import {fingerprintOf} from './fingerprint.ts';
 import {maxMessageLength, type Outcome} from './outcome.ts';
 import type {IdentifiedCommand} from './requests.ts';
 
-/** These limits are part of the protocol: nodes that evict ids at different times would diverge. */
+/** The retry window's limits are part of the protocol: nodes that evict ids at different times would diverge. */
 const protocolLimits = {
 	/** The number and the total size of the ids that are kept with their results, whatever their age. */
 	entries: 100_000,
@@ -137,6 +137,6 @@ const resultNotKept: Outcome = {
 	message: 'the command was applied before, and its result was too large to keep for a retry',
 };
 
-/** Errors count as a fixed size, because messages may differ between Node versions. */
+/** Returns the size of an entry. Errors count as a fixed size, because messages may differ between Node versions. */
 const sizeOf = ([id, commandHash, outcome]: RetryEntry): number =>
 	id.length + commandHash.length + ('result' in outcome ? outcome.size : maxMessageLength);

@@ -28,7 +28,7 @@ function viewInfo({buffer, byteOffset, byteLength}: ArrayBufferView) {
 	return {buffer: copy.buffer, byteOffset: 0, byteLength, bufferByteLength: byteLength};
 }
 
-/** devalue would silently flatten class instances: a subclass of Map would become a plain Map. */
+/** Throws for class instances, which devalue would silently flatten, such as a subclass of Map into a plain Map. */
 function refuseInstances(value: unknown): false {
 	if (typeof value !== 'object' || value === null) return false;
 	const name: string | undefined = Object.getPrototypeOf(value)?.constructor?.name;

@@ -106,7 +106,10 @@ export function partOf(state: Shown): ChatPart {
 /** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
 export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
 
-/** A search for a mention covers all conversations, but the load room only while that is the current one. */
+/**
+ * Returns the part of the chat to search. A search for a mention covers all conversations except the
+ * load-test room, which is searched only while it is the current conversation.
+ */
 export function searchedPart(state: Shown, {type}: Pick<SearchGoal, 'type'>): SearchedPart {
 	if (type === 'first' || state.conversation === loadRoom) return partOf(state);
 	return {includes: message => !isLoad(message) && conversationOf(message, state) !== null};

@@ -14,7 +14,7 @@ export type FaultAccess = {
 
 const results = {kill: 'killed', isolate: 'isolated', heal: 'healed'} as const;
 
-/** Resolves with a description of the result, or rejects with the reason for a failure. */
+/** Injects a confirmed fault. Resolves with a description of the result; rejects with the reason on failure. */
 export async function executeFault(
 	fault: Fault,
 	access: FaultAccess,

@@ -15,7 +15,7 @@ export const refuseRequestsSignal = 'SIGURG';
  * keep running, such as the chat client, ignore it.
  */
 export const stoppedSignal = 'SIGURG';
-/** The logs must match in this many polls in a row, since a decision may be in flight during one. */
+/** How many polls in a row the logs must match. One match could be a coincidence while a decision is in flight. */
 const stablePolls = 3;
 const pollMs = 25;
 

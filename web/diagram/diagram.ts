@@ -77,7 +77,10 @@ export class Diagram {
 		this.#more.onclick = () => this.#element.scrollTo({top: this.#element.scrollHeight});
 	}
 
-	/** Scrolls to the latest event. Unchanged parts keep their elements, so clicks and focus survive. */
+	/**
+	 * Shows `content`, scrolled to the latest event. Unchanged parts keep their elements, so clicks and focus
+	 * survive.
+	 */
 	show(content: DiagramContent): void {
 		const {lanes, rows, inFlight, highlightAfter} = content;
 		const focusedName = this.#element.querySelector(':focus')?.ariaLabel;
@@ -109,7 +112,7 @@ export class Diagram {
 		return true;
 	}
 
-	/** The buttons outlast updates, so each looks up its current action when it is clicked. */
+	/** Renders a replica's buttons. They outlast updates, so each looks up its current action when it is clicked. */
 	#renderLaneActions(id: number): HTMLElement {
 		const current = () => this.#content.lanes[id]!.actions;
 		return createElement(
@@ -214,7 +217,7 @@ function isDownBefore(rows: readonly TraceRow[], index: number, id: number): boo
 
 type Point = {readonly x: number; readonly y: number};
 
-/** The shaft bends into the horizontal, so that the label can sit on top of it. */
+/** Returns the shaft and tip of an arrow. The shaft bends into the horizontal, so that its label can sit on top. */
 function arrowShapes(
 	start: Point,
 	end: Point,

@@ -28,10 +28,10 @@ export type SimulatedSettings = Readonly<Partial<Record<keyof typeof defaults, n
 
 /** Duration of a sync on the disk of a running replica. */
 const syncMs = 2;
-/** Small, because a restart scans whole segments, which is slow with the browser's `Buffer`. */
+/** Far smaller than in production: a restart scans whole segments, which is slow with the browser's `Buffer`. */
 const segmentBytes = 32_768;
 
-/** `process` is set while the replica runs, and `replica` once it has recovered. */
+/** The machine of one replica. `process` is set while it runs, and `replica` once it has recovered. */
 type Machine = {
 	disk: SimulatedDisk;
 	process?: SimulatedProcess;

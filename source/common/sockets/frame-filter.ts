@@ -34,7 +34,7 @@ function isOpenFrame({type, data}: Frame): boolean {
 	);
 }
 
-/** After `open`, only control packets and connect, disconnect and event messages are valid. */
+/** Returns whether a frame is valid after `open`: a control packet, or a connect, disconnect or event message. */
 function isExpectedFrame({type, data}: Frame): boolean {
 	if (type === 'message') return typeof data === 'string' && /^(?:0\{|1$|2\[)/.test(data);
 	return type === 'ping' || type === 'noop' || type === 'close';

@@ -15,7 +15,7 @@ import {type LogVersion, negotiateVersions} from '../wire/versions.ts';
 /** The maximum length of a domain name. */
 const maxHostLength = 253;
 
-/** Why a connection to a peer failed. Applications choose their advice by `kind`; each is reported once. */
+/** Why a connection to a peer failed. Applications choose their advice by `kind`, and each kind is reported once. */
 export type HandshakeError = {
 	readonly kind:
 		| 'absent'
@@ -138,14 +138,17 @@ export const invalidProof: HandshakeError = {
 	text: 'cannot prove that it knows the secret',
 };
 
-/** A peer with an older copy of its storage could contradict its earlier votes. */
+/** Creates the error for a peer that runs on an older copy of its storage, and could contradict its earlier votes. */
 export const olderCopy = (peer: ReplicaId): HandshakeError => ({
 	kind: 'storage',
 	text: 'runs with an older copy of its storage, and is refused',
 	replica: peer,
 });
 
-/** Two processes with one id would keep displacing each other, so the one at the known address wins. */
+/**
+ * Creates the error for a second process with the same id. The two would keep displacing each other's
+ * connection, so the one at the known address wins.
+ */
 export const duplicateReplica = (peer: ReplicaId): HandshakeError => ({
 	kind: 'process',
 	text: `is not the replica ${peer} that answers at its address: stop one of them`,

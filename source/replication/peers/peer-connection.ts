@@ -30,7 +30,7 @@ const minReconnectMs = 20;
 const maxReconnectMs = 500;
 /** Only a connection that has lasted this long resets the backoff. */
 const stableConnectionMs = 100;
-/** After a longer silence a peer no longer counts as alive, since it may have lost power. */
+/** How long a silent peer still counts as alive. After that, it may have lost power. */
 const aliveMs = 2000;
 /**
  * A connection is closed after 10 s without a byte; peers report at least every 5 s. The silence is counted in
@@ -327,7 +327,7 @@ export class PeerConnection<Message> {
 		return isValidProof(proof, this.#options.secret, prover, {...handshake, storage}) ? storage : undefined;
 	}
 
-	/** Reconnects with the maximum backoff, because a quick retry would fail too. */
+	/** Reports a failed handshake and reconnects with the maximum backoff, because a quick retry would fail too. */
 	#fail(problem: HandshakeError): void {
 		this.#reconnect(maxReconnectMs);
 		this.#link.onProblem(problem);

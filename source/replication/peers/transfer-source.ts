@@ -44,7 +44,10 @@ export class TransferSource {
 		return true;
 	}
 
-	/** `hasMore`: further pages are needed. `isLarge`: a copy from every peer would be costly. */
+	/**
+	 * Records the arrival of a page from a peer. `hasMore` is true if further pages are needed, and `isLarge`
+	 * if a copy from every peer would be costly.
+	 */
 	onPage(peer: ReplicaId, hasMore: boolean, isLarge = false): void {
 		if ((this.#activePeer ?? peer) !== peer) return;
 		this.#endedWithLargePage = isLarge && !hasMore;

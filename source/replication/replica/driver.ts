@@ -19,7 +19,10 @@ import type {Transport} from '../peers/transport.ts';
 import {isCoreMessage, type Tagged} from '../wire/messages.ts';
 import {toleranceMs} from './cluster-clock.ts';
 
-/** Callbacks into the state machine and its clients. `Other` are the peer messages that are not for the core. */
+/**
+ * The driver's callbacks into the state machine and its clients. `Other` is the type of peer messages that
+ * are not for the core.
+ */
 export type DriverCallbacks<Command, Other> = {
 	/** Called in slot order, without gaps, once for each slot. */
 	apply(decisions: readonly Decision<Command>[]): void;

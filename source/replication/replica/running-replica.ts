@@ -515,7 +515,7 @@ export class RunningReplica<
 		};
 	}
 
-	/** Feeds the core, after delivering any ticks that it has slept through. */
+	/** Runs an operation that feeds the core, after delivering any ticks that an idle core has slept through. */
 	#input<Result>(run: () => Result): Result {
 		this.#tickTimer.beforeInput();
 		const result = run();

@@ -36,7 +36,7 @@ export type SocketNetworkOptions = {
 	readonly query?: Readonly<Record<string, string>>;
 };
 
-/** Dialers send only a hello. A longer frame closes the connection unparsed. */
+/** The frame size limit for dialers, which send only a hello. A longer frame closes the connection unparsed. */
 const maxHelloBytes = 16_384;
 const maxFrameBytes = 16_777_216;
 /** A slow peer whose send queue exceeds one of these limits is disconnected, and may reconnect. */

@@ -13,7 +13,7 @@ import {MessageList} from './message-list.ts';
 import {unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';
 
-/** Aligns the messages to the bottom. Without a room list, the title lists the rooms. */
+/** Builds the chat pane, with messages aligned to the bottom. Without a room list, the title lists the rooms. */
 export function chatPane(
 	state: UiState,
 	input: ScreenInput,

@@ -17,7 +17,10 @@ const minCaptionWidth = 15;
 /** The narrowest sidebar fits a row such as `12 more below`; the widest truncates longer names. */
 const sidebarLimits = {min: 18, max: 26};
 
-/** Neither width depends on the current conversation or on unread counts, so that the messages stay in place. */
+/**
+ * Returns the least width of the sidebar, and the width that its names need. Neither depends on the current
+ * conversation or on unread counts, so that the messages beside it stay in place.
+ */
 export function sidebarWidths(
 	{conversations}: UiState,
 	{client}: ScreenInput,

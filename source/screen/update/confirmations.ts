@@ -135,7 +135,7 @@ export const confirmQuit = (state: UiState, input: ScreenInput): UpdateResult =>
 		undecidedMessages(input.client).length === 0 && !input.info.ownsReplicas,
 	);
 
-/** In a chat, `q` always asks, because the user may be typing a message in the wrong view. */
+/** Handles `q`. A chat always asks first, because the user may be typing a message in the wrong view. */
 export const quitFromPanes = (state: UiState, input: ScreenInput): UpdateResult =>
 	input.info.isMonitor ? confirmQuit(state, input) : ask(state, quitDialog(state, input), input);
 

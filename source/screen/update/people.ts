@@ -26,7 +26,7 @@ import {withNotice} from './results.ts';
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */
 const coalesceMs = 60_000;
 
-/** Adds a notice of the changes of presence in this conversation. The first list is no change. */
+/** Adds a notice about the changes of presence in this conversation, except for the initial list. */
 export function withPeople(state: UiState, {client, now}: ScreenInput): UiState {
 	const {hasAllPeople, people} = client;
 	const {conversation} = state;
