@@ -75,10 +75,18 @@ export function createPrefilter({author, from, room, text, thread}: ResolvedFilt
 	if (room === undefined && text === undefined && from === undefined) return undefined;
 	const writer = author === undefined ? '' : `"author":"${bytesPattern(author)}",[^\\n]*?`;
 	const place = room === undefined && text === undefined ? '' : placePattern(room);
-	return {
-		head: new RegExp(`${writer}${place}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"`, 'g'),
-		words: new WordScanner(searchWords(text ?? '')),
-	};
+	const words = searchWords(text ?? '');
+	const head = `${writer}${place}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
+	return {head: new RegExp(head, 'g'), words: new WordScanner(words)};
+}
+
+/**
+ * Returns a lookahead that rules out the texts without the `@` or `:` of a search for mentions, several times faster
+ * than a `WordScanner`. The other forms of these signs begin with the bytes E2 or EF, and a backslash may hide a quote.
+ */
+function signPattern(words: readonly string[]): string {
+	const sign = /[@:]/.exec(words.join(''))?.[0];
+	return sign ? `(?![^"${sign}\\\\\\xe2\\xef]*")` : '';
 }
 
 function placePattern(room: string | undefined): string {
