@@ -28,6 +28,7 @@ const scale = Number(flags.scale);
 const selected = rows.filter(([name]) => flags.row.some(part => name.includes(part)));
 const checkouts = flags.against === undefined ? ['.'] : ['.', flags.against];
 const rowTimeoutMs = 300_000;
+const baselineLines: string[] = [];
 
 const refuse = (reason: string) => exitWithUsageError('bench', reason);
 if (!Number.isInteger(rounds) || rounds < 1) refuse('--rounds must be a positive integer');
@@ -67,6 +68,11 @@ async function measureSize(factor: number, discardedRuns: number): Promise<reado
 	showProgress(`${size.history} messages: starting`);
 	writeTeamChat(log, size);
 	const baselineMs = await measureBaselines(log, texts);
+	baselineLines.push(
+		`${size.history} messages, CPU ms: ${Object.entries(baselineMs)
+			.map(([name, ms]) => `${name} ${ms.toFixed(1)}`)
+			.join(', ')}\n`,
+	);
 	const stages: Stage[] = [];
 	const results: Result[] = [];
 	try {
@@ -133,6 +139,7 @@ try {
 	const large = await measureSize(10 * scale, 0);
 	showProgress('');
 	printTable(usual, large);
+	process.stdout.write(baselineLines.join(''));
 } finally {
 	rmSync(home, {recursive: true, force: true});
 }

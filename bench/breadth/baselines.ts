@@ -5,7 +5,13 @@ import {languages} from './team-chat.ts';
 import {usageOfCommand} from './usage.ts';
 
 /** The plain jobs with which the rows are compared; bench/README.md describes them. */
-export type Baseline = 'start' | 'grep' | 'hash' | 'parse' | 'append';
+export type Baseline = 'start' | 'ink' | 'grep' | 'hash' | 'parse' | 'append';
+
+/** A program that draws one word. It uses the bundled Ink, which loads several times faster than the package. */
+const oneFrame = `
+	import {createElement} from '${import.meta.resolve('react')}';
+	import {render, Text} from '${import.meta.resolve('../../dist/cli/bundle/ink.js')}';
+	render(createElement(Text, {}, 'hello')).unmount();`;
 
 /** Resolves with the CPU time of each baseline in milliseconds, for this chat.jsonl and these new messages. */
 export async function measureBaselines(
@@ -20,6 +26,14 @@ export async function measureBaselines(
 	};
 	return {
 		start: await commandMs(process.execPath, '--eval', ''),
+		ink: await commandMs(
+			'env',
+			'NODE_ENV=production',
+			process.execPath,
+			'--input-type=module',
+			'--eval',
+			oneFrame,
+		),
 		grep: await commandMs('grep', '-ci', languages.English.rareWord, log),
 		hash: meanCpuMs(() => hash('sha256', readFileSync(log))),
 		parse: meanCpuMs(() => {

@@ -183,11 +183,7 @@ export const rows: readonly Row[] = [
 		['grep'],
 		stage => measureJson(stage, [{read: {room: '#room0', limit: 200}}], /"room":"#room0"/),
 	],
-	[
-		'tui open',
-		['start', 'grep'],
-		stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid])),
-	],
+	['tui open', ['ink', 'grep'], stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid]))],
 	[
 		'tui search',
 		['start', 'grep'],
@@ -284,7 +280,8 @@ export const rows: readonly Row[] = [
 	[
 		'command send --code',
 		['start', 'append'],
-		stage => stage.measureCommand(['send', 'main', '--code', ...asUser], stage.workload.texts),
+		// One text holds 256 KiB.
+		stage => stage.measureCommand(['send', 'main', '--code', ...asUser], stage.workload.texts.slice(0, 1000)),
 	],
 	['pipe one line', ['start'], stage => stage.measureCommand(asUser, ['hello'])],
 	['pipe many lines', ['start', 'append'], stage => stage.measureCommand(asUser, stage.workload.texts)],
