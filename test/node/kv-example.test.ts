@@ -1,5 +1,5 @@
 import {execFile} from 'node:child_process';
-import {cpSync, readFileSync} from 'node:fs';
+import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {promisify} from 'node:util';
 import {expect} from '@jest/globals';
@@ -15,15 +15,23 @@ testWithTools(['bash', 'curl'])(
 	async () => {
 		const directory = temporaryDirectory();
 		linkCheckout(directory);
-		cpSync(join(example, 'kv.js'), join(directory, 'kv.mjs'));
 		const readme = readFileSync(join(example, 'README.md'), 'utf8');
 		const [, ...blocks] = Array.from(readme.matchAll(/^```sh\n(.*?)^```$/gms), ([, block]) => block);
-		const ports = await freePorts(3);
-		// Each node's peer port is its HTTP port plus 1000.
+		const ports = await freePorts(6);
+		// Another test may have the HTTP port plus 1000, so the peer ports are reserved too.
+		const peerPorts = JSON.stringify(Object.fromEntries([0, 1, 2].map(id => [ports[id], ports[id + 3]])));
+		const code = readFileSync(join(example, 'kv.js'), 'utf8');
+		expect(code).toContain('Number(httpPort) + 1000');
+		writeFileSync(
+			join(directory, 'kv.mjs'),
+			code.replace('Number(httpPort) + 1000', `(${peerPorts})[httpPort]`),
+		);
 		const commands = blocks.join('').replaceAll(/800([123])/g, (_, number) => `${ports[number - 1]}`);
 		const script = `set -m; trap 'kill -9 $(jobs -p)' EXIT\n${commands}`;
 		const {stdout} = await promisify(execFile)('bash', ['-c', script], {
 			cwd: directory,
+			// This ends a hang before jest does, so that the failure shows what the nodes have logged.
+			timeout: 100_000,
 			env: {...process.env, NODE_OPTIONS: '', PATH: `${join(process.execPath, '..')}:${process.env.PATH}`},
 		});
 		expect(stdout.split('\n').filter(line => line !== '')).toEqual([
