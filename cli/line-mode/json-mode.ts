@@ -87,10 +87,15 @@ export class JsonMode {
 	/** The room `@bob` selects the private conversation with bob. */
 	async #read(lineNumber: number, filters: ReadRequest): Promise<void> {
 		const script = this.#script;
+		const {client} = script.connection;
 		// The user's own name drops out of a group's, as it does in a message to it.
 		const room = filters.room && script.conversationOf({nick: '', target: {room: filters.room}});
-		const found = await readFiltered(script.connection.client, {...filters, ...(room && {room})}, each =>
-			script.conversationOf(each),
+		const found = await readFiltered(
+			client,
+			{...filters, ...(room && {room})},
+			each => script.conversationOf(each),
+			// The timeout applies to each part, because a whole search may take longer.
+			part => script.connection.withTimeout(client.store.read(part)),
 		);
 		printJson({
 			type: 'history',

@@ -264,3 +264,16 @@ test('replies, edits, reacts and deletes, and export agrees with the history', a
 		`editor: (reply to editor's #${hello}) hi`,
 	]);
 });
+
+test('--timeout ends a read that waits for an outage to end', async () => {
+	const lonely = await TestDirectory.create(0);
+	const cluster = lonely.start(['cluster']);
+	await cluster.waitForLog(/leads from slot/);
+	const bot = lonely.start(['--json', '--nick', 'reader', '--timeout', '5']);
+	bot.process.stdin!.write('{"text":"hello"}\n');
+	await waitUntil(() => eventsOf(bot.stdout, 'result').length > 0, 'the result');
+	await cluster.stop('SIGTERM');
+	bot.process.stdin!.write('{"read":{"text":"hello"}}\n');
+	await waitUntil(() => bot.process.exitCode !== null, 'the end of the bot');
+	expect((await bot.exited).stderr).toContain('nothing was acknowledged for 5 s');
+});
