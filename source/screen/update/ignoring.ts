@@ -14,18 +14,16 @@ export function withIgnored(state: UiState, ignored: IgnoredPeople): UiState {
 	const added = state.messages.filter(({author}) => ignored.has(author) && !state.ignored.has(author));
 	const conversations = state.conversations.flatMap(each => {
 		const mentions = each.mentions.filter(({author}) => !ignored.has(author));
+		const written = added.filter(message => conversationOf(message, state) === each.name);
 		const silenced = new Set(
 			[
 				...each.mentions.filter(mention => !mentions.includes(mention)),
-				...added.filter(
-					message =>
-						message.position >= (each.firstUnread ?? Infinity) &&
-						conversationOf(message, state) === each.name,
-				),
+				...written.filter(({position}) => position >= (each.firstUnread ?? Infinity)),
 			].map(({position}) => position),
 		);
+		// A private conversation stays open after another window has read it, with nothing left to silence.
+		if (silenced.size + written.length > 0 && mentions.length === 0 && !each.isJoined) return [];
 		if (silenced.size === 0) return [each];
-		if (mentions.length === 0 && !each.isJoined) return [];
 		const unreadCount = Math.max(0, each.unreadCount - silenced.size);
 		if (each.name === state.conversation && mentions.length === each.mentions.length) return [each];
 		return [{...each, mentions, unreadCount, firstUnread: unreadCount === 0 ? null : each.firstUnread}];
