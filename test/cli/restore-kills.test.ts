@@ -34,7 +34,10 @@ test.each([
 				await expect(ensureFounded({data}, {replicas: []})).rejects.toThrow('run it again, with --replace');
 			else expect(['january,june', restored]).toContain(await textsIn(data, key));
 
-			expect(await repeat()).toMatchObject({code: 0, stdout: expect.stringContaining('rm -r data/former-')});
+			expect(await repeat()).toMatchObject({
+				code: 0,
+				stdout: expect.stringContaining('the former chat is in data/former-'),
+			});
 			expect(await textsIn(data, key)).toBe(restored);
 			const [former] = await listFormer(data);
 			expect(await textsIn(former!)).toBe('january,june');

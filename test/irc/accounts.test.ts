@@ -103,7 +103,7 @@ testWithTools(['socat'], needsRoot ?? (canHideTable() ? undefined : 'it needs mo
 	},
 );
 
-testWithTools(['unshare'], needsRoot)(
+testWithTools(['socat', 'unshare'], needsRoot)(
 	'a gateway asks for a password if its user id is the one under which all unmapped accounts are listed',
 	async () => {
 		const directory = await TestDirectory.create(0);
