@@ -269,8 +269,9 @@ describe('the challenges in a browser', () => {
 			await press(lecturer, 'Watch again');
 			for (const _ of solution.slice(1)) await press(lecturer, 'Next move');
 			expect(await captionOf(lecturer)).toContain('This run breaks it');
+			// A run that is only watched has no buttons in its diagram.
 			expect(await lecturer.locator('#history').textContent()).toBe(
-				await student.locator('#history').textContent(),
+				(await student.locator('#history').textContent())!.replaceAll('Deliver✓Drop✕', ''),
 			);
 
 			for (const [rejected, reason] of [
