@@ -51,8 +51,11 @@ class Operator {
 			await this.#expectNoChange(host, restore(future), 2, /would drop all/);
 		const kept = options === '--last 2' ? restored.slice(-2) : restored;
 		const laterOn = (name: string) => this.#texts(name).filter(text => !restored.includes(text)).length;
-		const expectCount = (output: string, later: number) =>
+		const expectCount = (output: string, later: number) => {
+			// What an earlier restore has set aside cannot be counted against this one.
+			expect(output).not.toMatch(/former chat is in.*former chat is in/s);
 			expect(Number(/(\d+) later message/.exec(output)?.[1] ?? 0)).toBe(later);
+		};
 		const later = laterOn(host);
 		const said = await this.#run(host, restore(options));
 		expect(said).toMatchObject({

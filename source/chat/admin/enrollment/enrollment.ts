@@ -96,7 +96,7 @@ export async function keepsSecret(paths: MachinePaths, {secret, config}: Ticket)
 }
 
 export type Enrollment = {
-	/** The directories that hold former files, if this enrollment may have put any there. */
+	/** The directories into which this enrollment, or its interrupted attempt, has put former files. */
 	readonly formerDirectories: readonly string[];
 	/** The keys of cluster.json whose values were replaced, except the certificate. */
 	readonly replacedKeys: readonly string[];
@@ -128,6 +128,7 @@ export async function enrollMachine(
 			(secret === 'other' || replacesKey || replacedKeys.length > 0) &&
 			!(interrupted && (await hasCopies(paths, replacedKeys)));
 		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
+		const earlier = await listFormer(data);
 		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
@@ -139,7 +140,8 @@ export async function enrollMachine(
 
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
-		return {formerDirectories: replaces || interrupted ? await listFormer(data) : [], replacedKeys};
+		const formerDirectories = (await listFormer(data)).slice(interrupted && !replaces ? -1 : earlier.length);
+		return {formerDirectories, replacedKeys};
 	});
 }
 
