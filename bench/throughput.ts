@@ -32,13 +32,17 @@ const {values: flags} = parseArgs({
 	options: {
 		against: {type: 'string', multiple: true, default: []},
 		full: {type: 'boolean', default: false},
+		launches: {type: 'string'},
 		load: {type: 'string', multiple: true},
 		rounds: {type: 'string'},
 		seconds: {type: 'string'},
 		'warm-up': {type: 'string'},
 	},
 });
-const defaults = flags.full ? {rounds: 10, seconds: 2, 'warm-up': 14} : {rounds: 5, seconds: 1, 'warm-up': 3};
+const defaults = flags.full
+	? {launches: 1, rounds: 10, seconds: 2, 'warm-up': 14}
+	: {launches: 1, rounds: 5, seconds: 1, 'warm-up': 3};
+const launches = positiveInteger('launches');
 const rounds = positiveInteger('rounds');
 const runSeconds = positiveInteger('seconds');
 const warmUpRounds = positiveInteger('warm-up');
@@ -73,6 +77,9 @@ const loads = new Map([
 	['64-tls', {load: loadOf(64), shape: tls}],
 ]);
 
+/** The measured runs of one contender in one row and one launch. */
+type Series = {readonly name: string; readonly runs: readonly RunResult[]; readonly peakMb: number};
+
 /** Divides the throughput in the second half of the measured time by that in the first. */
 function driftOf(runs: readonly RunResult[]): number {
 	const halves = runs.flatMap(run => run.halves);
@@ -89,20 +96,30 @@ function formatRatio(own: readonly RunResult[], other: readonly RunResult[]): st
  * Warms up and measures one row. The contenders take short turns in a fixed order, even during the warm-up,
  * because V8 discards optimized code in an idle process: whichever had waited longest would seem slowest.
  */
-async function measureLoad(row: string, contenders: readonly Contender[]): Promise<void> {
-	const series = contenders.map(contender => ({...contender, runs: [] as RunResult[]}));
-	const {load} = loads.get(row)!;
+async function measureRow(row: string, contenders: readonly Contender[], launch: number): Promise<Series[]> {
+	const runs = contenders.map((): RunResult[] => []);
 	for (let round = 1; round <= warmUpRounds + rounds; round++) {
-		showProgress(`load ${row}: round ${round} of ${warmUpRounds + rounds}`);
-		for (const {run, runs} of series) {
-			const result = await run(load, runSeconds);
-			if (round > warmUpRounds) runs.push(result);
+		showProgress(`launch ${launch} of ${launches}, load ${row}: round ${round} of ${warmUpRounds + rounds}`);
+		for (const [index, {run}] of contenders.entries()) {
+			const result = await run(loads.get(row)!.load, runSeconds);
+			if (round > warmUpRounds) runs[index]!.push(result);
 		}
 	}
 
 	showProgress('');
-	const own = series[0]!.runs;
-	for (const {name, pids, runs} of series) {
+	return contenders.map(({name, pids}, index) => ({
+		name,
+		runs: runs[index]!,
+		peakMb: Math.max(...pids.map(peakMemoryOf)),
+	}));
+}
+
+/** Prints one line for each contender. `byLaunch` has the series of all contenders for each launch. */
+function printLines(row: string, byLaunch: readonly Series[][]): void {
+	const seriesOf = (index: number) => byLaunch.map(series => series[index]!);
+	const runsOf = (index: number) => seriesOf(index).flatMap(({runs}) => runs);
+	for (const [index, {name}] of byLaunch[0]!.entries()) {
+		const runs = runsOf(index);
 		const median = (figureOf: (run: RunResult) => number) => quantile(runs.map(figureOf), 0.5);
 		printRow(
 			`${row.padEnd(8)}${name}`,
@@ -112,26 +129,32 @@ async function measureLoad(row: string, contenders: readonly Contender[]): Promi
 			median(run => run.cpuMicroseconds.client).toFixed(1),
 			median(run => run.cpuMicroseconds.leader).toFixed(1),
 			median(run => run.cpuMicroseconds.follower).toFixed(1),
-			format(driftOf(runs)),
-			Math.max(...pids.map(peakMemoryOf)),
-			runs === own ? '' : `  ${formatRatio(own, runs)}`,
+			format(mean(seriesOf(index).map(series => driftOf(series.runs)))),
+			Math.max(...seriesOf(index).map(({peakMb}) => peakMb)),
+			index === 0 ? '' : `  ${formatRatio(runsOf(0), runs)}`,
 		);
 		if (runs.some(run => run.viewChanges > 0)) printRow('The leader changed during these runs: repeat them.');
 	}
 }
 
-/** Measures these rows on one cluster for each contender. */
+/** Measures these rows. Each launch starts a new cluster for each contender, and uses it for all rows. */
 async function measureCluster(shape: ClusterShape, rows: readonly string[]): Promise<void> {
-	const contenders: Contender[] = [];
-	try {
-		contenders.push(await launchCheckout('.', shape));
-		contenders.push(await launchFloor(shape));
-		if (etcdVersion && shape === plain) contenders.push(await launchEtcd(etcdVersion));
-		if (natsVersion && shape === plain) contenders.push(await launchNats(natsVersion));
-		for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
-		for (const row of rows) await measureLoad(row, contenders);
-	} finally {
-		for (const {stop} of contenders) await stop();
+	const results = rows.map(row => ({row, byLaunch: [] as Series[][]}));
+	for (let launch = 1; launch <= launches; launch++) {
+		const contenders: Contender[] = [];
+		try {
+			contenders.push(await launchCheckout('.', shape));
+			contenders.push(await launchFloor(shape));
+			if (etcdVersion && shape === plain) contenders.push(await launchEtcd(etcdVersion));
+			if (natsVersion && shape === plain) contenders.push(await launchNats(natsVersion));
+			for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
+			for (const {row, byLaunch} of results) {
+				byLaunch.push(await measureRow(row, contenders, launch));
+				if (launch === launches) printLines(row, byLaunch);
+			}
+		} finally {
+			for (const {stop} of contenders) await stop();
+		}
 	}
 }
 
@@ -182,7 +205,7 @@ function refuse(reason: string): never {
 	process.exit(2);
 }
 
-function positiveInteger(flag: 'rounds' | 'seconds' | 'warm-up'): number {
+function positiveInteger(flag: keyof typeof defaults): number {
 	const value = Number(flags[flag] ?? defaults[flag]);
 	return Number.isInteger(value) && value > 0 ? value : refuse(`--${flag} must be a positive integer`);
 }
