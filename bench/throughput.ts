@@ -137,19 +137,23 @@ function printLines(row: string, byLaunch: readonly Series[][]): void {
 	}
 }
 
-/** Measures these rows. Each launch starts a new cluster for each contender, and uses it for all rows. */
+/**
+ * Measures these rows. Each launch starts a new cluster for each contender, and uses it for all rows. Every other
+ * launch reverses their order, so that no contender profits from its place.
+ */
 async function measureCluster(shape: ClusterShape, rows: readonly string[]): Promise<void> {
+	const launchers = [() => launchCheckout('.', shape), () => launchFloor(shape)];
+	if (etcdVersion && shape === plain) launchers.push(() => launchEtcd(etcdVersion));
+	if (natsVersion && shape === plain) launchers.push(() => launchNats(natsVersion));
+	for (const checkout of flags.against) launchers.push(() => launchCheckout(checkout, shape));
 	const results = rows.map(row => ({row, byLaunch: [] as Series[][]}));
 	for (let launch = 1; launch <= launches; launch++) {
+		const inTurn = <Item>(items: Item[]) => (launch % 2 === 0 ? items.toReversed() : items);
 		const contenders: Contender[] = [];
 		try {
-			contenders.push(await launchCheckout('.', shape));
-			contenders.push(await launchFloor(shape));
-			if (etcdVersion && shape === plain) contenders.push(await launchEtcd(etcdVersion));
-			if (natsVersion && shape === plain) contenders.push(await launchNats(natsVersion));
-			for (const checkout of flags.against) contenders.push(await launchCheckout(checkout, shape));
+			for (const start of inTurn(launchers)) contenders.push(await start());
 			for (const {row, byLaunch} of results) {
-				byLaunch.push(await measureRow(row, contenders, launch));
+				byLaunch.push(inTurn(await measureRow(row, contenders, launch)));
 				if (launch === launches) printLines(row, byLaunch);
 			}
 		} finally {
@@ -217,7 +221,7 @@ for (const checkout of flags.against)
 printRow(`${cpus().length} cores, Node ${process.versions.node}, ${cpus()[0]?.model ?? ''}`);
 if (!etcdVersion) printRow('To compare with etcd, put it on the PATH; on Debian: apt install etcd-server');
 if (!natsVersion) printRow('To compare with NATS JetStream, put nats-server 2.10 or later on the PATH.');
-if (!flags.full)
+if (process.argv.length === 2)
 	printRow('This takes about three minutes. Its short warm-ups read low: npm run bench -- --full takes 50.');
 await measureThroughput();
 if (flags.full && flags.against.length === 0 && !flags.load) {
