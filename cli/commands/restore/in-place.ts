@@ -11,7 +11,7 @@ import {
 	restoreBackup,
 } from '../../../source/chat/admin/backup/restore.ts';
 import {savedConfigPath} from '../../../source/chat/admin/backup/restore-config.ts';
-import {listFormer} from '../../../source/chat/admin/backup/set-aside.ts';
+import {findReplaced} from '../../../source/chat/admin/backup/set-aside.ts';
 import type {ClusterConfig, ReplicaAddress} from '../../../source/chat/model/configuration/cluster.ts';
 import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {
@@ -84,7 +84,7 @@ async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: str
 	const how = hasOtherId
 		? 'for another --id'
 		: `with ${origin.options ?? (origin.last ? 'no options' : 'options that an earlier release has not recorded')}`;
-	const former = isItself ? (await listFormer(data)).at(-1) : undefined;
+	const former = isItself ? await findReplaced(data) : undefined;
 	throw new UsageError(
 		isItself
 			? `${data} was just restored ${how}; nothing was changed: add --force to restore it once more${former ? `, or, to start from the chat as it was before, restore ${former} with --force` : ''}`

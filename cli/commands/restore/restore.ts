@@ -3,7 +3,7 @@ import {makePrivate} from '../../../source/chat/admin/backup/private-source.ts';
 import {finishReplacement} from '../../../source/chat/admin/backup/replace-cluster.ts';
 import {type RestoredChat, restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
 import {planConfig, type RestoreConfig} from '../../../source/chat/admin/backup/restore-config.ts';
-import {describeFormer, listFormer} from '../../../source/chat/admin/backup/set-aside.ts';
+import {describeFormer, findReplaced} from '../../../source/chat/admin/backup/set-aside.ts';
 import {addressOf, type ClusterConfig} from '../../../source/chat/model/configuration/cluster.ts';
 import {readSecret, secretPath} from '../../../source/chat/model/configuration/cluster-secret.ts';
 import {writeConfig} from '../../../source/chat/model/configuration/write-config.ts';
@@ -115,7 +115,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 }
 
 async function printFormer(data: string): Promise<void> {
-	const former = (await listFormer(data)).at(-1);
+	const former = await findReplaced(data);
 	if (former !== undefined) printLine(await describeFormer(former));
 }
 

@@ -50,10 +50,21 @@ export async function setAside(
 	return complete(data);
 }
 
-/** Resolves with the paths of the directories into which `setAside` has moved storage, the latest last. */
-export async function listFormer(data: string): Promise<readonly string[]> {
+/** Resolves with the paths of the directories that `setAside` has made, the latest last. */
+export async function listSetAside(data: string): Promise<readonly string[]> {
 	const names = (await readdir(data).catch(() => [])).filter(name => /^former-\d/.test(name));
-	const paths = names.sort().map(name => join(data, name));
+	return names.sort().map(name => join(data, name));
+}
+
+/** Resolves with the directory of the chat that the one in `data` has replaced, unless that had no storage left. */
+export async function findReplaced(data: string): Promise<string | undefined> {
+	const latest = (await listSetAside(data)).at(-1);
+	return (await listFormer(data)).find(path => path === latest);
+}
+
+/** Like `listSetAside`, but only the directories that have storage. */
+export async function listFormer(data: string): Promise<readonly string[]> {
+	const paths = await listSetAside(data);
 	const ids = await Promise.all(paths.map(path => replicaIds(systemDisk, path).catch(() => [])));
 	return paths.filter((_, index) => ids[index]!.length > 0);
 }

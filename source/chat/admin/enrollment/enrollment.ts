@@ -3,7 +3,7 @@
  * deleted, and after a crash the same call completes the work.
  */
 
-import {access, constants, readdir, rm} from 'node:fs/promises';
+import {access, constants, rm} from 'node:fs/promises';
 import {dirname, join, resolve} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {UserError} from '../../../common/errors.ts';
@@ -37,7 +37,7 @@ import {chatValues} from '../../model/protocol/value-codec.ts';
 import {createDataDirectory} from '../../storage/directory/founding.ts';
 import {replicaIds, replicaPath} from '../../storage/directory/paths.ts';
 import {originPath} from '../backup/origin.ts';
-import {isSettingAside, setAside} from '../backup/set-aside.ts';
+import {isSettingAside, listSetAside, setAside} from '../backup/set-aside.ts';
 import type {Ticket} from './ticket.ts';
 
 /** The places of a machine's secret, data directory and cluster.json. */
@@ -128,7 +128,7 @@ export async function enrollMachine(
 			(secret === 'other' || replacesKey || replacedKeys.length > 0) &&
 			!(interrupted && (await hasCopies(paths, replacedKeys)));
 		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
-		const earlier = await listFormer(data);
+		const earlier = await listSetAside(data);
 		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
@@ -140,7 +140,9 @@ export async function enrollMachine(
 
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
-		const formerDirectories = (await listFormer(data)).slice(interrupted && !replaces ? -1 : earlier.length);
+		const formerDirectories = (await listSetAside(data)).slice(
+			interrupted && !replaces ? -1 : earlier.length,
+		);
 		return {formerDirectories, replacedKeys};
 	});
 }
@@ -155,15 +157,9 @@ async function refuseReadOnlySecret({data, secretFile}: MachinePaths): Promise<v
 	});
 }
 
-const listFormer = async (data: string): Promise<readonly string[]> =>
-	(await readdir(data))
-		.filter(name => name.startsWith('former-'))
-		.sort()
-		.map(name => join(data, name));
-
 /** Whether the latest former directory already has the secret, and cluster.json if that is about to lose keys. */
 async function hasCopies(paths: MachinePaths, replacedKeys: readonly string[]): Promise<boolean> {
-	const former = (await listFormer(paths.data)).at(-1);
+	const former = (await listSetAside(paths.data)).at(-1);
 	if (former === undefined) return false;
 	const isCopied = async (path: string, name: string) =>
 		(await readMountedFile(path)) === (await readMountedFile(join(former, name)));
