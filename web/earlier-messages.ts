@@ -22,7 +22,7 @@ type Server = {
 export class EarlierMessages {
 	readonly #server: Server;
 	readonly #onAnswer: () => void;
-	/** What the earlier connections have brought, and the same with the messages of `#part`. */
+	/** The messages from earlier connections. `#shown` adds those of `#part`. */
 	#kept = new MessageHistory();
 	#shown = new MessageHistory();
 	#part: ChatPart | undefined;

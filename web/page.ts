@@ -51,7 +51,7 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 const lightScheme = matchMedia('(prefers-color-scheme: light)');
 const backgroundOf = () => (lightScheme.matches ? 'light' : 'dark');
 
-/** What the playground and the viewer share: the terminal with its TUI, and the playback controls. */
+/** The parts that the playground and the viewer share: the terminal with its TUI, and the playback controls. */
 export class Page {
 	readonly terminal: Terminal;
 	screen: ScreenController | undefined;

@@ -11,7 +11,7 @@ export type Command = {
 	readonly arguments: string;
 	/** The command's own flags, not including the global ones. */
 	readonly flags: readonly FlagName[];
-	/** What a flag does in this command, where its description in `flagTable` is too general. */
+	/** This command's own description of a flag, where the one in `flagTable` is too general. */
 	readonly flagDescriptions?: {readonly [Name in FlagName]?: string};
 	/** The command uses none of the user's clusters, so it refuses the flags that select one. */
 	readonly isStandalone?: true;

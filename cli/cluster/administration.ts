@@ -1,4 +1,4 @@
-/** What the operator's commands need to reach the right replica with the cluster's secret. */
+/** Connects the operator's commands to the right replica with the cluster's secret. */
 import {AdminClient, type AdminCommandResult} from '../../source/chat/admin/monitor/admin-client.ts';
 import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
 import {UserError} from '../../source/common/errors.ts';

@@ -1,6 +1,6 @@
 import stripAnsi from 'strip-ansi';
 
-/** What moves the cursor within a line, or erases there: CR, Backspace, "to the first column" and "erase in line". */
+/** The codes that move the cursor or erase within a line: CR, Backspace, "to the first column" and "erase in line". */
 const lineControls = /(\r|\u0008|\u001b\[[01]?G|\u001b\[[02]?K)/;
 
 /**

@@ -1,7 +1,7 @@
 import type {Environment, Settings} from '../replication/index.ts';
 import type {JoinChannel} from './join.ts';
 
-/** What a node needs from the outside world. `startNode` passes the real one. */
+/** The interfaces through which a node reaches the outside world. `startNode` passes the real ones. */
 export type NodeEnvironment = Environment & {
 	readonly settings: Settings;
 	readonly joinChannel: JoinChannel;

@@ -6,7 +6,7 @@ import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {safeLine} from '../common/safe-text.ts';
 import type {NotifiedMessage} from './state.ts';
 
-/** What a notifier gets: a sentence as its last argument, and a text on its standard input. */
+/** The input of a notifier: a sentence as its last argument, and a text on its standard input. */
 export type Notification = {readonly sentence: string; readonly text: string};
 
 /** The sentence starts with a fixed word, so that no nick can turn it into an option. */

@@ -52,7 +52,7 @@ class Operator {
 		const kept = options === '--last 2' ? restored.slice(-2) : restored;
 		const laterOn = (name: string) => this.#texts(name).filter(text => !restored.includes(text)).length;
 		const expectCount = (output: string, later: number) => {
-			// What an earlier restore has set aside cannot be counted against this one.
+			// Only the directory of this restore may be described, not those of earlier ones.
 			expect(output).not.toMatch(/former chat is in.*former chat is in/s);
 			expect(Number(/(\d+) later message/.exec(output)?.[1] ?? 0)).toBe(later);
 		};

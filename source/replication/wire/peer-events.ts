@@ -18,7 +18,7 @@ import type {SlowSync} from '../latency/sync-timer.ts';
  */
 export const peersPath = '/peers/';
 
-/** What all replicas of a cluster share. For `rules`, see `Protocol.rules`. */
+/** The settings that all replicas of a cluster share. For `rules`, see `Protocol.rules`. */
 export type ClusterIdentity = {readonly cluster: string; readonly rules: string};
 
 /** A replica's `StateMachine.founding`; null while it has none, and may therefore join any cluster. */

@@ -63,7 +63,7 @@ export type Held = {
 	readonly line: TypedLine;
 	/** See `KeptLines.conversation`. */
 	readonly conversation: string | null;
-	/** What /send does, if not simply sending the line. */
+	/** Describes the effect of /send, if it does not simply send the line. */
 	readonly action?: string;
 	/** Set if the line is held only because the place is unsure. Such lines form one group. */
 	readonly isFollower?: true;

@@ -81,7 +81,7 @@ export type MessageRange = {
 	readonly onlyOwner?: string | null;
 	/** The revoked people who have owned the request's `name`, as far as the replica knows any. */
 	readonly formerOwners?: readonly string[];
-	/** What dropped messages have shown the connection's people about that `name`, if it may have changed hands. */
+	/** The contacts of the connection's people for that `name`, from dropped messages, if it may have changed hands. */
 	readonly droppedContacts?: readonly Contact[];
 };
 /** A summary of a slot and its surroundings in the log. */

@@ -1,4 +1,4 @@
-/** What private messages show about whom people know by a name. See "Reading and searching" in docs/chat-protocol.md. */
+/** Derives from private messages whom people know by a name. See "Reading and searching" in docs/chat-protocol.md. */
 
 import {recipientsIn} from './group-names.ts';
 import {foldName} from './rooms.ts';

@@ -3,7 +3,7 @@ import {crc32} from 'node:zlib';
 import type {LogPoint} from '../../../replication/index.ts';
 import {type TimeSpan, timeSpanOf} from '../../model/state/period.ts';
 
-/** What is known about the lines of a section, without reading them. */
+/** The facts about a section's lines that let a reader skip them, or trust them without hashing. */
 type SectionSummary = {
 	/** A span that covers the times of their messages. */
 	readonly times: TimeSpan;
