@@ -76,8 +76,11 @@ export class ScreenController {
 		];
 		// Tick once a second, because the TUI shows elapsed times in seconds.
 		this.#secondsTimer = setInterval(() => {
-			if (++this.#quietSeconds < quietAfterSeconds || this.#quietSeconds % quietDrawSeconds === 0)
-				this.dispatch({type: 'storeUpdate'});
+			const isQuiet = ++this.#quietSeconds >= quietAfterSeconds;
+			if (isQuiet && this.#quietSeconds % quietDrawSeconds !== 0) return;
+			this.dispatch({type: 'storeUpdate'});
+			// A quiet screen changes when a minute ends. One more second shows whether it goes on changing.
+			if (isQuiet && this.#quietSeconds === 0) this.#quietSeconds = quietAfterSeconds - 2;
 		}, 1000);
 		this.#secondsTimer.unref();
 	}

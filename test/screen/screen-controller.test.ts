@@ -6,8 +6,9 @@ import {createScreen, news, noon, parseKeyScript, screenInputOf} from './fixture
 test('ScreenController redraws every second after a change, and less often when idle', () => {
 	jest.useFakeTimers();
 	let drawn = 0;
+	let now = noon;
 	const screen = createScreen(screenInputOf(), {
-		now: () => noon,
+		now: () => now,
 		draw: (...input) => {
 			drawn++;
 			return drawScreen(...input);
@@ -20,6 +21,8 @@ test('ScreenController redraws every second after a change, and less often when 
 	};
 	drawnIn(20);
 	expect(drawnIn(50)).toBe(10);
+	now += 60_000;
+	expect(drawnIn(22)).toBe(6);
 	screen.dispatch({type: 'key', key: {text: 'a'}});
 	expect(drawnIn(10)).toBe(10);
 	screen.close();

@@ -23,6 +23,9 @@ const decodeParts = createDecoder<{readonly parts: readonly Part[]}>(
 	v.object({parts: v.array(v.union([v.strictTuple([count, count]), v.object({item: v.unknown()})]))}),
 );
 
+/** Decodes the changes of an idle replica's status, and no others. */
+export const decodeIdleChanges = createDecoder<{readonly now: number}>(v.strictObject({now: count}));
+
 const hasFields = (value: unknown): value is Fields =>
 	typeof value === 'object' && value !== null && !Array.isArray(value);
 

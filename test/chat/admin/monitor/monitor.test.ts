@@ -1,6 +1,7 @@
 /** @stall-free-clock */
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
+import {isDeepStrictEqual} from 'node:util';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {Monitor, type MonitorOptions} from '../../../../source/chat/admin/monitor/monitor.ts';
 import {formatAgreement} from '../../../../source/chat/admin/monitor/monitor-report.ts';
@@ -545,4 +546,24 @@ describe('MonitorStore', () => {
 		expect(events).toHaveLength(2000);
 		expect(events.at(-1)).toMatchObject({slot: 2999});
 	});
+});
+
+test('applies and checks the changes of a status, whether or not only its time has changed', async () => {
+	const {cluster, r0} = await startFakeCluster(1, [{answersRequests: false}]);
+	const {store} = createMonitor({cluster});
+	await until('the monitor has connected', () => r0.hellos.length > 0);
+	const send = (name: string, payload: object): void => {
+		for (const socket of r0.sockets) (socket as {emit: typeof send}).emit(name, payload);
+	};
+	send('status', r0.status);
+	const expected = {...r0.status};
+	for (const changes of [{now: 1}, {now: 2, clients: 7}, {now: 3}, {clients: 8}]) {
+		send('statusChanges', changes);
+		Object.assign(expected, changes);
+		await until('the status has changed', () => isDeepStrictEqual(store.replica(0)!.status, expected));
+	}
+
+	send('statusChanges', {now: -1});
+	await until('the monitor has reconnected', () => r0.hellos.length > 1);
+	expect(store.replica(0)!.status).toEqual(expected);
 });
