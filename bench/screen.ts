@@ -15,7 +15,7 @@ import {quantile} from './statistics.ts';
  * load in seconds.
  */
 const loadSeconds = Number(process.argv[2] ?? 60);
-const idleSeconds = 10;
+const monitorSeconds = 10;
 const messagesPerSecond = 1000;
 const keyCount = 100;
 const pageCount = 50;
@@ -38,8 +38,14 @@ try {
 	// Measure idle CPU without heap-watch, whose garbage collections would distort it.
 	const idle = openScreen();
 	await idle.waitUntil(/up 3\/3/);
-	await sleep(8000); // Let the sparkline and the startup events settle.
-	results.push(['idle', `${(await measureCpuPercent(idle, idleSeconds)).toFixed(1)} % of a core`, '< 1 %']);
+	// V8 collects the garbage of the start only after several seconds, and the screen changes once a minute.
+	const settling = await measureCpuPercent(idle, 20);
+	results.push(['idle, first 20 s', `${settling.toFixed(1)} % of a core`, '']);
+	results.push([
+		'idle, next minute',
+		`${(await measureCpuPercent(idle, 60)).toFixed(2)} % of a core`,
+		'< 1 %',
+	]);
 	await idle.dispose();
 	const monitor = openScreen({}, ['monitor']);
 	const screen = openScreen(heapWatchEnvironment);
@@ -48,8 +54,8 @@ try {
 	const stop = startLoad();
 	await sleep(10_000); // Let the message store fill to capacity.
 	// Under load, every number on the monitor changes between two frames.
-	const updates = {frames: frameCount(monitor), share: await measureCpuPercent(monitor, idleSeconds)};
-	const perSecond = (frameCount(monitor) - updates.frames) / idleSeconds;
+	const updates = {frames: frameCount(monitor), share: await measureCpuPercent(monitor, monitorSeconds)};
+	const perSecond = (frameCount(monitor) - updates.frames) / monitorSeconds;
 	results.push([
 		'monitor',
 		`${updates.share.toFixed(1)} % of a core, ${perSecond.toFixed(1)} frames/s`,
