@@ -187,11 +187,12 @@ export class LogReader {
 		const messages: ChatMessage[] = [];
 		const sorted = positions.toSorted((one, other) => one - other);
 		let end = 0;
-		for (const first of sorted) {
+		for (const [index, first] of sorted.entries()) {
 			if (first <= end) continue;
 			if (connection.isClosed) break;
+			const count = sorted.at(-1)! - first + 1;
 			const range = await this.#inTurn(connection, () =>
-				this.#options.readMessages(first - 1, sorted.at(-1)! - first + 1, Number.POSITIVE_INFINITY, isWanted),
+				this.#options.readMessages(first - 1, count, Number.POSITIVE_INFINITY, isWanted, sorted.slice(index)),
 			);
 			messages.push(...range.messages.filter(isWanted));
 			end = range.end;

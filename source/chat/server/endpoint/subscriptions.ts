@@ -28,6 +28,8 @@ export type ReadMessages = (
 	bytes: number,
 	/** Selects the messages whose edits and reactions are looked up. The caller must discard the others. */
 	isWanted: (message: ChatMessage) => boolean,
+	/** The only positions in the range that the caller needs, in ascending order. The others may be left out. */
+	positions?: readonly number[],
 ) => Promise<MessageRange>;
 
 export type SubscriptionsOptions = {

@@ -199,6 +199,29 @@ export class ChatLog {
 		}
 	}
 
+	/** Reads the messages at these positions that are in the same section as the first, and decodes no others. */
+	async readSome(positions: readonly number[]): Promise<MessageRange> {
+		const start = this.#marks[this.#lastMark(each => each.position < positions[0]!)]!;
+		const {after, end, bytes} = await this.readSection(positions[0]!);
+		const missing = new Set(positions);
+		const messages: ChatMessage[] = [];
+		for (const match of bytes.toString('latin1').matchAll(/\{"position":(\d+),"slot":(\d+),.*\n/g)) {
+			const [position, slot] = [Number(match[1]), Number(match[2])];
+			// A message is the first line with its position.
+			if (position <= after || !missing.delete(position)) continue;
+			const [from, to] = [match.index, match.index + match[0].length];
+			const lines = withoutTexts(
+				bytes.subarray(from, to),
+				start.bytes + from,
+				this.#redacted.get(slot) ?? {texts: []},
+			);
+			const [line] = linesOf(this.#path, {lines, end: {bytes: start.bytes + to}});
+			if ('text' in line!) messages.push(withoutBlanks(line, this.#redacted));
+		}
+
+		return {after, end, messages};
+	}
+
 	/**
 	 * Reads the section that contains `position`, or the last section. Rejects with a UserError if it is damaged.
 	 * Its hashes cost more than a search, so they are verified only if its checksum is unknown or has changed. `spare` is

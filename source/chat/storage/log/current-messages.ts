@@ -5,7 +5,7 @@ import type {ChatMessage} from '../../model/state/types.ts';
 import type {ChatLog} from './chat-log.ts';
 
 type Chat = Pick<ReplicatedState, 'redacted' | 'references'>;
-type Log = Pick<ChatLog, 'read' | 'written'>;
+type Log = Pick<ChatLog, 'read' | 'readSome' | 'written'>;
 
 /** Edits that are fewer than this many positions apart are read together. */
 const editRunMessages = 200;
@@ -17,6 +17,7 @@ const maxEditReads = 2;
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
  * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
  * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell their lengths.
+ * With `positions`, the page is the result of `ChatLog.readSome`, and may also have the edits of these messages.
  */
 export async function readCurrentMessages(
 	log: Log,
@@ -25,8 +26,12 @@ export async function readCurrentMessages(
 	limit: number,
 	pageBytes: number,
 	isWanted: (message: ChatMessage) => boolean,
+	positions?: readonly number[],
 ): Promise<MessageRange> {
-	const range = await log.read(after, limit, pageBytes, isWanted);
+	const lastEditOf = (position: number) => chat.references.editsOf(position)?.at(-1) ?? [];
+	const range = await (positions
+		? log.readSome([...positions, ...positions.flatMap(lastEditOf)])
+		: log.read(after, limit, pageBytes, isWanted));
 	const editLists = range.messages.map(message =>
 		isWanted(message) ? chat.references.editsOf(message.position) : undefined,
 	);

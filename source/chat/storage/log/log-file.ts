@@ -129,8 +129,11 @@ export function checkWalk(path: string, {damagedAt, end}: LogWalk, from: LogPoin
 		throw chatLogDamaged(path, `between bytes ${from.bytes} and ${to.bytes}: hash mismatch`);
 }
 
-/** Decodes a slot read from a chat.jsonl. Throws a UserError if it is damaged or needs a newer release. */
-export function linesOf(path: string, {lines, end}: LogSlot) {
+/** Decodes lines read from a chat.jsonl. Throws a UserError if they are damaged or need a newer release. */
+export function linesOf(
+	path: string,
+	{lines, end}: {readonly lines: Buffer; readonly end: Pick<LogPoint, 'bytes'>},
+) {
 	const text = lines.toString();
 	const decoded = decodeLogLines(text);
 	if (decoded) return decoded;

@@ -70,6 +70,7 @@ test('opens the file with mode 0600, truncates it to the end of the state, and a
 	const log = await open({marks: [logStart], end});
 	expect([statSync(path).size, statSync(path).mode & 0o777]).toEqual([end.bytes, 0o600]);
 	expect((await log.read(0, 10)).messages.map(({text}) => text)).toEqual(['one', 'two']);
+	expect((await log.readSome([1, 2])).messages.map(({text}) => text)).toEqual(['one', 'two']);
 	await append(log, slots[3]!);
 	await log.close();
 	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
@@ -138,6 +139,34 @@ describe('ChatLog.read', () => {
 					expect(isFull || after + page.length >= messages.length).toBe(true);
 				}
 
+				await log.close();
+			}),
+			{numRuns: 40},
+		);
+	});
+
+	test('returns selected messages section by section, and hides texts that are not yet overwritten', async () => {
+		const selection = fc.subarray(
+			Array.from({length: 15}, (_, index) => index + 1),
+			{minLength: 5},
+		);
+		await fc.assert(
+			fc.asyncProperty(slots, selection, selection, async (all, wanted, erased) => {
+				const log = await logOf(all);
+				await log.redact(erased.filter(position => position < all.length));
+				const found: ChatMessage[] = [];
+				for (let rest = wanted; rest.length > 0; ) {
+					const {end, messages} = await log.readSome(rest);
+					found.push(...messages);
+					rest = rest.slice(1).filter(position => position > end);
+				}
+
+				expect(found).toEqual(
+					all
+						.flatMap(each => each.messages)
+						.filter(({position}) => wanted.includes(position))
+						.map(each => (erased.includes(each.position) ? {...each, text: ''} : each)),
+				);
 				await log.close();
 			}),
 			{numRuns: 40},
@@ -283,6 +312,7 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		await expect(log.read(position - 1, 1)).rejects.toThrow(
 			/chat\.jsonl is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; overwrite the file with the chat log of another replica/,
 		);
+		await expect(log.readSome([position])).rejects.toThrow(/chat\.jsonl is damaged/);
 		await log.read((position + 150) % 300, 1);
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
 		writeFileSync(path, intact);
