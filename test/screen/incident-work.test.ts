@@ -87,6 +87,17 @@ test('/ignore takes back the unread messages of that person', () => {
 	expect(withIgnored(state, new Map(state.ignored)).conversations[1]).toMatchObject({unreadCount: 1});
 });
 
+test.each([
+	['@bob', {room: '@alice', readers: ['bob', 'alice']}, false],
+	['@bob,eve', {room: '@alice,eve', readers: ['bob', 'alice', 'eve']}, true],
+	['#ci', {room: '#ci'}, true],
+] as const)('/ignore closes a read tab only if it is with that person alone: %s', (name, target, isKept) => {
+	const messages = [chatMessageOf(1, {author: 'bob', nick: 'bob', target})];
+	const conversations = [newConversation('#main'), {...newConversation(name), isJoined: false}];
+	const state = withIgnored(uiStateOf({conversations, messages}), new Map([['bob', 'bob']]));
+	expect(state.conversations.some(each => each.name === name)).toBe(isKept);
+});
+
 test('a mention that was corrected while the window was closed is no news', () => {
 	const input = inputOf([1, 2].map(position => chatMessageOf(position, {text: '@alice look', lastEdit: 5})));
 	expect(mentionedByEdit(uiStateOf({savedMentions: [1]}), 2, input)).toMatchObject([{position: 2}]);

@@ -1,4 +1,5 @@
 import {includesName} from '../../chat/model/people/names.ts';
+import {namesSeveral} from '../../chat/model/state/group-names.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
@@ -21,8 +22,9 @@ export function withIgnored(state: UiState, ignored: IgnoredPeople): UiState {
 				...written.filter(({position}) => position >= (each.firstUnread ?? Infinity)),
 			].map(({position}) => position),
 		);
-		// A private conversation stays open after another window has read it, with nothing left to silence.
-		if (silenced.size + written.length > 0 && mentions.length === 0 && !each.isJoined) return [];
+		// A conversation with one person has nothing left to silence after another window has read it.
+		const isWithIgnored = written.length > 0 && each.name.startsWith('@') && !namesSeveral(each.name);
+		if ((silenced.size > 0 || isWithIgnored) && mentions.length === 0 && !each.isJoined) return [];
 		if (silenced.size === 0) return [each];
 		const unreadCount = Math.max(0, each.unreadCount - silenced.size);
 		if (each.name === state.conversation && mentions.length === each.mentions.length) return [each];
