@@ -61,6 +61,19 @@ describe('restore --replace', () => {
 		expect(textsIn('data')).toEqual(['january', 'june']);
 	});
 
+	test('names the directory that it has just made, even if the clock reads earlier than before', async () => {
+		for (const [text, TZ] of [
+			['june', 'Asia/Tokyo'],
+			['july', 'UTC'],
+			['august', 'UTC'],
+		]) {
+			await say(text);
+			const args = ['restore', 'monday', '--replace', '--force'];
+			const {stdout} = await runCommand(args, {cwd: directory.path, environment: {TZ}});
+			expect(textsIn(/the former chat is in (\S+),/.exec(stdout)![1]!)).toEqual(['january', text]);
+		}
+	});
+
 	test('does not offer to delete the chat of an earlier restore when there is none to set aside', async () => {
 		await say('june');
 		await succeed('restore monday --replace');

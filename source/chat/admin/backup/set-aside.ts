@@ -128,11 +128,12 @@ async function copyOnce(from: string, to: string): Promise<void> {
 	if (text !== undefined) await writeAtomically(to, text, systemDisk);
 }
 
-/** Gives the collected files their final name, with the local date and time. */
+/** Gives the collected files their final name: the local date and time, unless that would not sort last. */
 async function complete(data: string): Promise<string> {
-	const base = join(data, `former-${localTime(Date.now()).replace('T', '-').replaceAll(':', '')}`);
-	let former = base;
-	for (let number = 2; isPresent(former); number++) former = `${base}-${number}`;
+	const dated = join(data, `former-${localTime(Date.now()).replace('T', '-').replaceAll(':', '')}`);
+	// The order of the names records which is the latest, whatever happens to the clock or the time zone.
+	const latest = (await listSetAside(data)).at(-1) ?? '';
+	const former = dated > latest ? dated : `${latest}-2`;
 	await systemDisk.syncDirectory(collectorPath(data));
 	await rename(collectorPath(data), former);
 	await systemDisk.syncDirectory(data);
