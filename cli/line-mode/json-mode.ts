@@ -1,4 +1,5 @@
 import {fstatSync} from 'node:fs';
+import {ClientError} from '../../source/chat/client/client-error.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import {readFiltered} from '../../source/chat/client/filtered-reads.ts';
 import type {Credentials} from '../../source/chat/model/people/credentials.ts';
@@ -21,6 +22,12 @@ import {forever, ScriptClient} from './script-client.ts';
 
 /** The maximum length of a JSON line. Each byte of a text may be escaped to six, as in `\u0000`. */
 const maxJsonBytes = 6 * maxTextBytes + 100;
+
+/** The reason with which the client is closed speaks of a message. */
+const readProblem = (error: unknown): string =>
+	error instanceof ClientError && error.code === 'closed'
+		? 'exited before the read was answered'
+		: messageOf(error);
 
 /** The chat for bots: input and output are JSON objects, one per line. See docs/json.md. */
 export class JsonMode {
@@ -71,7 +78,7 @@ export class JsonMode {
 		if (problem) return this.#fail(lineNumber, problem);
 		if (message) return this.#send(lineNumber, message);
 		if (wanted)
-			return this.#read(lineNumber, wanted).catch(error => this.#fail(lineNumber, messageOf(error)));
+			return this.#read(lineNumber, wanted).catch(error => this.#fail(lineNumber, readProblem(error)));
 		if (!state)
 			return this.#fail(lineNumber, 'is not a JSON object of the form {"text": "hello"}; it was not sent');
 		this.#away = state.away;

@@ -276,4 +276,5 @@ test('--timeout ends a read that waits for an outage to end', async () => {
 	bot.process.stdin!.write('{"read":{"text":"hello"}}\n');
 	await waitUntil(() => bot.process.exitCode !== null, 'the end of the bot');
 	expect((await bot.exited).stderr).toContain('nothing was acknowledged for 5 s');
+	expect(eventsOf(bot.stdout, 'result')[1]).toMatchObject({reason: 'exited before the read was answered'});
 });
