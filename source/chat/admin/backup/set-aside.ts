@@ -59,7 +59,11 @@ export async function listSetAside(data: string): Promise<readonly string[]> {
 /** Resolves with the directory of the chat that the one in `data` has replaced, unless that had no storage left. */
 export async function findReplaced(data: string): Promise<string | undefined> {
 	const latest = (await listSetAside(data)).at(-1);
-	return (await listFormer(data)).find(path => path === latest);
+	const former = (await listFormer(data)).at(-1);
+	if (latest === undefined || former === undefined) return undefined;
+	// The repeat of an interrupted restore may have set the same chat's secret aside once more, on its own.
+	const secretIn = (path: string) => readMountedFile(secretPath({data: path})).catch(() => undefined);
+	return (await secretIn(former)) === (await secretIn(latest)) ? former : undefined;
 }
 
 /** Like `listSetAside`, but only the directories that have storage. */
