@@ -23,7 +23,7 @@ import {forever, ScriptClient} from './script-client.ts';
 /** The maximum length of a JSON line. Each byte of a text may be escaped to six, as in `\u0000`. */
 const maxJsonBytes = 6 * maxTextBytes + 100;
 
-/** The reason with which the client is closed speaks of a message. */
+/** Describes a failed read. The client's own reason for closing would call it a message. */
 const readProblem = (error: unknown): string =>
 	error instanceof ClientError && error.code === 'closed'
 		? 'exited before the read was answered'

@@ -17,7 +17,7 @@ const maxEditReads = 2;
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
  * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
  * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell their lengths.
- * With `positions`, the page is the result of `ChatLog.readSome`, and may also have the edits of these messages.
+ * If `positions` is set, the page holds only those messages and their edits, as far as `ChatLog.readSome` reads them.
  */
 export async function readCurrentMessages(
 	log: Log,
