@@ -1,4 +1,4 @@
-import {globSync, readdirSync} from 'node:fs';
+import {globSync, mkdirSync, readdirSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {findHoldings} from '../../../source/chat/admin/enrollment/enrollment.ts';
@@ -23,9 +23,11 @@ test('enroll can be killed at each file operation, and is then completed by the 
 		expect(readdirSync(paths.data).filter(name => /\.new$|unfinished/.test(name))).toEqual([]);
 	}
 
+	const emptied = new Machine();
+	mkdirSync(join(emptied.path, 'data/former-2020-01-01-000000'), {recursive: true, mode: 0o700});
 	const kills = await Promise.all([
-		killAtEachStep(['enroll', '--id', '1'], {template: new Machine().path, input}, async ({cwd, repeat}) => {
-			expect(await repeat()).toMatchObject({code: 0});
+		killAtEachStep(['enroll', '--id', '1'], {template: emptied.path, input}, async ({cwd, repeat}) => {
+			expect(await repeat()).toMatchObject({code: 0, stdout: expect.not.stringContaining('former')});
 			await expectEnrolled(new Machine(cwd));
 		}),
 		killAtEachStep(['enroll'], {template: bee.path, input}, async ({cwd, repeat}) => {

@@ -74,14 +74,17 @@ describe('restore --replace', () => {
 		}
 	});
 
-	test('does not offer to delete the chat of an earlier restore when there is none to set aside', async () => {
-		await say('june');
-		await succeed('restore monday --replace');
-		for (const storage of globSync('data/replica-*', {cwd: directory.path}))
-			rmSync(pathOf(storage), {recursive: true});
-		expect(await succeed('restore monday --replace')).not.toContain('former chat');
-		expect(await succeed('restore monday --replace')).not.toContain('former chat');
-	});
+	test.each(['replica-*', '{replica-*,secret}'])(
+		'does not describe the chat of an earlier restore once %s is lost',
+		async lost => {
+			await say('june');
+			await succeed('restore monday --replace');
+			for (const path of globSync(`data/${lost}`, {cwd: directory.path}))
+				rmSync(pathOf(path), {recursive: true});
+			expect(await succeed('restore monday --replace')).not.toContain('former chat');
+			expect(await succeed('restore monday --replace')).not.toContain('former chat');
+		},
+	);
 
 	test('changes nothing while a replica runs, even at an address that cluster.json no longer has', async () => {
 		await say('june', ' --leave-running');

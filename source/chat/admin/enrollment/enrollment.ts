@@ -52,11 +52,13 @@ export type Holdings = {
 	readonly secret: 'same' | 'other' | 'none';
 	/** The text of cluster.json. */
 	readonly config: string | undefined;
-	/** Set if an enrollment was interrupted, with the replica that it was for. */
-	readonly interrupted: {readonly id: ReplicaId | undefined} | undefined;
+	/** Set if an enrollment was interrupted, with the replica that it was for, and the number of former directories before it. */
+	readonly interrupted:
+		| {readonly id: ReplicaId | undefined; readonly formerCount: number | undefined}
+		| undefined;
 };
 
-/** The file that exists during an enrollment. It keeps the replica's id while no storage does. */
+/** The file that exists during an enrollment. It holds the two numbers of `Holdings.interrupted`. */
 const intentPath = (data: string): string => join(data, 'enrolling');
 
 /** Examines a machine. Storage belongs to the cluster in its `meta`, or, if that is lost, to the secret beside it. */
@@ -72,12 +74,15 @@ export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): 
 	}
 
 	const intent = await readMountedFile(intentPath(data));
+	const [id, formerCount] = (intent ?? '')
+		.split(' ')
+		.map(word => (/^\d+$/.test(word) ? Number(word) : undefined));
 	return {
 		own,
 		foreign,
 		secret: secretText === undefined ? 'none' : isSame ? 'same' : 'other',
 		config: await readMountedFile(paths.config),
-		interrupted: intent === undefined ? undefined : {id: /^\d+$/.test(intent) ? Number(intent) : undefined},
+		interrupted: intent === undefined ? undefined : {id, formerCount},
 	};
 }
 
@@ -123,12 +128,12 @@ export async function enrollMachine(
 	return withLock(data, async () => {
 		if (!isDeepStrictEqual(await findHoldings(paths, ticket.secret), holdings))
 			throw new UserError(`another command has changed ${data} meanwhile: try again`);
-		await writeAtomically(intentPath(data), String(id ?? ''), systemDisk);
+		const formerCount = interrupted?.formerCount ?? (await listSetAside(data)).length;
+		await writeAtomically(intentPath(data), `${id ?? '-'} ${formerCount}`, systemDisk);
 		const needsCopy =
 			(secret === 'other' || replacesKey || replacedKeys.length > 0) &&
 			!(interrupted && (await hasCopies(paths, replacedKeys)));
 		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
-		const earlier = await listSetAside(data);
 		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
@@ -140,10 +145,7 @@ export async function enrollMachine(
 
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
-		const formerDirectories = (await listSetAside(data)).slice(
-			interrupted && !replaces ? -1 : earlier.length,
-		);
-		return {formerDirectories, replacedKeys};
+		return {formerDirectories: (await listSetAside(data)).slice(formerCount), replacedKeys};
 	});
 }
 
