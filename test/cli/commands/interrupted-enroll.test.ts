@@ -1,4 +1,4 @@
-import {globSync, mkdirSync, readdirSync} from 'node:fs';
+import {globSync, mkdirSync, readdirSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {findHoldings} from '../../../source/chat/admin/enrollment/enrollment.ts';
@@ -24,7 +24,8 @@ test('enroll can be killed at each file operation, and is then completed by the 
 	}
 
 	const emptied = new Machine();
-	mkdirSync(join(emptied.path, 'data/former-2020-01-01-000000'), {recursive: true, mode: 0o700});
+	const older = 'data/former-2020-01-01-000000';
+	for (const {path} of [emptied, bee]) mkdirSync(join(path, older), {recursive: true, mode: 0o700});
 	const kills = await Promise.all([
 		killAtEachStep(['enroll', '--id', '1'], {template: emptied.path, input}, async ({cwd, repeat}) => {
 			expect(await repeat()).toMatchObject({code: 0, stdout: expect.not.stringContaining('former')});
@@ -32,6 +33,7 @@ test('enroll can be killed at each file operation, and is then completed by the 
 		}),
 		killAtEachStep(['enroll'], {template: bee.path, input}, async ({cwd, repeat}) => {
 			const machine = new Machine(cwd);
+			rmSync(join(cwd, older), {recursive: true});
 			const {code, stdout, stderr} = await repeat();
 			expect({code, stderr}).toEqual({code: 0, stderr: ''});
 			await expectEnrolled(machine);

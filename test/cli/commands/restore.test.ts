@@ -86,6 +86,19 @@ describe('restore --replace', () => {
 		},
 	);
 
+	test('does not describe an earlier directory once the user has deleted the latest, as advised', async () => {
+		await say('june');
+		await succeed('restore monday --replace');
+		await say('july');
+		const advised = /rm -r (\S+)/.exec(await succeed('restore data --replace --last 1'))![1]!;
+		rmSync(pathOf(advised), {recursive: true});
+		expect(await succeed('restore data --replace --last 1')).not.toContain('former');
+		expect(await run('restore data --replace --last 2')).toMatchObject({
+			code: 2,
+			stderr: expect.not.stringContaining('former'),
+		});
+	});
+
 	test('changes nothing while a replica runs, even at an address that cluster.json no longer has', async () => {
 		await say('june', ' --leave-running');
 		const refusal = (words: string) => ({

@@ -27,7 +27,7 @@ import {refuseOtherUser} from '../../storage/directory/local-storage.ts';
 import {replicaIds, replicaPath} from '../../storage/directory/paths.ts';
 import {replicasInUse} from '../../storage/directory/process-file.ts';
 import {refuseOtherOwner} from './new-directory.ts';
-import {isSettingAside, listSetAside, setAside} from './set-aside.ts';
+import {clusterIn, isSettingAside, setAside} from './set-aside.ts';
 
 /** The files of the cluster that is replaced. `config` is the path of its cluster.json. */
 type Target = SecretLocation & {readonly config: string};
@@ -87,9 +87,8 @@ async function takeOver(target: Target): Promise<void> {
 	if (!(await systemDisk.isPrivateDirectory(staging))) return;
 	if (await systemDisk.isPrivateDirectory(complete)) {
 		const hasStorage = (await replicaIds(systemDisk, data, '.used')).length > 0;
-		// The latest former directory must be this replacement's, even if nothing is left to put into it.
-		const hasFormer = isSettingAside(data) || (await listSetAside(data)).length > 0;
-		if (hasStorage || hasFormer || pathExists(secretPath(target))) await setAside(target, config);
+		if (hasStorage || isSettingAside(data) || pathExists(secretPath(target)))
+			await setAside(target, config, await clusterIn(complete));
 		await advance(complete, moving, data);
 	}
 

@@ -10,6 +10,7 @@ import type {ReplicaId} from '../../../consensus/index.ts';
 import {
 	createPrivateDirectory,
 	readMountedFile,
+	readReplicaIdentity,
 	systemDisk,
 	writeAtomically,
 } from '../../../replication/index.ts';
@@ -22,6 +23,9 @@ import {originPath, readOrigin} from './origin.ts';
 /** The directory that collects the files. It gets its dated name when it is complete. */
 const collectorPath = (data: string): string => join(data, 'former.unfinished');
 
+/** The file in a former directory that has the id of the cluster which replaced it. */
+const successorPath = (former: string): string => join(former, 'replaced-by');
+
 /** Whether a call of `setAside` was interrupted, so that it must be repeated even if no storage is left. */
 export const isSettingAside = (data: string): boolean => isPresent(collectorPath(data));
 
@@ -30,11 +34,13 @@ export const isSettingAside = (data: string): boolean => isPresent(collectorPath
  * point, and resolves with its path. That directory also gets copies of the secret and of the file `config`, so it can
  * be restored like a backup. The caller holds the data directory's lock, and replaces the two originals afterwards.
  *
- * With `ids`, only the storage of these replicas is moved. After a crash, another call continues in the same directory.
+ * `successor` is the id of the cluster that takes its place. With `ids`, only the storage of these replicas is moved.
+ * After a crash, another call continues in the same directory.
  */
 export async function setAside(
 	location: SecretLocation,
 	config: string,
+	successor: string,
 	ids?: readonly ReplicaId[],
 ): Promise<string> {
 	const {data} = location;
@@ -44,33 +50,47 @@ export async function setAside(
 	if (names.some(name => isPresent(join(collector, name)))) await complete(data);
 	if (!(await systemDisk.isPrivateDirectory(collector))) await createPrivateDirectory(collector);
 	await systemDisk.syncDirectory(data);
+	await writeAtomically(successorPath(collector), successor, systemDisk);
 	await copyOnce(secretPath(location), secretPath({data: collector}));
 	await copyOnce(config, join(collector, 'cluster.json'));
 	for (const name of names) await rename(join(data, name), join(collector, name));
 	return complete(data);
 }
 
-/** Resolves with the paths of the directories that `setAside` has made, the latest last. */
-export async function listSetAside(data: string): Promise<readonly string[]> {
+async function listSetAside(data: string): Promise<readonly string[]> {
 	const names = (await readdir(data).catch(() => [])).filter(name => /^former-\d/.test(name));
 	return names.sort().map(name => join(data, name));
 }
 
-/** Resolves with the directory of the chat that the one in `data` has replaced, unless that had no storage left. */
-export async function findReplaced(data: string): Promise<string | undefined> {
-	const latest = (await listSetAside(data)).at(-1);
-	const former = (await listFormer(data)).at(-1);
-	if (latest === undefined || former === undefined) return undefined;
-	// The repeat of an interrupted restore may have set the same chat's secret aside once more, on its own.
-	const secretIn = (path: string) => readMountedFile(secretPath({data: path})).catch(() => undefined);
-	return (await secretIn(former)) === (await secretIn(latest)) ? former : undefined;
-}
-
-/** Like `listSetAside`, but only the directories that have storage. */
+/** Resolves with the paths of the directories into which `setAside` has moved storage. */
 export async function listFormer(data: string): Promise<readonly string[]> {
 	const paths = await listSetAside(data);
 	const ids = await Promise.all(paths.map(path => replicaIds(systemDisk, path).catch(() => [])));
 	return paths.filter((_, index) => ids[index]!.length > 0);
+}
+
+/** Resolves with the paths of the directories that `setAside` has made for the cluster with this id. */
+export async function listReplacedBy(data: string, successor: string): Promise<readonly string[]> {
+	const paths = await listSetAside(data);
+	const ids = await Promise.all(
+		paths.map(path => readMountedFile(successorPath(path)).catch(() => undefined)),
+	);
+	return paths.filter((_, index) => ids[index] === successor);
+}
+
+/** Resolves with the id of the cluster that has storage in a data directory. Rejects if there is no readable storage. */
+export async function clusterIn(data: string): Promise<string> {
+	const [id = 0] = await replicaIds(systemDisk, data);
+	return (await readReplicaIdentity(replicaPath(data, id), systemDisk)).cluster;
+}
+
+/** Resolves with the directory that has the storage which the chat in `data` has replaced, if there is one. */
+export async function findReplaced(data: string): Promise<string | undefined> {
+	const replaced = await clusterIn(data).then(
+		cluster => listReplacedBy(data, cluster),
+		(): readonly string[] => [],
+	);
+	return (await listFormer(data)).findLast(path => replaced.includes(path));
 }
 
 /** Resolves with the last messages in the longest log of these replicas, and with the number of all its messages. */
@@ -132,12 +152,11 @@ async function copyOnce(from: string, to: string): Promise<void> {
 	if (text !== undefined) await writeAtomically(to, text, systemDisk);
 }
 
-/** Gives the collected files their final name: the local date and time, unless that would not sort last. */
+/** Gives the collected files their final name, with the local date and time. */
 async function complete(data: string): Promise<string> {
-	const dated = join(data, `former-${localTime(Date.now()).replace('T', '-').replaceAll(':', '')}`);
-	// The order of the names records which is the latest, whatever happens to the clock or the time zone.
-	const latest = (await listSetAside(data)).at(-1) ?? '';
-	const former = dated > latest ? dated : `${latest}-2`;
+	const base = join(data, `former-${localTime(Date.now()).replace('T', '-').replaceAll(':', '')}`);
+	let former = base;
+	for (let number = 2; isPresent(former); number++) former = `${base}-${number}`;
 	await systemDisk.syncDirectory(collectorPath(data));
 	await rename(collectorPath(data), former);
 	await systemDisk.syncDirectory(data);

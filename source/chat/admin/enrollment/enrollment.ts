@@ -37,7 +37,7 @@ import {chatValues} from '../../model/protocol/value-codec.ts';
 import {createDataDirectory} from '../../storage/directory/founding.ts';
 import {replicaIds, replicaPath} from '../../storage/directory/paths.ts';
 import {originPath} from '../backup/origin.ts';
-import {isSettingAside, listSetAside, setAside} from '../backup/set-aside.ts';
+import {isSettingAside, listReplacedBy, setAside} from '../backup/set-aside.ts';
 import type {Ticket} from './ticket.ts';
 
 /** The places of a machine's secret, data directory and cluster.json. */
@@ -52,13 +52,11 @@ export type Holdings = {
 	readonly secret: 'same' | 'other' | 'none';
 	/** The text of cluster.json. */
 	readonly config: string | undefined;
-	/** Set if an enrollment was interrupted, with the replica that it was for, and the number of former directories before it. */
-	readonly interrupted:
-		| {readonly id: ReplicaId | undefined; readonly formerCount: number | undefined}
-		| undefined;
+	/** Set if an enrollment was interrupted, with the replica that it was for. */
+	readonly interrupted: {readonly id: ReplicaId | undefined} | undefined;
 };
 
-/** The file that exists during an enrollment. It holds the two numbers of `Holdings.interrupted`. */
+/** The file that exists during an enrollment. It keeps the replica's id while no storage does. */
 const intentPath = (data: string): string => join(data, 'enrolling');
 
 /** Examines a machine. Storage belongs to the cluster in its `meta`, or, if that is lost, to the secret beside it. */
@@ -74,15 +72,12 @@ export async function findHoldings(paths: MachinePaths, secret: ClusterSecret): 
 	}
 
 	const intent = await readMountedFile(intentPath(data));
-	const [id, formerCount] = (intent ?? '')
-		.split(' ')
-		.map(word => (/^\d+$/.test(word) ? Number(word) : undefined));
 	return {
 		own,
 		foreign,
 		secret: secretText === undefined ? 'none' : isSame ? 'same' : 'other',
 		config: await readMountedFile(paths.config),
-		interrupted: intent === undefined ? undefined : {id, formerCount},
+		interrupted: intent === undefined ? undefined : {id: /^\d+$/.test(intent) ? Number(intent) : undefined},
 	};
 }
 
@@ -101,7 +96,7 @@ export async function keepsSecret(paths: MachinePaths, {secret, config}: Ticket)
 }
 
 export type Enrollment = {
-	/** The directories into which this enrollment, or its interrupted attempt, has put former files. */
+	/** The directories with the files that the ticket's cluster has replaced, if this enrollment may have made one. */
 	readonly formerDirectories: readonly string[];
 	/** The keys of cluster.json whose values were replaced, except the certificate. */
 	readonly replacedKeys: readonly string[];
@@ -119,6 +114,7 @@ export async function enrollMachine(
 ): Promise<Enrollment> {
 	const {data} = paths;
 	const {own, foreign, secret, config: before, interrupted} = holdings;
+	const cluster = clusterIdOf(ticket.secret);
 	const config = keepsConfig(holdings, ticket) ? before! : withOwnBind(ticket.config, before, id);
 	const replacedKeys = before === undefined ? [] : changedKeys(before, config);
 	const writesSecret = !(await keepsSecret(paths, ticket));
@@ -128,24 +124,24 @@ export async function enrollMachine(
 	return withLock(data, async () => {
 		if (!isDeepStrictEqual(await findHoldings(paths, ticket.secret), holdings))
 			throw new UserError(`another command has changed ${data} meanwhile: try again`);
-		const formerCount = interrupted?.formerCount ?? (await listSetAside(data)).length;
-		await writeAtomically(intentPath(data), `${id ?? '-'} ${formerCount}`, systemDisk);
+		await writeAtomically(intentPath(data), String(id ?? ''), systemDisk);
 		const needsCopy =
 			(secret === 'other' || replacesKey || replacedKeys.length > 0) &&
-			!(interrupted && (await hasCopies(paths, replacedKeys)));
+			!(interrupted && (await hasCopies(paths, cluster, replacedKeys)));
 		const replaces = foreign.length > 0 || needsCopy || isSettingAside(data);
-		if (replaces) await setAside(paths, paths.config, own.length > 0 ? foreign : undefined);
+		if (replaces) await setAside(paths, paths.config, cluster, own.length > 0 ? foreign : undefined);
 		if (config !== before) await writeConfig(paths.config, config);
 		if (own.length === 0) await writeLists(data, ticket);
 		if (writesSecret) await writeSecretFile(paths, ticket);
 		if (id !== undefined && own.length === 0) {
-			const identity = {cluster: clusterIdOf(ticket.secret), id, storageId: randomId(systemHost)};
+			const identity = {cluster, id, storageId: randomId(systemHost)};
 			await createStorage(systemDisk, chatValues, replicaPath(data, id), identity);
 		}
 
 		await rm(intentPath(data));
 		await systemDisk.syncDirectory(data);
-		return {formerDirectories: (await listSetAside(data)).slice(formerCount), replacedKeys};
+		const formerDirectories = replaces || interrupted ? await listReplacedBy(data, cluster) : [];
+		return {formerDirectories, replacedKeys};
 	});
 }
 
@@ -159,9 +155,13 @@ async function refuseReadOnlySecret({data, secretFile}: MachinePaths): Promise<v
 	});
 }
 
-/** Whether the latest former directory already has the secret, and cluster.json if that is about to lose keys. */
-async function hasCopies(paths: MachinePaths, replacedKeys: readonly string[]): Promise<boolean> {
-	const former = (await listSetAside(paths.data)).at(-1);
+/** Whether an interrupted enrollment's former directory already has the secret, and cluster.json if that is about to lose keys. */
+async function hasCopies(
+	paths: MachinePaths,
+	cluster: string,
+	replacedKeys: readonly string[],
+): Promise<boolean> {
+	const former = (await listReplacedBy(paths.data, cluster)).at(-1);
 	if (former === undefined) return false;
 	const isCopied = async (path: string, name: string) =>
 		(await readMountedFile(path)) === (await readMountedFile(join(former, name)));
