@@ -164,6 +164,10 @@ test(
 		rmSync(join(cat.path, 'data/secret'));
 		await cat.must('enroll', ticket);
 		expect(cat.files()).toEqual(files);
+		writeFileSync(join(cat.path, 'data/secret'), stranger.read('data/secret'));
+		expect(await cat.must('enroll', ticket)).toMatch(
+			/^the former secret and cluster.json are in data\/former-/m,
+		);
 
 		rmSync(join(cat.path, 'data'), {recursive: true});
 		expect(await cat.must('enroll --id 2', ticket)).toMatch(/then run: .* replace 2$/m);
@@ -192,7 +196,11 @@ test(
 		writeFileSync(join(bee.path, 'cluster.json'), JSON.stringify({...config, connections: 7}));
 		const before = ['cluster.json', 'data/secret', 'data/replica-1/chat.jsonl'].map(path => bee.read(path));
 		const output = await bee.must('enroll', ticket);
-		const former = /rm -r (\S+)/.exec(output)![1]!;
+		// This successor was not restored, so nothing says that it has any of the old messages.
+		expect(output).not.toContain('rm -r');
+		const former = /the former chat is in (\S+), with \d+ messages? that the new chat may lack/.exec(
+			output,
+		)![1]!;
 		expect(
 			['cluster.json', 'secret', 'replica-1/chat.jsonl'].map(path => bee.read(join(former, path))),
 		).toEqual(before);

@@ -42,7 +42,7 @@ test('enroll can be killed at each file operation, and is then completed by the 
 			const former = formerSecrets[0]!.replace('/secret', '');
 			for (const name of oldFiles)
 				expect(machine.read(join(former, name))).toBe(bee.read(join('data', name)));
-			expect(stdout).toMatch(new RegExp(`rm -r ${former}$|already r1`, 'm'));
+			expect(stdout).toMatch(new RegExp(`the former chat is in ${former},|already r1`));
 		}),
 	]);
 	expect(Math.min(...kills)).toBeGreaterThan(10);

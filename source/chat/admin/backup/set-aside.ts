@@ -113,28 +113,27 @@ async function tailOf(data: string, ids?: readonly ReplicaId[]) {
 export const lastPositionIn = async (data: string, ids: readonly ReplicaId[]): Promise<number> =>
 	(await tailOf(data, ids)).end;
 
-/** Counts the messages of a former chat that the restored chat in `data` has neither kept nor dropped. */
-async function countLater(former: string, data: string): Promise<number> {
-	const [{tail, end, count}, restored, origin] = await Promise.all([
+/** Tells the user where `setAside` has put the files, and either what only they may have, or how to get rid of them. */
+export async function describeFormer(former: string): Promise<string> {
+	const data = dirname(former);
+	const removal = `once the new chat works, delete it: rm -r ${shellQuote(former)}`;
+	if (!(await listFormer(data)).includes(former))
+		return `the former secret and cluster.json are in ${former}; ${removal}`;
+	const [{tail, end, count}, restored, {last}] = await Promise.all([
 		tailOf(former),
 		tailOf(data),
 		readOrigin(data),
 	]);
-	const last = origin.last ??
-		restored.tail.at(-1) ?? {position: origin.lastPosition ?? Infinity, at: Infinity};
+	const place = `the former chat is in ${former}`;
+	if (!last) return `${place}, with ${countOf(count, 'message')} that the new chat may lack`;
 	// After an earlier restore, the same position may hold another message, which its time gives away.
 	const times = new Map(restored.tail.map(({position, at}) => [position, at]));
 	const isLater = ({position, at}: MessageStamp) =>
 		times.has(position) ? times.get(position) !== at : at > last.at;
-	return Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
-}
-
-/** Tells the user where `setAside` has put the files, and either what only they have, or how to get rid of them. */
-export async function describeFormer(former: string): Promise<string> {
-	const later = await countLater(former, dirname(former));
+	const later = Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
 	return later > 0
-		? `the former chat is in ${former}, with ${countOf(later, 'later message')} that the restored chat lacks, at the end of its chat.jsonl`
-		: `the former chat is in ${former}, with any texts that were since erased or dropped; once the new chat works, delete it: rm -r ${shellQuote(former)}`;
+		? `${place}, with ${countOf(later, 'later message')} that the restored chat lacks, at the end of its chat.jsonl`
+		: `${place}, with any texts that were since erased or dropped; ${removal}`;
 }
 
 /** Lists the files to move. A replica's directory precedes its marker, which keeps it from starting in between. */
