@@ -198,7 +198,7 @@ test(
 		const output = await bee.must('enroll', ticket);
 		// This successor was not restored, so nothing says that it has any of the old messages.
 		expect(output).not.toContain('rm -r');
-		const former = /the former chat is in (\S+), with \d+ messages? that the new chat may lack/.exec(
+		const former = /the former chat is in (\S+), and may have messages that the new chat lacks/.exec(
 			output,
 		)![1]!;
 		expect(

@@ -99,6 +99,14 @@ describe('restore --replace', () => {
 		});
 	});
 
+	test('does not advise deleting a former chat that has its messages only in its journal', async () => {
+		await say('june');
+		rmSync(pathOf('data/replica-0/chat.jsonl'));
+		const output = await succeed('restore monday --replace');
+		expect(output).toContain(`${formers()[0]}, and may have messages that the new chat lacks`);
+		expect(output).not.toContain('rm -r');
+	});
+
 	test('changes nothing while a replica runs, even at an address that cluster.json no longer has', async () => {
 		await say('june', ' --leave-running');
 		const refusal = (words: string) => ({

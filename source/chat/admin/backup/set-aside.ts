@@ -125,7 +125,8 @@ export async function describeFormer(former: string): Promise<string> {
 		readOrigin(data),
 	]);
 	const place = `the former chat is in ${former}`;
-	if (!last) return `${place}, with ${countOf(count, 'message')} that the new chat may lack`;
+	// A journal can still have messages if no log does.
+	if (!last || count === 0) return `${place}, and may have messages that the new chat lacks`;
 	// After an earlier restore, the same position may hold another message, which its time gives away.
 	const times = new Map(restored.tail.map(({position, at}) => [position, at]));
 	const isLater = ({position, at}: MessageStamp) =>
