@@ -487,6 +487,7 @@ const scripts = fc
 const counterexamples: ReadonlyArray<readonly Step[]> = [
 	['shift+up enter', {type: 'paste', bytes: 2 * maxTextBytes}, 'enter'],
 	["'%' enter alt+1 up enter"],
+	["'/reply 9 %' enter", "'/msg bob,carol' enter", "'/send 1' enter"],
 	["'%' enter alt+1 ctrl+r enter enter"],
 	["'%' ctrl+u alt+1 ctrl+y enter"],
 	["'/reply 1 %' enter alt+1"],

@@ -25,6 +25,9 @@ export const adviceOnKept = (number: number, conversation: string): string =>
 export const refusalOfUnknown = (number: number, here: string): string =>
 	`it may be private; ${adviceOnPrivate(number, here)}`;
 
+export const refusalOfReference = (number: number): string =>
+	`its message number may be mistyped; ${adviceOnForce(number, 'tries it again')}`;
+
 export const refusalOfMoved = (number: number, typedIn: string, there: string, here: string): string =>
 	`it was typed for ${there}; ${openerOf(typedIn)} goes back there, and ${adviceOnForce(number, `sends it to ${here}`)}`;
 

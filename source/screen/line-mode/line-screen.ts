@@ -33,7 +33,13 @@ import {
 	placeOf,
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
-import {adviceOnHeld, adviceOnKept, refusalOfMoved, refusalOfUnknown} from './held-advice.ts';
+import {
+	adviceOnHeld,
+	adviceOnKept,
+	refusalOfMoved,
+	refusalOfReference,
+	refusalOfUnknown,
+} from './held-advice.ts';
 import {HeldLines, type KeptLines} from './held-lines.ts';
 
 /** A message with its conversation: `#ops` for a room, or `@bob` for private messages (see `conversationOf`). */
@@ -348,6 +354,7 @@ export class LineScreen {
 		if (isForced || typedIn === conversation || typedIn?.startsWith('#')) return null;
 		if (typedIn !== null)
 			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.input), this.#here);
+		if (first.type === 'command' && refersToMessage(first.name)) return refusalOfReference(number);
 		return this.#isPlaceChosen && conversation.startsWith('@') ? null : refusalOfUnknown(number, this.#here);
 	}
 
