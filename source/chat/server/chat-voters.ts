@@ -62,6 +62,12 @@ export class ChatVoters {
 		return hasQuorum && !isBehind;
 	}
 
+	/** Like `isUpToDate`, but the leader must be in reach. Without it, a whole majority can lag behind its own votes. */
+	get isUpToDateWithLeader(): boolean {
+		const {active, leader} = this.#replica.voters;
+		return this.isUpToDate && leader !== null && active.includes(leader);
+	}
+
 	/** The reason for refusing requests while the cluster has too few voters to store each message on f+1 disks. */
 	get refusalReason(): string | undefined {
 		if (this.#isFounded) return undefined;

@@ -126,3 +126,7 @@ test('random runs often reach the main situations of a group', async () => {
 		reports.reduce((sum, {coverage}) => sum + (coverage[situation] ?? 0), 0);
 	expect(minimums.filter(([situation, count]) => countOf(situation) < count)).toEqual([]);
 }, 600_000);
+
+test('a majority that lags behind its lost leader does not tell a new member that they are revoked', async () => {
+	expect((await simulate({seed: 799_440_791, profile: 'people'})).failure).toBeFalsy();
+});
