@@ -5,7 +5,13 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {UserError} from '../../common/errors.ts';
 import type {Logger} from '../../common/logger.ts';
 import {bootId} from '../../common/platform.ts';
-import {ignoreUnlessSpecial, readToEnd, withRegularFile} from '../../common/regular-file.ts';
+import {
+	ignoreUnlessSpecial,
+	openRegularDescriptor,
+	readToEnd,
+	withRegularFile,
+} from '../../common/regular-file.ts';
+import {readSmallFile} from '../../common/small-file.ts';
 import type {Lease} from './disk.ts';
 
 /**
@@ -85,7 +91,10 @@ async function isRenewed(path: string, holder: LeaseFile): Promise<boolean> {
  * on a file server. Every further trip to the thread pool would wake an idle replica twice, which costs more
  * than the call itself.
  */
-const readMachine = (path: string): Promise<string> => withRegularFile(path, 'read', readToEnd).then(String);
+async function readMachine(path: string): Promise<string> {
+	const descriptor = await openRegularDescriptor(path);
+	return readSmallFile(path, undefined, () => descriptor).toString();
+}
 
 /** Opens the file rather than calling `stat`, because only then does NFS refresh its cached attributes. */
 const readLease = (path: string): Promise<LeaseFile | undefined> =>
