@@ -78,6 +78,10 @@ export type AdmissionOptions = {
 	readonly newSalt: () => string;
 };
 
+/** Whether a refusal is one that a later slot may lift. */
+export const isUnknownDevice = (refusal: unknown): boolean =>
+	refusal === 'invitationUnknown' || refusal === 'notMember';
+
 /** Authenticates connections, checks their rights, and adds the verified sender and readers to requests. */
 export class Admission {
 	readonly #options: AdmissionOptions;
@@ -143,8 +147,7 @@ export class Admission {
 
 	/** Whether the visitor is unknown to this replica, which may just not have applied their invitation yet. */
 	#cannotJudge(visitor: VerifiedDevice): boolean {
-		const refusal = this.refusalOf(visitor);
-		return (refusal === 'invitationUnknown' || refusal === 'notMember') && !this.#options.isUpToDate();
+		return isUnknownDevice(this.refusalOf(visitor)) && !this.#options.isUpToDate();
 	}
 
 	/** Authenticates an additional person. Returns them, or a reason to close the connection. */

@@ -31,7 +31,7 @@ import type {LoggedFounding} from '../../model/state/foundings.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
-import {Admission, type AdmissionOptions, mayMultiplex, type Visitor} from './admission.ts';
+import {Admission, type AdmissionOptions, isUnknownDevice, mayMultiplex, type Visitor} from './admission.ts';
 import {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
@@ -404,8 +404,17 @@ export class ClientEndpoint {
 	}
 
 	#onHello(connection: ClientConnection, hello: EndpointHello | OtherHello): void {
-		const visitor = connection.hasSentHello ? 'a second hello' : this.#admission.identify(hello, connection);
+		const identify = () => this.#admission.identify(hello, connection);
+		const visitor = connection.hasSentHello ? 'a second hello' : identify();
 		connection.hasSentHello = true;
+		// A denial stops the client, and even a replica that reaches the leader may lack the slot that admits it.
+		if (isUnknownDevice(visitor))
+			connection.cancelConfirm = this.#handlers.confirm(() => this.#answerHello(connection, identify()));
+		else this.#answerHello(connection, visitor);
+	}
+
+	#answerHello(connection: ClientConnection, visitor: Visitor | string): void {
+		if (connection.isClosed) return;
 		if (typeof visitor === 'string') {
 			connection.refuse(visitor);
 			return;

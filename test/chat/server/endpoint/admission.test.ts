@@ -470,6 +470,25 @@ test('a device with a link is not welcomed if the link turns out to be void when
 	expect([await read(), client.unreadCount('welcome')]).toEqual(['invitationUnknown', 0]);
 });
 
+test.each(['invitationUnknown', 'notMember'] as const)(
+	'a replica that does not know that it lags catches up before it answers %s',
+	async denial => {
+		let hasCaughtUp = false;
+		const confirm = (done: (slot: number) => void) => {
+			const timer = setImmediate(() => {
+				hasCaughtUp = true;
+				done(1);
+			});
+			return () => clearImmediate(timer);
+		};
+		const readDenial = () => (hasCaughtUp ? undefined : denial);
+		const {port} = await startEndpoint({isOpen: false, handlers: {confirm, readDenial}});
+		await expect(
+			refusalOf(port, challenge => helloOf('client', newCredentials(), challenge)),
+		).rejects.toThrow('the hello was accepted');
+	},
+);
+
 test('a revoked member does not get the message that follows the revocation', async () => {
 	const {connect, endpoint, laptop, log, members} = await startWithMembers(false);
 	const {client, refusal} = await connect(laptop);

@@ -125,7 +125,10 @@ export async function startEndpoint({connections = 1000, handlers, ...options}: 
 			readSlot: readNoSlot,
 			lastPosition: () => log.messages.length,
 			hash: slot => ({slot, hash: null, appliedSlot: log.messages.length, position: 0}),
-			confirm: () => () => {},
+			confirm: done => {
+				const timer = setImmediate(done, 0);
+				return () => clearImmediate(timer);
+			},
 			clusterTime: () => 1000,
 			readDenial: () => undefined,
 			isUpToDate: () => true,
