@@ -220,10 +220,15 @@ function refuse(
 	if (!hasText || (conversation?.startsWith('#') && !original)) return answer(next, reason);
 	// A command that names no existing place would only be refused again, so it can be sent only as a text.
 	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || original);
-	const held = canRun
-		? {line, conversation, action: 'tries it again, once that is resolved'}
-		: {line: {text: `/${line.text}`, isConfirmed: true}, conversation};
-	return {...answer(next, reason), held};
+	if (canRun)
+		return {
+			...answer(next, reason),
+			held: {line, conversation, action: 'tries it again, once that is resolved'},
+		};
+	return {
+		...answer(next, reason, 'it is kept as plain text, and will not run as a command'),
+		held: {line: {text: `/${line.text}`, isConfirmed: true}, conversation},
+	};
 }
 
 type Entry = {

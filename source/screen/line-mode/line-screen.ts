@@ -388,8 +388,11 @@ export class LineScreen {
 			const place = conversation && `while you wrote to ${describeDestination(conversation, this.input)}`;
 			print(`not sent before the window closed, ${place ?? 'and possibly private'}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
+			const action = refersToMessage(sharedCommandOf(lines[0]!)) ? 'tries it again' : undefined;
 			print(
-				conversation === null ? adviceOnHeld(number, null, this.#here) : adviceOnKept(number, conversation),
+				conversation === null
+					? adviceOnHeld(number, null, this.#here, action)
+					: adviceOnKept(number, conversation),
 			);
 		}
 	}

@@ -38,6 +38,7 @@ describe('the lines after a refused one', () => {
 			const {openAndWrite, logThrough} = await startChat();
 			const bob = await openAndWrite();
 			await bob.ask(first, /^held back as 1: .*head$/m);
+			await bob.waitUntil(/^it is kept as plain text, and will not run as a command$/m);
 			await bob.ask('one', /^held back as 2: one$/m);
 			await bob.ask('/status', /text is held back until you choose a place/);
 			await bob.ask('two', /^held back as 2: two$/m);
