@@ -408,7 +408,8 @@ export class ClientEndpoint {
 		const visitor = connection.hasSentHello ? 'a second hello' : identify();
 		connection.hasSentHello = true;
 		// A denial stops the client, and even a replica that reaches the leader may lack the slot that admits it.
-		if (isUnknownDevice(visitor))
+		// A skipped slot would hold up the read, and nothing behind it has been acknowledged.
+		if (isUnknownDevice(visitor) && !this.#handlers.serviceState().isHoleSkipped)
 			connection.cancelConfirm = this.#handlers.confirm(() => this.#answerHello(connection, identify()));
 		else this.#answerHello(connection, visitor);
 	}

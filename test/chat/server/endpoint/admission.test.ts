@@ -489,6 +489,21 @@ test.each(['invitationUnknown', 'notMember'] as const)(
 	},
 );
 
+test('a stranger is denied while a skipped slot holds up every linearizable read', async () => {
+	const {port} = await startEndpoint({
+		isOpen: false,
+		limits: {helloTimeoutMs: 5000},
+		handlers: {
+			confirm: () => () => {},
+			readDenial: () => 'notMember',
+			serviceState: () => ({...healthyState, hole: 1, isHoleSkipped: true}),
+		},
+	});
+	expect(await refusalOf(port, challenge => helloOf('client', newCredentials(), challenge))).toBe(
+		'notMember',
+	);
+});
+
 test('a revoked member does not get the message that follows the revocation', async () => {
 	const {connect, endpoint, laptop, log, members} = await startWithMembers(false);
 	const {client, refusal} = await connect(laptop);
