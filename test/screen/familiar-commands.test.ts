@@ -18,7 +18,8 @@ describe('a command that is typed as in other chats', () => {
 	])('such as %s sends nothing, and names %s', (line, advice) => {
 		const text = expect.stringContaining(advice);
 		expect(enterLine(line, input)).toMatchObject({state: {toast: {text, isError: true}}, effects: []});
-		expect(inLineMode(line, input)).toMatchObject({output: [text], effects: []});
+		const note = line.endsWith('secret') ? ['it is kept as plain text, and will not run as a command'] : [];
+		expect(inLineMode(line, input)).toMatchObject({output: [text, ...note], effects: []});
 	});
 
 	test.each(['#12 blocks us', '#developers wanted', 'see #dev'])('can still set the topic %s', text => {
