@@ -17,7 +17,7 @@ export class StoredChat {
 	readonly #cluster: InProcessCluster;
 	readonly #newPorts: ReadonlyMap<number, number>;
 
-	/** Copies the chat at the top of a set, or the one in its folder `personal`. */
+	/** Copies the chat at the top of a set, or the one in its folder `personal` or `trimmed`. */
 	static async copy(set: string, folder = '.'): Promise<StoredChat> {
 		return new StoredChat(join(copySet(set), folder), await InProcessCluster.create(1));
 	}

@@ -1,4 +1,4 @@
-/** Opens the files in `stored/linked-device`, which no set of a release has yet. */
+/** Opens the files in `stored/linked-device`, which are older than any set with their formats. */
 import {chmodSync, cpSync, existsSync, globSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, test} from '@jest/globals';

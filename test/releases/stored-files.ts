@@ -1,5 +1,5 @@
 /** The layout of the sets in `stored/`, which `test/tools/store-release.ts` writes and the tests beside this file open. */
-import {chmodSync, cpSync, readdirSync, readFileSync, statSync, truncateSync} from 'node:fs';
+import {chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, truncateSync} from 'node:fs';
 import {join, relative} from 'node:path';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -28,7 +28,7 @@ export const storedSets = (): string[] =>
 /** Returns the set of the last release, whose formats this build must write until it raises their versions. */
 export const newestSet = (): string => storedSets().at(-1)!;
 
-/** Returns the chat log of replica 0 in a set, or in its folder `personal`. */
+/** Returns the chat log of replica 0 in a set, or in one of its other chats' folders. */
 export const chatLogOf = (root: string): string =>
 	readFileSync(findFile(join(root, 'data'), /^replica-0.chat\./), 'utf8');
 
@@ -38,6 +38,10 @@ export const logVersionIn = (root: string): number =>
 /** Lists the sets that have at least this log version, oldest first. */
 export const setsFrom = (logVersion: number): string[] =>
 	storedSets().filter(set => logVersionIn(join(storedDirectory, set)) >= logVersion);
+
+/** Lists the sets that have this folder, oldest first. */
+export const setsWith = (folder: string): string[] =>
+	storedSets().filter(set => existsSync(join(storedDirectory, set, folder)));
 
 /** Lists the files below a directory, relative to it. */
 export const filesBelow = (directory: string): string[] =>

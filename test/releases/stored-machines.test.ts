@@ -35,7 +35,12 @@ describe.each(setsFrom(groupsLogVersion))('the closed chat of %s', set => {
 		const {privateKey} = (await readSecretFile({data: join(root, 'backup')}))!;
 		expect(ticket).toMatchObject({config: textOf(root, 'cluster.json'), privateKey});
 		expect(ticket.secret).not.toEqual(secret);
-		expect(decodeOrigin(ticket.origin)).toEqual({hash: expect.stringMatching(/^\w{64}$/), lastPosition: 16});
+		expect(decodeOrigin(ticket.origin)).toEqual({
+			hash: expect.stringMatching(/^\w{64}$/),
+			lastPosition: 16,
+			// The oldest of these sets does not record the last message.
+			last: set === '0b334e0f' ? undefined : {position: 16, at: expect.any(Number)},
+		});
 	});
 
 	test('has a backup that `restore` knows to be unconfirmed', async () => {

@@ -36,6 +36,7 @@ import {
 	logVersionIn,
 	newestSet,
 	setsFrom,
+	setsWith,
 	storedDirectory,
 	storedSets,
 } from './stored-files.ts';
@@ -49,7 +50,14 @@ const logVersionOf = (set: string) => logVersionIn(join(storedDirectory, set));
 const storedChats = [
 	...storedSets().map(set => [set, '.'] as const),
 	...setsFrom(groupsLogVersion).map(set => [set, 'personal'] as const),
+	...setsWith('trimmed').map(set => [set, 'trimmed'] as const),
 ];
+/** What the journal of each chat holds beyond its checkpoint. */
+const journalTexts = {
+	'.': /addDevice.*goodbye from carol/s,
+	personal: /who books.*cyd is now cynthia/s,
+	trimmed: /hello from cyd.*not announced yet/s,
+};
 
 /** Checks that a file that begins with a JSON object has the stored bytes, or else a higher `format`. */
 function expectSameOrNewer(written: string, stored: string): void {
@@ -93,9 +101,7 @@ describe.each(storedChats)('what the chat of %s in %s has decided', (set, folder
 		let text = '';
 		for (let slot = end.slot + 1; values.latest(slot); slot++)
 			text += chat.apply(slot, values.latest(slot)!).logText;
-		expect(text).toMatch(
-			folder === '.' ? /addDevice.*goodbye from carol/s : /who books.*cyd is now cynthia/s,
-		);
+		expect(text).toMatch(journalTexts[folder]);
 		expect(text).toBe(Buffer.from(chatLogOf(root)).toString('utf8', end.bytes));
 	});
 });
@@ -161,6 +167,9 @@ describe('a file of the last release keeps its bytes when it is read and written
 		await writeStateCache(to, {state: chat.state(), marks}, systemDisk);
 	}
 
+	const rewriteReadMarks = async (from: string, to: string) =>
+		saveReadMarks(to, await loadReadMarks(from, systemDisk), systemDisk);
+
 	const rewriters: Record<string, (from: string, to: string) => Promise<void>> = {
 		'data/replica-0/meta': async (from, to) =>
 			writeReplicaIdentity(
@@ -168,8 +177,8 @@ describe('a file of the last release keeps its bytes when it is read and written
 				await readReplicaIdentity(join(from, '..'), systemDisk),
 				systemDisk,
 			),
-		'data/replica-0/read-marks': async (from, to) =>
-			saveReadMarks(to, await loadReadMarks(from, systemDisk), systemDisk),
+		'data/replica-0/read-marks': rewriteReadMarks,
+		'trimmed/data/replica-0/read-marks': rewriteReadMarks,
 		async 'data/replica-0/redactions'(from, to) {
 			const records = await readRedactions(from, systemDisk);
 			for (const line of parseValues(textOf(from)) as Array<{slots: Array<{slot: number}>}>) {
@@ -179,6 +188,7 @@ describe('a file of the last release keeps its bytes when it is read and written
 		},
 		'backup/replica-0/snapshot': rewriteSnapshot,
 		'personal/data/replica-0/snapshot': rewriteSnapshot,
+		'trimmed/data/replica-0/snapshot': rewriteSnapshot,
 	};
 
 	test.each(Object.entries(rewriters))('%s', async (name, rewrite) => {

@@ -20,6 +20,7 @@ import {endFile} from '../support/cleanup.ts';
 import {exitWithUsageError, parseCommandLine} from './command-line.ts';
 import {writeClosedChat, writeSurvivor, writeVerdict} from './store-release/closed-chat.ts';
 import {writePersonalChat} from './store-release/personal-chat.ts';
+import {writeTrimmedChat} from './store-release/trimmed-chat.ts';
 
 const tool = 'store-release';
 const {argument} = parseCommandLine({
@@ -48,11 +49,11 @@ async function writeNode(root: string, script: string, exitCode: number | null):
 }
 
 /**
- * The files that are no stored format: those of running processes, their logs, the operator's own, former chats, and
- * hidden ones. A `.gitignore` in a data directory would keep the set out of git.
+ * The files that are no stored format: those of running processes, their logs, the operator's own, and hidden
+ * ones. A `.gitignore` in a data directory would keep the set out of git.
  */
 const omitted =
-	/(?:^|[/.])(?:lock|lease|process)(?:-journal)?$|(?<!\/chat)\.log$|^devices\/operator\/|^data\/former-|(?:^|\/)\./;
+	/(?:^|[/.])(?:lock|lease|process)(?:-journal)?$|(?<!\/chat)\.log$|^devices\/operator\/|(?:^|\/)\./;
 
 /** Writes the set. `roots` maps each of its folders to the directory that it is copied from. */
 function keepFiles(roots: ReadonlyMap<string, string>): void {
@@ -95,6 +96,9 @@ try {
 		roots.set('personal', (await writePersonalChat(checkout)).root);
 	}
 
+	// The release that brought `notify` also brought the other formats of this chat.
+	if (/\bnotify\b/.test(await chat.run('operator', ['--help'])))
+		roots.set('trimmed', (await writeTrimmedChat(checkout)).root);
 	keepFiles(roots);
 } finally {
 	await endFile();
