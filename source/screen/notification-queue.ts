@@ -37,28 +37,37 @@ export type NotificationQueueOptions = {
 
 /** A window has ten seconds to show a message, and a little more to report that. */
 export const readingMs = 12_000;
-/** More missed messages than this make one call. */
+/** More due messages than this make one call. */
 const maxSingleCalls = 10;
 const maxSummaryLines = 20;
-/** The next call starts after this time, even if the previous one still runs. */
+const maxNamedSenders = 5;
+/** The time from one call to the next, which starts even if the previous one still runs. */
 const turnMs = 1000;
 const pausesMs = {first: 2000, longest: 600_000};
 const maxRung = 500;
 
+/** Returns the position at which a message became news: its own, or that of the edit that added a mention. */
 const sinceOf = ({lastEdit, position}: ChatMessage): number => lastEdit ?? position;
 
 export class NotificationQueue {
 	readonly #options: NotificationQueueOptions;
-	/** The messages that still have to ring, by the position at which they became news. */
+	/** The messages that still have to ring. This map and the lists below identify them by `sinceOf`. */
 	readonly #pending = new Map<number, ChatMessage>();
 	/** The positions that an earlier run has left pending, until their messages arrive again. */
 	readonly #resumed: Set<number>;
+	/** The number of failed calls of each message that awaits a retry. */
+	readonly #failures = new Map<number, number>();
+	/** The line for the next calls: messages that await their first try, and at most one retry for all failed ones. */
+	#due: ReadonlyArray<number | 'retry'> = [];
 	/** The latest messages, among which an answer of the user's shows that earlier ones were read. */
 	#recent: readonly ChatMessage[] = [];
 	#missed: number[] = [];
 	#position: number;
 	#rung: readonly number[];
-	#turn: Promise<unknown> = Promise.resolve();
+	#pauseMs: number = pausesMs.first;
+	/** True from the start of a pause to the end of its retry. */
+	#isRetrying = false;
+	#isInTurn = false;
 
 	constructor(options: NotificationQueueOptions, {position, pending, rung}: QueuePosition) {
 		this.#options = options;
@@ -69,72 +78,108 @@ export class NotificationQueue {
 
 	/** Takes the next messages of the chat. Those through `missedThrough` were written while nobody was listening. */
 	add(messages: readonly ChatMessage[], missedThrough: number): void {
-		const news = messages.filter(({position}) => this.#resumed.delete(position) || position > this.#position);
-		const last = messages.at(-1)?.position ?? 0;
-		for (const position of this.#resumed) if (position < last) this.#resumed.delete(position);
-		this.#position = Math.max(this.#position, last);
+		const news = messages
+			.filter(({position}) => this.#resumed.has(position) || position > this.#position)
+			// An earlier message arrives with its current text, but its edits follow as news of their own.
+			.map(each => ({...each, lastEdit: each.position}));
 		this.#recent = this.#recent.concat(news.filter(each => !isAmendment(each))).slice(-maxRung);
-		const candidates = news.flatMap(each => (isAmendment(each) ? this.#asEdited(each) : each));
 		const live: number[] = [];
-		for (const message of this.#options.select(candidates)) {
-			if (this.#rung.includes(message.position) && message.lastEdit && message.lastEdit > message.position)
-				continue;
+		for (const message of this.#options.select(news.flatMap(candidatesOf))) {
+			const since = sinceOf(message);
+			const isCorrection =
+				since > message.position && (isPrivate(message) || this.#rung.includes(message.position));
+			if (isCorrection && !this.#resumed.has(since)) continue;
 			this.#rung = [...this.#rung, message.position].slice(-maxRung);
-			this.#pending.set(sinceOf(message), message);
-			(sinceOf(message) > missedThrough ? live : this.#missed).push(sinceOf(message));
+			this.#pending.set(since, message);
+			(since > missedThrough ? live : this.#missed).push(since);
 		}
 
-		for (const amendment of news.filter(isAmendment))
+		for (const amendment of messages.filter(isAmendment))
 			for (const [since, message] of this.#pending)
 				if (message.position === amendment.target!.reference!.position)
 					this.#pending.set(since, {...amend(message, amendment), lastEdit: since});
+		const last = messages.at(-1)?.position ?? 0;
+		for (const position of this.#resumed) if (position <= last) this.#resumed.delete(position);
+		this.#position = Math.max(this.#position, last);
 		this.#save();
 		if (this.#position >= missedThrough) this.endMissed();
-		if (live.length > 0) this.#options.schedule(() => this.#ringEach(live), readingMs);
+		this.#enqueue(live, readingMs);
 	}
 
 	/** Announces the missed messages. Call it once they have all arrived, if the last of them was not for this user. */
 	endMissed(): void {
-		const missed = this.#missed.splice(0);
-		if (missed.length === 0) return;
+		this.#enqueue(this.#missed.splice(0), readingMs);
+	}
+
+	/** Forgets the messages at these positions, whose texts an operator has erased. */
+	redact(positions: readonly number[]): void {
+		for (const [since, {position}] of this.#pending) if (positions.includes(position)) this.#forget(since);
+		this.#save();
+	}
+
+	#enqueue(entries: ReadonlyArray<number | 'retry'>, delayMs: number): void {
+		if (entries.length === 0) return;
 		this.#options.schedule(() => {
-			if (this.#stillRinging(missed).length > maxSingleCalls) this.#ring(missed);
-			else this.#ringEach(missed);
-		}, readingMs);
+			this.#due = this.#due.concat(entries);
+			if (!this.#isInTurn) this.#takeTurn();
+		}, delayMs);
 	}
 
-	/** An edit can make a public message mention the user. */
-	#asEdited({target = {}, ...edit}: ChatMessage): readonly ChatMessage[] {
-		const {reference, ...place} = target;
-		if (reference?.kind !== 'edit' || place.readers) return [];
-		return [{...edit, target: place, position: reference.position, lastEdit: edit.position}];
+	#takeTurn(): void {
+		this.#isInTurn = this.#due.length > 0;
+		if (!this.#isInTurn) return;
+		this.#options.schedule(() => this.#takeTurn(), turnMs);
+		this.#forgetRead();
+		this.#due = this.#due.filter(each => each === 'retry' || this.#pending.has(each));
+		void (this.#due[0] === 'retry' ? this.#retry() : this.#tryNew());
 	}
 
-	/** Forgets the messages that the user has meanwhile read or answered, and returns the rest. */
-	#stillRinging(positions: readonly number[]): readonly ChatMessage[] {
-		const messages = positions.flatMap(position => this.#pending.get(position) ?? []);
-		const later = this.#recent.filter(({position}) => position > positions.at(-1)!);
-		const ringing = new Set(this.#options.select([...messages, ...later]));
-		for (const message of messages) if (!ringing.has(message)) this.#pending.delete(sinceOf(message));
-		return messages.filter(message => ringing.has(message));
+	async #tryNew(): Promise<void> {
+		const taken = new Set(nextCallOf(this.#due.filter(each => each !== 'retry')));
+		this.#due = this.#due.filter(each => each === 'retry' || !taken.has(each));
+		await this.#call([...taken], true);
+		this.#planRetry();
 	}
 
-	#ringEach(positions: readonly number[]): void {
-		for (const position of positions) this.#ring([position]);
+	/** Repeats the message that has failed least often, so that one that the program refuses blocks no other. */
+	async #retry(): Promise<void> {
+		this.#due = this.#due.slice(1);
+		const failed = [...this.#failures].sort(([, one], [, other]) => one - other).map(([since]) => since);
+		// A summary is repeated without the texts, in case the program has refused one of them.
+		const hasWorked = await this.#call(nextCallOf(failed), false);
+		this.#pauseMs = hasWorked ? pausesMs.first : Math.min(2 * this.#pauseMs, pausesMs.longest);
+		this.#isRetrying = false;
+		this.#planRetry();
 	}
 
-	#ring(positions: readonly number[], pauseMs = pausesMs.first): void {
-		const {call, schedule} = this.#options;
-		const run = async () => {
-			const messages = this.#stillRinging(positions);
-			const isDone = messages.length === 0 || (await call(summaryOf(messages, pauseMs === pausesMs.first)));
-			if (isDone) for (const position of positions) this.#pending.delete(position);
-			else schedule(() => this.#ring(positions, Math.min(2 * pauseMs, pausesMs.longest)), pauseMs);
-			this.#save();
-		};
-		this.#turn = this.#turn.then(() =>
-			Promise.race([run(), new Promise<void>(resolve => schedule(resolve, turnMs))]),
-		);
+	#planRetry(): void {
+		if (this.#isRetrying || this.#failures.size === 0) return;
+		this.#isRetrying = true;
+		this.#enqueue(['retry'], this.#pauseMs);
+	}
+
+	/** Makes one call for these messages, unless there are none. Resolves with whether they are done. */
+	async #call(positions: readonly number[], summarizesTexts: boolean): Promise<boolean> {
+		const messages = positions.toSorted((one, other) => one - other).map(since => this.#pending.get(since)!);
+		const isDone = messages.length === 0 || (await this.#options.call(summaryOf(messages, summarizesTexts)));
+		for (const since of positions)
+			if (isDone) this.#forget(since);
+			else if (this.#pending.has(since)) this.#failures.set(since, (this.#failures.get(since) ?? 0) + 1);
+		this.#save();
+		return isDone;
+	}
+
+	/** Forgets the due and failed messages that no longer ring, since they were read, answered, edited or deleted. */
+	#forgetRead(): void {
+		const positions = [...this.#due.filter(each => each !== 'retry'), ...this.#failures.keys()];
+		const messages = positions.flatMap(since => this.#pending.get(since) ?? []);
+		const ringing = new Set(this.#options.select([...messages, ...this.#recent]));
+		for (const message of messages) if (!ringing.has(message)) this.#forget(sinceOf(message));
+	}
+
+	#forget(since: number): void {
+		this.#pending.delete(since);
+		this.#failures.delete(since);
 	}
 
 	#save(): void {
@@ -143,10 +188,29 @@ export class NotificationQueue {
 	}
 }
 
-/** A summary that has failed is repeated without the texts, in case the program has refused one of them. */
+/** Returns what may ring for an entry of the log: a message, or the edited one, which may now mention the user. */
+function candidatesOf(entry: ChatMessage): readonly ChatMessage[] {
+	if (!isAmendment(entry)) return [entry];
+	const {reference, ...target} = entry.target!;
+	if (reference?.kind !== 'edit') return [];
+	return [{...entry, target, position: reference.position, lastEdit: entry.position}];
+}
+
+const nextCallOf = (waiting: readonly number[]): readonly number[] =>
+	waiting.length > maxSingleCalls ? waiting : waiting.slice(0, 1);
+
+/** A summary lists the last private message of each sender, and then the latest of the other messages. */
 function summaryOf(messages: readonly ChatMessage[], withTexts: boolean): Notification {
 	if (messages.length === 1) return announcementOf(messages[0]!);
-	const lines = messages.slice(-maxSummaryLines).map(announcementOf);
-	const text = lines.map(each => each.sentence + (withTexts ? `: ${safeLine(each.text)}` : '')).join('\n');
-	return {sentence: `Missed ${messages.length} messages`, text};
+	const bySender = new Map(messages.filter(isPrivate).map(each => [safeNick(each.nick), each]));
+	const listed = new Set([...bySender.values(), ...messages.toReversed()]);
+	const lines = [...listed].slice(0, maxSummaryLines);
+	const text = [...lines.slice(0, bySender.size), ...lines.slice(bySender.size).reverse()]
+		.map(announcementOf)
+		.map(each => each.sentence + (withTexts ? `: ${safeLine(each.text)}` : ''))
+		.join('\n');
+	const senders = [...bySender.keys()].slice(0, maxNamedSenders).join(', ');
+	const others = bySender.size > maxNamedSenders ? ' and others' : '';
+	const privates = bySender.size > 0 ? `, including private ones from ${senders}${others}` : '';
+	return {sentence: `Missed ${messages.length} messages${privates}`, text};
 }

@@ -2,6 +2,7 @@ import {accessSync, constants} from 'node:fs';
 import {delimiter, join, resolve} from 'node:path';
 import * as v from 'valibot';
 import {Client} from '../../../source/chat/client/client.ts';
+import type {ConnectionStatus} from '../../../source/chat/client/client-store.ts';
 import {readMatching} from '../../../source/chat/client/log-reads.ts';
 import {systemClock} from '../../../source/chat/client/system-clock.ts';
 import {shortHash} from '../../../source/chat/device/chat-folder.ts';
@@ -12,6 +13,7 @@ import {UsageError, UserError} from '../../../source/common/errors.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import {createUserDirectory} from '../../../source/common/user-file.ts';
 import {lockDirectory} from '../../../source/replication/index.ts';
+import {connectionTextFor} from '../../../source/screen/cluster-view.ts';
 import {NotificationQueue} from '../../../source/screen/notification-queue.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {type Context, clientOptionsOf, loadContext} from '../../cluster/context.ts';
@@ -66,7 +68,7 @@ type Setup = {
 /** Follows one cluster. Resolves when a restore has replaced it, and rejects if the user has lost access. */
 async function follow({context, credentials, directory, file, command}: Setup): Promise<void> {
 	const ended = Promise.withResolvers<void>();
-	const connectionLog = new ConnectionLog(context, true);
+	const connectionLog = new ConnectionLog(context, true, undefined, connectionText);
 	const options = {
 		...clientOptionsOf(context),
 		credentials,
@@ -116,6 +118,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 				if (state === 'connecting' || state === 'offline') missedThrough = Infinity;
 				else if (missedThrough === Infinity) missedThrough = listening.store.lastPosition;
 			},
+			onRedacted: redactions => queue.redact(redactions.map(([redacted]) => redacted)),
 			onMessages(messages: readonly ChatMessage[]) {
 				at = Math.max(at, messages.at(-1)!.at);
 				queue.add(messages, missedThrough);
@@ -132,6 +135,12 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 		for (const client of clients) client.close();
 	});
 }
+
+/** Describes a connection as to a member, but for a program that sends nothing. */
+const connectionText = (status: ConnectionStatus): string =>
+	status.state === 'online' || status.isDenied || status.hasOtherCertificate
+		? connectionTextFor(status, true)
+		: 'the chat is unavailable; new messages are announced once it is back';
 
 async function lastPositionAt({store: {read, lastPosition}}: Client, at: number): Promise<number> {
 	const [next] = await readMatching(read, {

@@ -1,7 +1,8 @@
-import {readFileSync, writeFileSync} from 'node:fs';
-import {join} from 'node:path';
+import {globSync, readFileSync, truncateSync, writeFileSync} from 'node:fs';
+import {dirname, join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {Client} from '../../../source/chat/client/client.ts';
+import {maxDeviceFileBytes} from '../../../source/chat/device/device-file.ts';
 import {readStoredIdentity} from '../../../source/chat/device/identity-file.ts';
 import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
@@ -73,6 +74,37 @@ test('notify calls its program for what would ring, after a stop and a restore t
 		'--json Private message from -o: while it was stopped',
 		'--json Private message from -o: at the position of the lost one',
 	]);
+}, 180_000);
+
+test('notify passes on no redacted text, and logs an outage and an unusable state.json truthfully', async () => {
+	const directory = await TestDirectory.create(0, {open: false, tls: true});
+	await directory.run(['secret']);
+	const cluster = directory.start(['cluster']);
+	await cluster.waitForLog(/leads from slot 2/);
+	const [ann, bob] = [newMachine(), newMachine()];
+	for (const [nick, machine] of Object.entries({ann, bob}))
+		await runCommand(['join'], {...machine, input: (await directory.run(['invite', nick])).stdout.trim()});
+	const calls = join(ann.cwd, 'calls');
+	writeFileSync(calls, '');
+	const program = new TestProcess(['notify', 'sh', '-c', 'cat >> calls'], ann);
+	onCleanup(() => program.stop('SIGKILL'));
+	await program.waitForLog(/calling sh/);
+	const [position = ''] = globSync(join(ann.cwd, '**/position.json'));
+	const state = join(dirname(position), '../state.json');
+	writeFileSync(state, '');
+	truncateSync(state, maxDeviceFileBytes + 1);
+
+	await runCommand(['send', '@ann', 'hunter2'], bob);
+	await waitUntil(() => readFileSync(position, 'utf8').includes('"pending":[1]'), 'a due message');
+	await directory.run(['redact', '1']);
+	await runCommand(['send', '@ann', 'never mind'], bob);
+	await waitUntil(() => readFileSync(calls, 'utf8').includes('never mind'), 'the call');
+	expect(readFileSync(calls, 'utf8')).toBe('never mind\n');
+
+	await cluster.stop('SIGTERM');
+	await program.waitForLog(/the chat is unavailable/);
+	expect(program.stderr).not.toMatch(/queued|when you quit/);
+	expect(program.stderr).toMatch(/state\.json .*longer than/);
 }, 180_000);
 
 test('notify refuses a program that does not exist', async () => {
