@@ -293,6 +293,7 @@ describe('processes', () => {
 			'source/demo/harness/test-cluster.ts',
 			'source/supervisor/stop-replicas.ts',
 			'cli/line-mode/keyboard.ts',
+			'cli/tui/kill-call.ts',
 			'cli/tui/terminal/terminal-session.tsx',
 		]);
 	});
