@@ -38,7 +38,10 @@ async function sendLines(script: ScriptClient): Promise<number> {
 		if ('problem' in line) fail(line.number, `${line.problem}; it was not sent`);
 		else if (line.text.trim() !== '') {
 			const result = await script.send({text: line.text});
-			if (result.status !== 'ok') fail(line.number, result.reason);
+			if (result.status === 'ok') continue;
+			const isExiting = result.code === 'closed';
+			fail(line.number, isExiting ? `${result.reason}; no later line was sent` : result.reason);
+			if (isExiting) break;
 		}
 	}
 

@@ -1,6 +1,6 @@
 import {assert} from '../../consensus/index.ts';
 import type {AdminChange, Destination, DeviceChange} from '../model/state/types.ts';
-import type {OpenFailure, SubmitResult} from './session-results.ts';
+import {type OpenFailure, type SubmitResult, unsent} from './session-results.ts';
 
 /** An operation that a user has asked of a session. It takes as many requests as it needs, possibly none. */
 export type SessionOperation = MessageOperation | ControlOperation;
@@ -36,3 +36,14 @@ export function notify(operation: SessionOperation, result: SubmitResult): void 
 		operation.onDone(result);
 	}
 }
+
+/**
+ * Returns the result of an operation that ends before it is sent. A message does not get the reason for closing, which
+ * may describe the one in flight.
+ */
+export const unsentResult = ({type}: SessionOperation, failure: OpenFailure): SubmitResult => ({
+	...unsent,
+	...failure,
+	...(type === 'message' &&
+		failure.code === 'closed' && {reason: 'the message was not sent, because its session was closed'}),
+});

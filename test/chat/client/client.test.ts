@@ -489,7 +489,10 @@ describe('Session, results', () => {
 			{status: 'unknown', sequence: 1},
 			{status: 'failed', sequence: null},
 		]);
-		expect(await session.submit('three')).toMatchObject({status: 'failed', reason: 'the client was closed'});
+		expect(await session.submit('three')).toMatchObject({
+			status: 'failed',
+			reason: 'the message was not sent, because its session was closed',
+		});
 		expect(await client.session('bob').submit('four')).toMatchObject({status: 'failed', sequence: null});
 	});
 });

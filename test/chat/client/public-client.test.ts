@@ -36,7 +36,10 @@ describe('the exported client', () => {
 		expect(session.nick).toBe('anna');
 
 		session.close();
-		expect(await session.submit('late')).toMatchObject({status: 'failed', reason: 'the session was closed'});
+		expect(await session.submit('late')).toMatchObject({
+			status: 'failed',
+			reason: 'the message was not sent, because its session was closed',
+		});
 		expect(await client.session('anna').submit('still open')).toMatchObject({status: 'ok'});
 	});
 

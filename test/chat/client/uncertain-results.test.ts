@@ -19,6 +19,19 @@ function openSession() {
 }
 
 describe('Session', () => {
+	test('gives the reason for closing only to the message in flight, and reports the others as not sent', async () => {
+		const {first, session} = openSession();
+		session.onSent(0);
+		const queued = session.submit('queued');
+		session.close('it may be in the chat');
+		const unsent = {status: 'failed', code: 'closed', reason: expect.stringContaining('was not sent')};
+		expect(await Promise.all([first, queued, session.submit('late')])).toMatchObject([
+			{status: 'unknown', code: 'closed', reason: 'it may be in the chat'},
+			unsent,
+			unsent,
+		]);
+	});
+
 	test('does not report a refused message as failed if a busy replica may still hold it', async () => {
 		const {first, session} = openSession();
 		const id = {sessionIndex: 0, session: 5, sequence: 1};
