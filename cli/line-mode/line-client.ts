@@ -3,7 +3,7 @@ import type {ClientOptions} from '../../source/chat/client/client-options.ts';
 import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {clusterError} from '../cluster/advice.ts';
+import {adviseWhenThrottled, clusterError} from '../cluster/advice.ts';
 import {type Context, clientOptionsOf, timeoutMsOf} from '../cluster/context.ts';
 import {untilShutdown} from '../shutdown.ts';
 
@@ -28,6 +28,7 @@ export class LineClient {
 			waitsForSkips: flags.timeout === undefined,
 			onConnectionStatus: status => this.#onStatus(status, options.onConnectionStatus),
 			onMismatch: reason => this.#failure.reject(new UserError(reason, exitCodes.diverged)),
+			onThrottled: adviseWhenThrottled,
 			onTimeout: () => this.#giveUp(),
 		});
 	}

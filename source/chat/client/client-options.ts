@@ -65,6 +65,11 @@ export type ClientOptions = LogReadsOptions & {
 	 * and only `connection.description` in its store says why.
 	 */
 	readonly onDenied?: ((error: ClientError) => void) | undefined;
+	/**
+	 * Called at most once, when a replica first delays a request because the user's own write budget, or that of their
+	 * network, is used up. The client stays online, and its messages are sent as the budget refills.
+	 */
+	readonly onThrottled?: ((share: 'person' | 'network') => void) | undefined;
 	/** Milliseconds after which an unanswered request is retried on another replica. Default: 1,500. */
 	readonly requestTimeoutMs?: number;
 	/** Calls `onTimeout` if messages are pending and none is acknowledged for this many milliseconds. Default: never. */

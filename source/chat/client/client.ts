@@ -103,6 +103,7 @@ export class Client {
 			environment,
 			ticker: this.#ticker,
 			timeoutMs: requestTimeoutMs,
+			onThrottled: options.onThrottled,
 			onAcknowledged: (request, position) => {
 				this.#acknowledgedPosition = Math.max(this.#acknowledgedPosition, position);
 				this.#ownMessages?.onAcknowledged(request, position);

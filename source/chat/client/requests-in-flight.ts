@@ -1,10 +1,11 @@
 import {assert} from '../../consensus/index.ts';
-import type {IndexedResult, IndexedResults} from '../model/protocol/events.ts';
+import {type IndexedResult, type IndexedResults, throttledReasons} from '../model/protocol/events.ts';
 import {namesSeveral} from '../model/state/group-names.ts';
 import {groupsLogVersion} from '../model/state/log-version.ts';
 import {type EncodedRequest, encodeRequest} from '../model/state/request-codec.ts';
 import type {ClientMessage} from '../model/state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
+import type {ClientOptions} from './client-options.ts';
 import type {ReplicaConnection} from './connection.ts';
 import type {Session} from './session.ts';
 import type {Ticker} from './ticker.ts';
@@ -15,7 +16,7 @@ const maxTimeoutFactor = 4;
 const minBusyRetryMs = 50;
 const maxBusyRetryMs = 2000;
 
-type RequestsOptions = {
+type RequestsOptions = Pick<ClientOptions, 'onThrottled'> & {
 	readonly environment: ClientEnvironment;
 	readonly ticker: Ticker;
 	/** Milliseconds after which an unanswered request is overdue. */
@@ -53,6 +54,7 @@ export class RequestsInFlight {
 	#batch: Entry[] = [];
 	#isFlushScheduled = false;
 	#timeoutFactor = 1;
+	#wasThrottled = false;
 	retries = 0;
 	/** When the last final result arrived, in the ticker's time. */
 	answeredAt = 0;
@@ -133,7 +135,7 @@ export class RequestsInFlight {
 			const {session} = entry;
 			const {request} = session;
 			session.onResult(result);
-			if (result.status === 'busy' && request !== null) this.#onBusy(entry);
+			if (result.status === 'busy' && request !== null) this.#onBusy(entry, result.reason);
 			if (session.request === request) continue;
 			if (result.status === 'ok' && request?.type === 'message')
 				this.#options.onAcknowledged(request, result.position);
@@ -176,9 +178,13 @@ export class RequestsInFlight {
 		}
 	}
 
-	#onBusy(entry: Entry): void {
+	#onBusy(entry: Entry, reason: string): void {
 		const pause = Math.min(maxBusyRetryMs, minBusyRetryMs * 2 ** entry.session.busyCount);
 		entry.busyUntil = this.#ticker.now + this.#options.environment.random() * pause;
+		const share = (['person', 'network'] as const).find(each => throttledReasons[each] === reason);
+		if (share === undefined || this.#wasThrottled) return;
+		this.#wasThrottled = true;
+		this.#options.onThrottled?.(share);
 	}
 
 	#queue(entry: Entry): void {

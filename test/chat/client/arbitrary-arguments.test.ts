@@ -227,6 +227,7 @@ test('with arbitrary arguments, every call ends, no event is malformed, and text
 			onMessages: junk,
 			onRedacted: junk,
 			onDenied: junk,
+			onThrottled: junk,
 		}).map(([key, value]) => fc.record({[key]: value})),
 	);
 

@@ -315,6 +315,23 @@ describe('Client, retries', () => {
 		expect(r0.messageRequests.map(({sequence}) => sequence)).toEqual([1, 1, 1, 1, 2]);
 		expect(r0.hellos).toHaveLength(1);
 	});
+
+	// The reasons are spelled out, because earlier releases send them too.
+	test.each([
+		['you are sending too fast: wait a moment', ['person']],
+		['your network is sending too fast: wait a moment', ['network']],
+		['too many requests are queued at this replica', []],
+	])('calls onThrottled at most once for the busy response "%s"', async (reason, expected) => {
+		const calls: string[] = [];
+		const {r0, session} = await startClient(1, {onThrottled: share => calls.push(share)});
+		let times = 0;
+		r0.onMessage((request, socket) => {
+			if (++times % 2 === 0) r0.applyRequests([request], socket);
+			else r0.sendResults(socket, [{...refusedOf(request, reason), status: 'busy'}]);
+		});
+		await Promise.all([session.submit('one'), session.submit('two')]);
+		expect(calls).toEqual(expected);
+	});
 });
 
 describe('Session, results', () => {

@@ -59,6 +59,14 @@ export type Rejection = ResultId & {
 	/** See `Objection`. */
 	readonly name?: string;
 };
+/**
+ * The reasons of a `busy` result for a sender who is over the write budget, by whose budget it is. Clients recognize them, also
+ * from earlier releases, so they must not be reworded.
+ */
+export const throttledReasons = {
+	person: 'you are sending too fast: wait a moment',
+	network: 'your network is sending too fast: wait a moment',
+} as const;
 /** A result whose status comes from a later release. The request may or may not have been applied. */
 type UnrecognizedResult = ResultId & {readonly status: 'unrecognized'};
 /** A decoded `ResultRow`, which identifies the client by its index on the connection. */

@@ -1,7 +1,7 @@
 import type {RequestQueue, Slot} from '../../../consensus/index.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';
 import {createRejection} from '../../model/protocol/client-codec.ts';
-import type {ClientLimitedEvent, Rejection} from '../../model/protocol/events.ts';
+import {type ClientLimitedEvent, type Rejection, throttledReasons} from '../../model/protocol/events.ts';
 import {requestFunctions} from '../../model/state/requests.ts';
 import type {Request, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
 import type {ChatReplica} from '../chat-replica.ts';
@@ -235,13 +235,7 @@ export class RequestIntake {
 		if ((tooMany.length > 0 || !mayWrite) && hasOnlyNewcomers(connection, members()))
 			connection.pausedUntil = this.#options.now() + refusedPauseMs;
 		// The rejected requests stay queued, so they keep their position when the client retries them.
-		if (!mayWrite)
-			this.reject(
-				requests,
-				isNetwork(payer)
-					? 'your network is sending too fast: wait a moment'
-					: 'you are sending too fast: wait a moment',
-			);
+		if (!mayWrite) this.reject(requests, throttledReasons[isNetwork(payer) ? 'network' : 'person']);
 	}
 
 	#mayWrite(payer: string): boolean {
