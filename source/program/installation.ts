@@ -71,9 +71,10 @@ export function ownCommand(
 
 /** Replaces this process with one that has `heapFlags`, which V8 reads only at startup. Returns if it has them, or cannot. */
 export function restartWithHeapFlags(): void {
-	const {argv, execArgv, execPath} = process;
+	const {argv, env, execArgv, execPath} = process;
+	// Node 22.15 to 22.21.0, and 23.11 to 24.9, pass on no environment unless they are given one.
 	if (canReplaceProcess && !isExecutable && !process.send && !execArgv.includes(heapFlags[0]!))
-		process.execve?.(execPath, [execPath, ...heapFlags, ...execArgv, ...argv.slice(1)]);
+		process.execve?.(execPath, [execPath, ...heapFlags, ...execArgv, ...argv.slice(1)], env);
 }
 
 const entryPoint = (): string => inPackage(isCompiled ? 'dist/cli/bundle/main.js' : 'cli/main.ts');

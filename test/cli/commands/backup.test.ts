@@ -9,7 +9,18 @@ import {createSampleReplica} from '../../chat/storage/log/sample-replica.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {MountedDisk, testOnMountedDisk} from '../../support/mounted-disk.ts';
 import {failure, success} from '../results.ts';
-import {TestDirectory, waitUntil} from '../test-process.ts';
+import {runCommand, TestDirectory, waitUntil} from '../test-process.ts';
+
+test('paxos-chat backup obeys PAXOS_CHAT_DATA on a Node whose execve passes on no environment by default', async () => {
+	const {path} = await TestDirectory.create(0);
+	await createSampleReplica(join(path, 'elsewhere'), 0, 12, [10]);
+	const oldNode =
+		'const {execve} = process; process.execve = (file, args, env = {}) => execve(file, args, env);';
+	writeFileSync(join(path, 'old-node.cjs'), oldNode);
+	const environment = {NODE_OPTIONS: '--require ./old-node.cjs', PAXOS_CHAT_DATA: 'elsewhere'};
+	const {stdout} = await runCommand(['backup', 'copy'], {cwd: path, environment});
+	expect(stdout).toMatch(/^copy contains the chat from elsewhere/);
+});
 
 describe('paxos-chat backup while the other replicas are down', () => {
 	let directory: TestDirectory;
