@@ -7,7 +7,7 @@ import {existsSync, readFileSync, rmSync} from 'node:fs';
 import {createConnection} from 'node:net';
 import {join, relative} from 'node:path';
 import {beforeAll, describe, expect, jest, test} from '@jest/globals';
-import type {commands} from '../../cli/arguments/command-table.ts';
+import {commands} from '../../cli/arguments/command-table.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {filesWith} from '../support/files-with.ts';
@@ -16,12 +16,14 @@ import {TestDirectory, TestProcess, waitUntil} from './test-process.ts';
 
 jest.setTimeout(180_000);
 
-/** The compiler requires an entry for every command, and the last test that each `searched` one has run. */
+/** How each command keeps the rule. The last tests check that none is missing, and that each `searched` one has run. */
 const coverage: Record<
 	keyof typeof commands,
 	'searched' | 'runs `replica`' | 'reads no messages' | 'has its own chat' | 'documented exception'
 > = {
 	chat: 'searched',
+	send: 'searched',
+	notify: 'searched',
 	irc: 'searched',
 	web: 'searched',
 	export: 'searched',
@@ -39,6 +41,7 @@ const coverage: Record<
 	playground: 'has its own chat',
 	remove: 'documented exception',
 	replace: 'documented exception',
+	enroll: 'documented exception',
 	completion: 'reads no messages',
 	kill: 'reads no messages',
 	skip: 'reads no messages',
@@ -46,6 +49,7 @@ const coverage: Record<
 	isolate: 'reads no messages',
 	heal: 'reads no messages',
 	secret: 'reads no messages',
+	ticket: 'reads no messages',
 	found: 'reads no messages',
 	stop: 'reads no messages',
 	add: 'reads no messages',
@@ -155,7 +159,6 @@ describe('a deleted or redacted text', () => {
 		const [ircPort, webPort] = await freePorts(2);
 		const irc = start(['irc', '--listen', `127.0.0.1:${ircPort}`], 'cat');
 		const web = start(['web', '--listen', `127.0.0.1:${webPort}`]);
-		gateways = [irc, web];
 		send = startAuthor();
 		reader = new TestTerminal([], {cwd: root, environment: environmentOf('bob')});
 		await irc.waitForLog(/IRC clients connect/);
@@ -171,12 +174,18 @@ describe('a deleted or redacted text', () => {
 		await reader.waitUntil(/● online/);
 		await reader.type('hello\r');
 		await waitUntil(() => ircOutput.includes(':hello'), 'the first message');
+		const notify = start(['notify', 'touch', 'notified'], 'bob');
+		gateways = [irc, web, notify];
+		await notify.waitForLog(/calling touch/);
 	});
 
 	test('is not in a backup, export, recording or saved chat made right afterwards', async () => {
 		const deleted = [await postAndEdit('#main'), await postAndEdit('@bob'), await postAndEdit('#ops')];
 		const redacted = [await postAndEdit('#main'), await send({text: secret, topic: true})];
+		await run('send', 'main', secret);
+		redacted.push(redacted.at(-1)! + 1);
 		await reader.waitUntil(new RegExp(secret));
+		await waitUntil(() => existsSync(join(root, 'notified')), 'the notification');
 		await waitUntil(() => ircOutput.includes(secret), 'the text on IRC');
 		expect(leaks('data')).not.toEqual([]);
 		for (const position of redacted) await run('redact', `${position}`);
@@ -245,4 +254,8 @@ describe('a deleted or redacted text', () => {
 		const searched = Object.entries(coverage).flatMap(([name, kind]) => (kind === 'searched' ? [name] : []));
 		expect(started).toEqual(new Set(searched));
 	});
+});
+
+test('every command is classified', () => {
+	expect(Object.keys(coverage).sort()).toEqual(Object.keys(commands).sort());
 });
