@@ -9,9 +9,8 @@ export type Baseline = 'start' | 'ink' | 'grep' | 'hash' | 'parse' | 'append';
 
 /** A program that draws one word. It uses the bundled Ink, which loads several times faster than the package. */
 const oneFrame = `
-	import {createElement} from '${import.meta.resolve('react')}';
-	import {render, Text} from '${import.meta.resolve('../../dist/cli/bundle/ink.js')}';
-	render(createElement(Text, {}, 'hello')).unmount();`;
+	import {react, render, Text} from '${import.meta.resolve('../../dist/cli/bundle/ink.js')}';
+	render(react.createElement(Text, {}, 'hello')).unmount();`;
 
 /** Resolves with the CPU time of each baseline in milliseconds, for this chat.jsonl and these new messages. */
 export async function measureBaselines(
@@ -26,14 +25,7 @@ export async function measureBaselines(
 	};
 	return {
 		start: await commandMs(process.execPath, '--eval', ''),
-		ink: await commandMs(
-			'env',
-			'NODE_ENV=production',
-			process.execPath,
-			'--input-type=module',
-			'--eval',
-			oneFrame,
-		),
+		ink: await commandMs(process.execPath, '--input-type=module', '--eval', oneFrame),
 		grep: await commandMs('grep', '-ci', languages.English.rareWord, log),
 		hash: meanCpuMs(() => hash('sha256', readFileSync(log))),
 		parse: meanCpuMs(() => {

@@ -1,12 +1,22 @@
 /** The one recipe by which the program is bundled, for the package and for the executable. */
 import {globSync, readFileSync} from 'node:fs';
 import {resolve} from 'node:path';
-import {type BuildOptions, build} from 'esbuild';
+import {type BuildOptions, build, type Plugin} from 'esbuild';
 
 export const root = resolve(import.meta.dirname, '../..');
 
+/** Makes Ink use the global `process`, because `define` does not apply to an imported one. */
+const globalProcess: Plugin = {
+	name: 'global-process',
+	setup({onLoad}) {
+		onLoad({filter: /[\\/]node_modules[\\/]ink[\\/].*\.js$/}, ({path}) => ({
+			contents: readInRoot(path).replace("import process from 'node:process';", ''),
+		}));
+	},
+};
+
 /** Writes one module, and resolves with the licences of the packages that it contains. */
-export async function bundle({external = [], ...options}: BuildOptions): Promise<readonly string[]> {
+export async function bundle({plugins = [], ...options}: BuildOptions): Promise<readonly string[]> {
 	const {metafile} = await build({
 		absWorkingDir: root,
 		bundle: true,
@@ -16,14 +26,15 @@ export async function bundle({external = [], ...options}: BuildOptions): Promise
 		define: {
 			// Selects React's production build.
 			'process.env.NODE_ENV': '"production"',
-			// With DEV=true, Ink would load its developer tools from beside the program, where another user may have
-			// put them, unless it fails to resolve their package.
-			'import.meta.resolve': 'undefined',
+			// With DEV=true, Ink would print a stack trace, and load its developer tools from beside the program, where
+			// another user may have put them.
+			'process.env.DEV': 'undefined',
 			// Yoga would load all of Node's `fetch`, only to read its own WebAssembly from a data URL.
 			fetch: 'undefined',
 		},
-		// `ws` works without its native add-ons, and Ink without its developer tools.
-		external: ['bufferutil', 'utf-8-validate', '*/devtools.js', ...external],
+		// `ws` works without its native add-ons.
+		external: ['bufferutil', 'utf-8-validate'],
+		plugins: [...plugins, globalProcess],
 		...options,
 	});
 	const inputs = Object.keys(Object.values(metafile!.outputs)[0]!.inputs);

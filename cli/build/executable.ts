@@ -87,6 +87,7 @@ export async function buildExecutable(destination: string): Promise<string> {
 			minifyWhitespace: true,
 			minifySyntax: true,
 			plugins: [leanInk],
+			alias: {debug: './cli/build/silent-debug.cjs'},
 			banner: {js: banner},
 		});
 		writeFileSync(

@@ -1,6 +1,7 @@
 /**
- * Builds dist/cli/bundle: the command line as one module, and Ink as another, which only the TUI loads. Node takes longer
- * to find and link the 300 modules of a short command than to run it. The bundle evaluates each part when it is first used.
+ * Builds dist/cli/bundle: the command line as one module, and Ink with React as another, which only the TUI loads.
+ * Node takes longer to find and link the 300 modules of a short command than to run it. The bundle evaluates each part
+ * when it is first used.
  */
 import {writeFileSync} from 'node:fs';
 import {resolve} from 'node:path';
@@ -11,10 +12,38 @@ import {leanInk} from './lean-ink.ts';
 /** The only package in main.js. Every command needs it, and its many small modules are slow to load. */
 const included = '@exodus/bytes';
 
+/** The source of ink.js. It includes React, which would otherwise choose its build by the user's NODE_ENV. */
+const inkWithReact = `
+	export * from 'ink';
+	export {default as react} from 'react';
+	export {default as jsxRuntime} from 'react/jsx-runtime';`;
+
+/**
+ * Returns code that loads a package while DEBUG is hidden. socket.io's `debug` reads that variable once, and would
+ * then log every packet.
+ */
+const withoutDebug = (name: string): string => `(() => {
+	const {DEBUG} = process.env;
+	delete process.env.DEBUG;
+	try {
+		return require('${name}');
+	} finally {
+		if (DEBUG !== undefined) process.env.DEBUG = DEBUG;
+	}
+})()`;
+
+/** The code that loads each package for which a plain `require` does not suffice. Ink has a top-level await. */
+const loaders: Readonly<Record<string, string>> = {
+	ink: "await import('./ink.js')",
+	react: "(await import('./ink.js')).react",
+	'react/jsx-runtime': "(await import('./ink.js')).jsxRuntime",
+	'socket.io': withoutDebug('socket.io'),
+	'socket.io-client': withoutDebug('socket.io-client'),
+};
+
 /** Returns a module that has the exports of a package, or of a part of Node, and loads it only when it is evaluated. */
 async function standInFor(name: string): Promise<string> {
-	// Ink has a top-level await, which `require` refuses.
-	const load = name === 'ink' ? "await import('./ink.js')" : `require('${name}')`;
+	const load = loaders[name] ?? `require('${name}')`;
 	const keys = Object.keys(await import(name)).filter(key => /^\w+$/.test(key));
 	// Some exports of Node are costly getters. The annotation lets esbuild drop those that are unused.
 	const exports = keys.map(key => {
@@ -44,7 +73,11 @@ const banner = {
 };
 const licenses = await Promise.all([
 	bundle({entryPoints: ['./cli/main.ts'], outdir, banner, plugins: [lazyPackages]}),
-	// The screen's components must share React with Ink.
-	bundle({entryPoints: {ink: 'ink'}, outdir, banner, plugins: [leanInk], external: ['react']}),
+	bundle({
+		stdin: {contents: inkWithReact, resolveDir: root},
+		outfile: `${outdir}/ink.js`,
+		banner,
+		plugins: [leanInk],
+	}),
 ]);
 writeFileSync(resolve(root, outdir, 'LICENSES.txt'), joinLicenses([...new Set(licenses.flat())]));

@@ -77,13 +77,16 @@ export function restartWithHeapFlags(): void {
 		process.execve?.(execPath, [execPath, ...heapFlags, ...execArgv, ...argv.slice(1)], env);
 }
 
-const entryPoint = (): string => inPackage(isCompiled ? 'dist/cli/bundle/main.js' : 'cli/main.ts');
+/** Returns the script that starts the program. `bin.js` enables the compile cache, and loads the bundle. */
+const entryPoint = (): string => inPackage(isCompiled ? 'cli/bin.js' : 'cli/main.ts');
 
 /** Throws a UserError if `ownCommand` can no longer be started, as after an upgrade has moved Node or this program. */
 export function refuseUnstartable(): void {
 	try {
 		accessSync(process.execPath, constants.X_OK);
-		if (!isExecutable) accessSync(entryPoint(), constants.R_OK);
+		if (isExecutable) return;
+		accessSync(entryPoint(), constants.R_OK);
+		if (isCompiled) accessSync(inPackage('dist/cli/bundle/main.js'), constants.R_OK);
 	} catch (error) {
 		throw new UserError(
 			`nothing was killed, because paxos-chat can no longer be started from this process (${messageOf(error)}); it may have been upgraded or moved: run \`paxos-chat restart ID\` in a new terminal`,

@@ -69,7 +69,7 @@ export class ReplicaProcess {
 		const options: SpawnOptions = {
 			stdio: ['ignore', target, target, 'ipc'],
 			detached: true,
-			env: {...process.env, NODE_ENV: 'production', ...environment, [ownerVariable]: String(owner ?? '')},
+			env: {...process.env, ...environment, [ownerVariable]: String(owner ?? '')},
 		};
 		const child = spawn(...ownCommand(args, {limitsHeap: true, script}), options);
 		if (file !== undefined) closeSync(file);

@@ -102,10 +102,21 @@ describe('the single executable, without Node on the PATH', () => {
 		const terminal = new TestTerminal(['--nick', 'ann'], {
 			cwd: path,
 			program: [executable],
-			environment: {...environmentIn(path), DEV: 'true'},
+			environment: {...environmentIn(path), DEV: 'true', NODE_ENV: 'development'},
 		});
 		await terminal.waitUntil(/up 1\/1/);
+		expect(terminal.rawOutput).not.toContain('Error');
 		expect(existsSync(proof)).toBe(false);
+	}, 180_000);
+
+	test('logs no packets, whatever DEBUG says', async () => {
+		const {path} = await TestDirectory.create(0);
+		const env = {...environmentIn(path), DEBUG: '*'};
+		const running = execute('paxos-chat', ['--nick', 'ann'], {cwd: path, env});
+		running.child.stdin!.end('hunter2\n');
+		const {stdout, stderr} = await running;
+		expect(stdout).toContain('ann: hunter2\n');
+		expect(stderr + readFileSync(join(path, 'data/replicas.log'), 'utf8')).not.toContain('hunter2');
 	}, 180_000);
 
 	test('invites a member over TLS, and names itself in hints', async () => {

@@ -77,7 +77,6 @@ test('restores the terminal after each of eleven kinds of exit', async () => {
 					// The mouse setting is saved, and must not reach the other windows.
 					XDG_STATE_HOME: join(directory.path, `state-${kind}`),
 					PROJECT: resolve('package.json'),
-					NODE_ENV: 'production',
 					NODE_OPTIONS: `--import ${join(directory.path, 'trap.mjs')}`,
 				},
 			});
