@@ -19,9 +19,9 @@ const environments: readonly Record<string, string>[] = [
 
 /** A notifier or an editor that stores its environment beside itself. */
 const recorder = '#!/bin/sh\nenv > "$0.new" && mv "$0.new" "$0.env"\n';
-/** The variables that `TestTerminal` and the shell set, and the one that names this program in hints. */
+/** The variables that `TestTerminal` and the shell set, and those that name this program and a notifier's call. */
 const unrelated =
-	/^(?:PATH|HOME|USER|TERM|LANG|TZ|XDG_STATE_HOME|PAXOS_CHAT_(?:TEST_SETTINGS|COMMAND)|PWD|SHLVL|_|EDITOR)=/;
+	/^(?:PATH|HOME|USER|TERM|LANG|TZ|XDG_STATE_HOME|PAXOS_CHAT_(?:TEST_SETTINGS|COMMAND|CALL)|PWD|SHLVL|_|EDITOR)=/;
 
 describe('the TUI', () => {
 	test.each(environments)('opens, logs no text, and passes on the environment %j', async environment => {
