@@ -12,7 +12,7 @@ import {compareLineIds, type LineId, lineIdOf, parseMsgid} from './line-id.ts';
 export const maxHistory = 100;
 /** Maximum number of lines by which a page is extended so that it ends between two timestamps. */
 const maxSimultaneous = 1000;
-/** Number of recent private messages that CHATHISTORY TARGETS scans for conversations. */
+/** Number of recent private messages that are scanned for conversations. */
 const maxPrivate = 5000;
 
 /** The lines from `from` (inclusive) to `to` (exclusive). */
@@ -20,7 +20,7 @@ type Span = {readonly from: LineId; readonly to: LineId};
 /** The first `limit` lines of a span if `by` is 1, or the last if it is -1. */
 type Page = Span & {readonly by: -1 | 1; readonly limit: number};
 /** Read access to the chat log. `last` is the position of its last message. */
-type Log = {readonly read: ReadPart; readonly last: number};
+export type Log = {readonly read: ReadPart; readonly last: number};
 
 const start: LineId = {position: 1, line: 0};
 const end: LineId = {position: Number.POSITIVE_INFINITY, line: 0};
@@ -67,7 +67,7 @@ export async function answerChatHistory(
 		if (command === 'TARGETS') {
 			const times = parameters.map(parseTimestamp);
 			if (times.length !== 2 || times.some(Number.isNaN)) return invalid();
-			const latest = await findLatestTimes(log, connection, delivery);
+			const latest = await findLatestTimes(log, connection.rooms, delivery);
 			return delivery.sendTargets(selectTargets(latest, times[0]!, times[1]!, limit));
 		}
 
@@ -172,10 +172,21 @@ async function selectLines(
 	return inDirection(lines.slice(0, maxLines), by);
 }
 
-/** Returns the time of the latest message in each of the client's rooms and private conversations. */
+/** Resolves with the names of the person's queries, the most recent first, or with none if the log cannot be read. */
+export async function listQueries(log: Log, delivery: Delivery): Promise<readonly string[]> {
+	try {
+		const times = await findLatestTimes(log, [], delivery);
+		return [...times].sort(([, one], [, other]) => other - one).map(([name]) => name);
+	} catch (error) {
+		if (!(error instanceof UserError)) throw error;
+		return [];
+	}
+}
+
+/** Returns the time of the latest message in each of these rooms, and in each of the person's private conversations. */
 async function findLatestTimes(
 	{read, last}: Log,
-	{rooms}: IrcConnection,
+	rooms: Iterable<string>,
 	delivery: Delivery,
 ): Promise<ReadonlyMap<string, number>> {
 	const latest = {after: 0, before: last + 1, by: -1, text: ''} as const;

@@ -30,6 +30,12 @@ export function mayBeCut(target: string): boolean {
 	return target.includes('+') && bytes >= cutNickBytes.min && bytes <= cutNickBytes.max;
 }
 
+/** Whether a group's name begins with a target that may be cut, with or without its bracket. */
+export function startsWithCut(pseudoNick: string, target: string): boolean {
+	const bare = (name: string) => foldName(name.replace(/^\[/, ''));
+	return pseudoNick.startsWith('[') && bare(pseudoNick).startsWith(bare(target));
+}
+
 export const fitsQuery = (pseudoNick: string): boolean => Buffer.byteLength(pseudoNick) <= maxPseudoNickBytes;
 
 /**

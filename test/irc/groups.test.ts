@@ -134,6 +134,23 @@ describe('a group', () => {
 		]);
 	});
 
+	test("is named in full in the answer to its cut name, along with the person's others that start so", async () => {
+		const names = ['alexander', 'charlotte', 'elizabeth', 'francesca', 'katherine', 'nathaniel'];
+		const {logIn, sessionOf} = await startChat([...names, 'samantha', 'samuel', 'sandra', 'zoe']);
+		const alexander = sessionOf('alexander');
+		for (const last of ['samantha,zoe', 'samuel,zoe', 'sandra,zoe', 'samantha,samuel'])
+			await positionOf(alexander.submit('question', targetOf(`@${names.slice(1)},${last}`)));
+		const zoe = await logIn('zoe@laptop');
+		const start = `${names.join('+')}+sam`;
+		for (const cut of [`[${start}`, start]) {
+			const answer = await ask(zoe, `PRIVMSG ${cut} :cut`);
+			expect(answer.match(/(?<= 404 zoe \S+ :.*\/query )\[alexander\S+/g)?.toSorted()).toEqual([
+				`[${start}antha]`,
+				`[${start}uel]`,
+			]);
+		}
+	});
+
 	test.each([
 		['bob+dna :hello', 'bob+dna'],
 		['bob+eve :hello', 'bob+eve'],
