@@ -1,4 +1,5 @@
 import {
+	chatNamed,
 	chooseConfig,
 	defaultChat,
 	joinedChats,
@@ -8,6 +9,7 @@ import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {attempt} from '../../source/common/system-errors.ts';
 import {programName} from '../../source/program/program-name.ts';
+import {noteOnNewDefault} from '../cluster/new-default.ts';
 import {log, printLine, printLines} from '../output.ts';
 import {formatTable} from '../table.ts';
 
@@ -22,6 +24,7 @@ export function chats([wanted]: readonly string[]): void {
 	});
 	if (rows.length === 0) printLine(`you have joined no chat; with an invitation, run: ${programName} join`);
 	else printLines(formatTable([['CHAT', 'JOINED AS', ''], ...rows]));
+	if (wanted !== undefined) for (const line of noteOnNewDefault(chatNamed(wanted))) log(line);
 	const choice = attempt(chooseConfig);
 	if (choice && defaultName !== undefined && choice.chosenBy !== 'default')
 		log(

@@ -17,6 +17,7 @@ import {flushParent} from '../../../source/common/user-file.ts';
 import {programName} from '../../../source/program/program-name.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {isOutage} from '../../cluster/advice.ts';
+import {noteOnNewDefault} from '../../cluster/new-default.ts';
 import {readTokenText} from '../../input/token-input.ts';
 import {printLines} from '../../output.ts';
 import {compareAddresses, describeIgnored, saveConfig, saveReported} from './addresses.ts';
@@ -70,8 +71,13 @@ async function carryOut(plan: JoinPlan): Promise<readonly string[]> {
 	const previousDefault = attempt(defaultChat)?.name;
 	const name = nameChat(plan);
 	const {notes, isUpToDate} = compareAddresses(plan, chatNamed(name), redeemed);
-	if (!isSaved || name !== plan.context.folder.name || attempt(defaultChat)?.name !== previousDefault)
-		return [...describeJoined(name, redeemed), ...notes];
+	const isNewDefault = attempt(defaultChat)?.name !== previousDefault;
+	if (!isSaved || name !== plan.context.folder.name || isNewDefault)
+		return [
+			...describeJoined(name, redeemed),
+			...(isNewDefault ? noteOnNewDefault(chatNamed(name)) : []),
+			...notes,
+		];
 	const status = isUpToDate ? '; its addresses are up to date' : '';
 	return [`you are already ${redeemed.nick} in this chat${status}`, ...notes];
 }
