@@ -1,6 +1,8 @@
 import {graphemesOf} from './text-pieces.ts';
 import {endOfGrapheme, widthOf} from './text-rows.ts';
 
+export const lineDoubts = ['misplaced', 'interrupted', 'joinedEscape'] as const;
+
 /** The immutable state of the input line; every edit returns a new value. */
 export type Line = {
 	readonly text: string;
@@ -25,7 +27,7 @@ export type Line = {
 	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed in an unsure place.
 	 * `interrupted`: Alt and a digit have left it behind. `joinedEscape`: it began with what may have been Esc and a letter.
 	 */
-	readonly doubt?: 'misplaced' | 'interrupted' | 'joinedEscape' | undefined;
+	readonly doubt?: (typeof lineDoubts)[number] | undefined;
 };
 
 export const emptyLine: Line = {

@@ -35,7 +35,7 @@ function withoutPaths(text: string, state: UiState, input: ScreenInput): string 
 export const startsPrivately = (line: string): boolean =>
 	/^\s*[/、・\\](?:msg?|que(?:ry?)?|dm|rep(?:ly?)?)(?!\S)/i.test(line.normalize('NFKC'));
 
-const lineDoubts = {
+const reasonByDoubt = {
 	misplaced: 'You began this text where you may have meant another conversation.',
 	interrupted: 'The line starts with a draft that you left by Alt and a digit.',
 	joinedEscape:
@@ -68,7 +68,7 @@ export function doubtAboutSending(
 	if (aboutPlace !== null) return aboutPlace;
 	// A line that names its own place cannot be misplaced.
 	if (doubt !== undefined && !(doubt === 'misplaced' && /^\/(?:msg?|que(?:ry?)?)\s/i.test(text)))
-		return lineDoubts[doubt];
+		return reasonByDoubt[doubt];
 	if (text.length === maxDraftLength)
 		return `The end may be missing, because a draft holds only ${maxDraftLength} characters.`;
 	// A doubled slash says that the command behind it is meant as text.
