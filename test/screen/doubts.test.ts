@@ -104,7 +104,33 @@ describe('text that is typed into a question', () => {
 	});
 
 	test('neither confirms a deletion nor is sent unasked', () => {
-		expectQuestion("'/delete 1' enter 'y' enter", 'without answering a question', '#main y');
+		expectQuestion("'/delete 1' enter 'yes' enter", 'without answering a question', '#main yes');
+	});
+
+	test.each(["'y' enter", "'N' enter", "right 'y' enter 'n' enter", "'y' backspace"])(
+		'is dropped if it is a lone y or n, and the question stays: %s',
+		keys => expectQuestion(`${asked} ${keys}`, 'You left @ann', '#main one'),
+	);
+
+	test.each(['/delete 1', ' /who', '/edit 1 other'])(
+		'does not answer the question about "%s" with y',
+		line => {
+			const question = typed(`'${line}' enter`).state;
+			const result = typed("right 'y' enter", question);
+			expect(result.effects).toEqual([]);
+			expect(result.state.mode).toEqual(question.mode);
+			expect(current(result.state).line).toEqual(current(question).line);
+			expect(pictureOf(result.state, input)).toContain('to confirm, press → and then Enter');
+		},
+	);
+
+	test.each(['you too', 'no', 'y '])('is kept whole if it only begins with y or n: "%s"', text => {
+		expectQuestion(`${asked} '${text}' enter`, 'You left @ann', `#main one\n${text.trim()}`);
+	});
+
+	test('keeps a y that a paste follows', () => {
+		const {state} = applyEvents(typed(`${asked} 'y'`).state, [{type: 'paste', text: 'ours'}], input);
+		expect(current(state).line.text).toBe('one\nyours');
 	});
 });
 
