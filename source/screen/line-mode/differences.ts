@@ -65,7 +65,7 @@ export type Held = {
 	readonly conversation: string | null;
 	/** Describes the effect of /send, if it does not simply send the line. */
 	readonly action?: string;
-	/** Set if the line is held only because the place is unsure. Such lines form one group. */
+	/** Set if the line is held only because the place is unsure. */
 	readonly isFollower?: true;
 };
 

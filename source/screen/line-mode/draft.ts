@@ -12,6 +12,8 @@ export type TypedLine = {
 	readonly hasStrayKey?: boolean;
 	/** Whether the person has already said yes to the question that it raises. */
 	readonly isConfirmed?: boolean;
+	/** Numbers the read in which it arrived. The lines of one read may be a paste that the terminal has not marked. */
+	readonly read?: number;
 };
 
 /** The effect of a key or a paste: the text to write to the terminal, and the line that it has completed, if any. */

@@ -17,7 +17,10 @@ type Group = Pick<KeptLines, 'conversation'> & {
 	readonly origin?: Pick<KeptLines, 'cluster'>;
 };
 
-/** The lines that wait for /send or /drop, in numbered groups. A number is never used twice. */
+/**
+ * The lines that wait for /send or /drop, in numbered groups. A group is one line, one paste, or what an earlier window
+ * has left, so it is always printed whole before its advice. A number is never used twice.
+ */
 export class HeldLines {
 	readonly #groups = new Map<number, Group>();
 	#lastNumber = 0;

@@ -93,8 +93,10 @@ export class LineScreen {
 	#arrivals: ChatMessage[] = [];
 	#state: UiState;
 	#phase: 'starting' | 'open' | 'closed' = 'starting';
-	/** The group that takes the lines which are held because the place is unsure. */
-	#followers: number | undefined;
+	/** The newest group since the place became unsure. `read` is set if the other lines of that read may join it. */
+	#lastHeld: {readonly number: number; readonly read: number | undefined} | undefined;
+	/** See `TypedLine.read`. */
+	#reads = 0;
 	/** Whether the person has chosen the conversation since their last line that may have been for an unknown one. */
 	#isPlaceChosen = false;
 	#aside: string | undefined;
@@ -136,7 +138,7 @@ export class LineScreen {
 
 	/** Takes a line. After `close`, it is only kept. */
 	enter(line: TypedLine): void {
-		this.#waiting.push(line);
+		this.#waiting.push({...line, read: this.#reads});
 		this.#runSoon();
 	}
 
@@ -240,6 +242,7 @@ export class LineScreen {
 		this.#isRunQueued = true;
 		queueMicrotask(() => {
 			this.#isRunQueued = false;
+			this.#reads++;
 			this.#runWaiting();
 		});
 	}
@@ -299,7 +302,7 @@ export class LineScreen {
 			const input = {...this.input, printedGroups: this.#printedGroups, aside: this.#aside};
 			const result = onLine(this.#state, line, parsed, input);
 			const {state, effects, hasMoved, held, listing} = result;
-			if (state.unsure !== this.#state.unsure) this.#followers = undefined;
+			if (state.unsure !== this.#state.unsure) this.#lastHeld = undefined;
 			if (hasMoved || state.unsure !== null) this.#isPlaceChosen = hasMoved === true;
 			if (hasMoved || effects.some(each => each.type === 'say' && !isAmendment(each)))
 				this.#aside = result.aside;
@@ -318,9 +321,9 @@ export class LineScreen {
 		else if (name === 'send') this.#send(number, isForced);
 		else {
 			const wasUnsure = this.#state.unsure !== null;
-			// The lines that have followed a dropped one still wait for their place.
-			const waits = this.#followers !== number && this.#held.groups.has(this.#followers ?? 0);
-			const dropped = `dropped ${countOf((waits ? this.#held.take(number) : this.#release(number)).length, 'line')}`;
+			// Dropping an older line does not show that the person has heard of the latest slip.
+			const lines = number === this.#lastHeld?.number ? this.#release(number) : this.#held.take(number);
+			const dropped = `dropped ${countOf(lines.length, 'line')}`;
 			print(wasUnsure ? `${dropped}; ${describeNextLine(this.#state, this.input)}` : dropped);
 		}
 	}
@@ -364,14 +367,14 @@ export class LineScreen {
 
 	#hold({line, conversation, action, isFollower}: Held, typed: TypedLine): void {
 		const {print} = this.#options;
-		if (isFollower && this.#followers === undefined)
-			print(`not sent: ${describeNextLine(this.#state, this.input)}`);
-		const number = this.#held.add(line, conversation, isFollower && this.#followers);
+		const read = isFollower && typed.read;
+		const paste = read !== undefined && read === this.#lastHeld?.read ? this.#lastHeld.number : undefined;
+		if (isFollower && paste === undefined) print(`not sent: ${describeNextLine(this.#state, this.input)}`);
+		const number = this.#held.add(line, conversation, paste);
+		this.#lastHeld = {number, read};
 		print(`held back as ${number}: ${safeLine(typed.text)}`);
-		if (isFollower) {
-			this.#followers = number;
-			this.#unexplained.add(number);
-		} else this.#explain(number, action);
+		if (isFollower) this.#unexplained.add(number);
+		else this.#explain(number, action);
 	}
 
 	#explain(number: number, action?: string): void {

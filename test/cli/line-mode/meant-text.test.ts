@@ -41,11 +41,11 @@ describe('the lines after a refused one', () => {
 			await bob.waitUntil(/^it is kept as plain text, and will not run as a command$/m);
 			await bob.ask('one', /^held back as 2: one$/m);
 			await bob.ask('/status', /text is held back until you choose a place/);
-			await bob.ask('two', /^held back as 2: two$/m);
+			await bob.ask('two', /^held back as 3: two$/m);
 			await bob.ask('/send 2', /^not sent: it may be private; \/msg NICK and then \/send 2/m);
 			bob.enter('/join #main', 'public');
 			await bob.ask('/send 1', /^not sent: it may be private; .*\/send 1! .* sends it to #main$/m);
-			bob.enter('/send 1!', '/msg ann', '/send 2');
+			bob.enter('/send 1!', '/msg ann', '/send 2', '/send 3');
 			expect((await logThrough('two')).slice(1)).toEqual([
 				'#main public',
 				`#main ${first}`,
