@@ -92,8 +92,8 @@ function parseOwn(name: OwnName, rest: string): ParsedLine {
 	if (number !== undefined) return {type: 'own', name, number, isForced: rest.endsWith('!')};
 	const {argument, example} = ownCommands[name];
 	return {
-		// `/send bob hello` is an attempt at a private message.
-		type: name === 'send' && /^\D\S*\s+\S/.test(rest) ? 'wrong' : 'misused',
+		// `/send bob` is an attempt at a private message.
+		type: name === 'send' && /^[^\d#!]/.test(rest) ? 'wrong' : 'misused',
 		reason: `${usageOfOwn(name)}: ${argument} must be ${expected}, as in /${name} ${example}`,
 	};
 }

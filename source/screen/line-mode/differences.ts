@@ -28,13 +28,20 @@ import {
 	type UpdateResult,
 } from '../state.ts';
 import {showConversation} from '../update/conversations.ts';
-import {startsPrivately} from '../update/doubts.ts';
+import {findPrivateCommand, startsPrivately} from '../update/doubts.ts';
 import {withLine} from '../update/results.ts';
 import {submit, submitConfirmed} from '../update/submit.ts';
 import {markNameOf} from '../update/unread.ts';
-import {mayMeanPrivate, withRefusedLine} from '../update/unsure-place.ts';
+import {withRefusedLine} from '../update/unsure-place.ts';
 import {update} from '../update/update.ts';
-import {helpLines, type ParsedLine, refersToMessage, settingHelp} from './commands.ts';
+import {
+	helpLines,
+	type ParsedLine,
+	parseTypedLine,
+	refersToMessage,
+	settingHelp,
+	sharedCommandOf,
+} from './commands.ts';
 import type {TypedLine} from './draft.ts';
 import {openerOf} from './held-advice.ts';
 
@@ -143,7 +150,7 @@ export function onLine(
 	input: LineInput,
 ): LineResult {
 	if (parsed.type === 'misused') return answer(state, parsed.reason);
-	if (state.unsure !== null && needsPlace(state, line, parsed, input)) {
+	if (state.unsure !== null && needsPlace(line, parsed, input)) {
 		const held = {
 			line: {...line, hasStrayKey: false},
 			conversation: placeOf(state),
@@ -155,11 +162,12 @@ export function onLine(
 	if (parsed.type === 'garbled') {
 		const reason =
 			'not sent: the line has a control character, as from an arrow key; edit with Backspace or Ctrl+U';
-		if (line.text.trim() === '')
-			return answer({...state, unsure: state.unsure ?? {type: 'unanswered'}}, reason);
-		// The key may have spoiled a private command.
-		const conversation = line.text.normalize('NFKC').includes('/') ? null : state.conversation;
-		return ask(state, reason, {line: {...line, hasStrayKey: false}, conversation});
+		if (line.text.trim() === '') return answer(state, reason);
+		const next = mayHidePrivateCommand(line.text) ? withUnsurePlace(state) : state;
+		return {
+			...answer(next, reason),
+			held: {line: {...line, hasStrayKey: false}, conversation: placeOf(next)},
+		};
 	}
 
 	if (parsed.type === 'command') return onCommand(state, line, parsed, input);
@@ -167,34 +175,39 @@ export function onLine(
 }
 
 /** Returns where the user believes a text to go; see `KeptLines.conversation`. */
-export const placeOf = (state: UiState): string | null => (mayMeanPrivate(state) ? null : state.conversation);
+export const placeOf = (state: UiState): string | null => (state.unsure === null ? state.conversation : null);
 
 const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
 
 /** Whether a line has a text, and names no place for it but perhaps a public message, whose number may be mistyped. */
-function needsPlace(
-	state: UiState,
-	line: TypedLine,
-	parsed: ParsedInput | {type: 'garbled'},
-	input: ScreenInput,
-): boolean {
+function needsPlace(line: TypedLine, parsed: ParsedInput | {type: 'garbled'}, input: ScreenInput): boolean {
 	if (parsed.type !== 'command') return parsed.type !== 'wrong' && line.text.trim() !== '';
 	if (parsed.name === 'invite') return true;
 	if (parsed.name === 'msg' || parsed.values.texts.text === undefined) return false;
 	const original = originalOf(parsed, input);
-	return original
-		? !isPrivate(original) && mayMeanPrivate(state)
-		: parsed.values.numbers.number === undefined;
+	return original ? !isPrivate(original) : parsed.values.numbers.number === undefined;
 }
 
 const answer = (state: UiState, ...output: readonly string[]): LineResult => ({state, effects: [], output});
 
-/** Holds a line back. The lines behind it may depend on it, so they are held too. */
-const ask = (state: UiState, question: string, held: Held): LineResult => ({
-	...answer({...state, unsure: {type: 'unanswered'}}, question),
-	held,
-});
+const withUnsurePlace = (state: UiState): UiState => ({...state, unsure: {type: 'refused'}});
+
+/** Whether a stray key may have spoiled a private command, or the name or number in one. */
+function mayHidePrivateCommand(text: string): boolean {
+	const name = sharedCommandOf({text});
+	if (name === undefined) return text.normalize('NFKC').includes('/');
+	return name === 'msg' || refersToMessage(name) || /@|\S.*\//s.test(text.normalize('NFKC'));
+}
+
+/** Records that a question has held a line back. The lines behind it wait too if it may lead to a private place. */
+function withQuestionedLine(state: UiState, {text}: TypedLine, input: ScreenInput): UiState {
+	const parsed = parseTypedLine({text: text.trimStart()}, input);
+	if (findPrivateCommand(text) !== undefined) return withUnsurePlace(state);
+	return parsed.type === 'command' || parsed.type === 'wrong'
+		? withRefusedLine(state, text, parsed, input)
+		: state;
+}
 
 /** Refuses a line, and holds it back whole if it may have a private text. */
 function refuse(
@@ -205,11 +218,7 @@ function refuse(
 	input: ScreenInput,
 ): LineResult {
 	const original = parsed.type === 'command' ? originalOf(parsed, input) : undefined;
-	const writesText = parsed.type === 'command' && (parsed.name === 'reply' || parsed.name === 'edit');
-	const next: UiState =
-		original && !isPrivate(original) && writesText
-			? {...state, unsure: state.unsure ?? {type: 'refusedRoom'}}
-			: withRefusedLine(state, line.text, parsed);
+	const next = withRefusedLine(state, line.text, parsed, input);
 	// A single word behind a mistyped command is a name.
 	const words = /^\/(?:msg|query|dm)[^\s]/i.test(line.text) ? 2 : 3;
 	const hasText =
@@ -255,13 +264,14 @@ function enter(
 	const {title, lines, confirmLabel, onConfirm} = outcome.question;
 	const as = onConfirm.type === 'submit' ? onConfirm.as : undefined;
 	const question = [title, ...lines.map(each => (/[.?!]$/.test(each) ? each : `${each}.`))].join(' ');
-	return ask(state, `not sent: ${question}`, {
+	const held: Held = {
 		// A line that turns out to be a command must pass through `onCommand` like a typed one.
 		line:
 			as === 'command' && parsed.type === 'text' ? {text: text.trimStart()} : {...line, isConfirmed: true},
 		conversation: as === 'message' && startsPrivately(text) ? null : placeOf(state),
 		action: `answers "${confirmLabel}"`,
-	});
+	};
+	return {...answer(withQuestionedLine(state, line, input), `not sent: ${question}`), held};
 }
 
 function onCommand(state: UiState, line: TypedLine, command: Command, input: LineInput): LineResult {

@@ -1,51 +1,65 @@
 /** Keeps `UiState.unsure`: whether the user may believe that they are writing in another conversation. */
 
+import {findOriginal} from '../../chat/client/message-history.ts';
+import {isPrivate} from '../../chat/model/state/rooms.ts';
+import {foldCase} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {spacedLabel} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {edits, type Line, maxDraftLength} from '../line-editor.ts';
 import {nameOf, type ParsedInput} from '../slash-commands.ts';
-import {current, type InMode, leaveMode, type UiState, type UnsurePlace, withCurrent} from '../state.ts';
+import {current, type InMode, leaveMode, type UiState, withCurrent} from '../state.ts';
 import {findPrivateCommand} from './doubts.ts';
+import {knownNicks} from './people.ts';
 import {withNotice} from './results.ts';
 
 /** A key that follows Alt and a character within this time suggests that the terminal has made up the Alt. */
 export const joinedKeyMs = 1000;
 
-/** Returns what a command line that does not run leaves open, or null if it cannot have named a place. */
-function placeLeftOpen(text: string, parsed: ParsedInput): UnsurePlace | null {
+/** Whether a message number may be that of a private message, which an unknown one may. */
+export function mayBePrivate(position: number | undefined, {client}: ScreenInput): boolean {
+	const original = position === undefined ? undefined : findOriginal(client, position);
+	return !original || isPrivate(original);
+}
+
+/** Whether a command line could have led to a private conversation, if it had run. */
+function mayLeadToPrivate(state: UiState, text: string, parsed: ParsedInput, input: ScreenInput): boolean {
 	const [, word, rest = ''] = /^\s*(\/(?!\/)\S*)\s*(.*)/s.exec(text) ?? [];
-	if (word === undefined || parsed.type === 'text') return null;
+	if (word === undefined || parsed.type === 'text') return false;
+	const position = parsed.type === 'command' ? parsed.values.numbers.number : undefined;
 	switch (parsed.type === 'command' ? parsed.name : nameOf(word)) {
 		case 'msg':
+			return true;
 		case 'reply':
-			return {type: 'refused'};
+			return mayBePrivate(position, input);
 		case 'edit':
-			return /^#?\d/.test(rest) ? {type: 'refused'} : null;
+			return /^#?\d/.test(rest) && mayBePrivate(position, input);
 		case 'join':
 		case 'part':
-			return {type: rest.startsWith('@') ? 'refused' : 'refusedRoom'};
+			return rest.startsWith('@');
+		// Elsewhere, `/chat bob` opens a private conversation.
+		case 'chat':
+			return rest !== '';
 		case undefined: {
-			if (/^\/(?:msg|query|dm)/i.test(word)) return {type: 'refused'};
+			if (/^\/(?:msg|mgs|smg|query|dm|r[a-z]*\d)/i.test(word)) return true;
 			// A path, as in `/usr/bin is full`, is no mistyped command.
-			if (word.includes('/', 1)) return null;
-			return {type: /^(?:#\D\S*)?$/.test(rest) ? 'refusedRoom' : 'refused'};
+			if (word.includes('/', 1)) return false;
+			// Any argument but a room may be a name, and so may the end of the word, as in `/tobob`.
+			const endsWord = (nick: string) => foldCase(word).endsWith(foldCase(nick));
+			return !/^(?:#\D\S*)?$/.test(rest) || [...knownNicks(state, input)].some(endsWord);
 		}
 		default:
-			return null;
+			return false;
 	}
 }
 
-/** Whether the user may believe that they are writing privately to somebody else. */
-export const mayMeanPrivate = ({unsure}: UiState): boolean =>
-	unsure !== null && unsure.type !== 'refusedRoom';
-
-export function withRefusedLine(state: UiState, text: string, parsed: ParsedInput): UiState {
-	const unsure = placeLeftOpen(text, parsed);
-	return unsure === null || (unsure.type === 'refusedRoom' && state.unsure !== null)
-		? state
-		: {...state, unsure};
-}
+/** Records that a line has not run. The place is then unsure if the line could have led to a private one. */
+export const withRefusedLine = (
+	state: UiState,
+	text: string,
+	parsed: ParsedInput,
+	input: ScreenInput,
+): UiState => (mayLeadToPrivate(state, text, parsed, input) ? {...state, unsure: {type: 'refused'}} : state);
 
 /** Returns the label of the private conversation that the input line may be for, if any. */
 function privateDestinationOf(state: UiState): string | null {
@@ -73,7 +87,7 @@ export function withSwitchByDigit(state: UiState, shown: UiState, {now}: ScreenI
 	});
 	const next = {...shown, conversations};
 	if (unsure?.type === 'digit' && unsure.from === shown.conversation) return next;
-	if (unsure?.type === 'digit' ? unsure.lapsesAt === null : mayMeanPrivate(state)) return {...next, unsure};
+	if (unsure?.type === 'digit' ? unsure.lapsesAt === null : unsure !== null) return {...next, unsure};
 	const lapsesAt = leavesDraft ? null : now + joinedKeyMs;
 	if (unsure?.type === 'digit') return {...next, unsure: {...unsure, lapsesAt}};
 	if (destination === null) return next;
@@ -90,7 +104,7 @@ export function afterSwitchByDigit(state: UiState, name: string | undefined, {no
 
 /** Marks new text in an unsure place, so that it still needs a confirmation if the user returns to it later. */
 export const withPlaceMarked = (line: Line, state: UiState): Line =>
-	mayMeanPrivate(state) ? {...line, doubt: 'misplaced'} : line;
+	state.unsure === null ? line : {...line, doubt: 'misplaced'};
 
 /** Whoever corrects or clears a refused line has seen the refusal. */
 export function afterNamedKey(before: UiState, state: UiState): UiState {
@@ -109,7 +123,7 @@ export function afterNamedKey(before: UiState, state: UiState): UiState {
 export function withoutQuestion(state: InMode<'dialog'>, text: string, input: ScreenInput): UiState {
 	const next: UiState = {
 		...leaveMode(state),
-		unsure: mayMeanPrivate(state) ? state.unsure : {type: 'unanswered'},
+		unsure: state.unsure ?? {type: 'unanswered'},
 	};
 	const tell = (told: UiState, more = '') =>
 		withNotice(told, `not answered: ${state.mode.title}${more}`, input, {kind: 'answer'});

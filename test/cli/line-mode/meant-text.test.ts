@@ -55,13 +55,21 @@ describe('the lines after a refused one', () => {
 		},
 	);
 
-	test('need only /send if the line has named nobody, and are not held after a command without a place', async () => {
+	test('are not held if the line has named nobody', async () => {
 		const {open, logThrough} = await startChat();
 		const bob = await open();
-		bob.enter('/history 0', '/nick', 'one', '/hlep');
-		await bob.ask('two', /^held back as 1: two\n\/send 1 sends it to #main/m);
-		bob.enter('/send 1', 'three');
+		bob.enter('/history 0', '/nick', 'one', '/hlep', 'two', '/part nowhere', '\u001b[A', 'three');
 		expect(await logThrough('three')).toEqual(['#main one', '#main two', '#main three']);
+	});
+
+	test('share a number only with the other lines of their read, which may be a paste', async () => {
+		const {open, logThrough} = await startChat();
+		const bob = await open();
+		bob.write('/mgs ann\rone\rtwo\r');
+		await bob.waitUntil(/^held back as 1: one\nheld back as 1: two$/m);
+		await bob.ask('lunch', /^held back as 2: lunch$/m);
+		bob.enter('/send 2!', '/msg ann', '/send 1');
+		expect(await logThrough('two')).toEqual(['#main lunch', '@ann one', '@ann two']);
 	});
 
 	test('are held back in an outage too', async () => {
@@ -187,7 +195,7 @@ describe('text that is not sent when the window closes', () => {
 		const first = await openAndWrite();
 		await cluster.stop(0);
 		await first.waitUntil(/offline/);
-		first.write('/msg ann\rqueued\r/mgs\rheld\rdraft');
+		first.write('/msg ann\rqueued\rheld\u001b[A\rdraft');
 		await first.waitUntil(/held back as 1: held/);
 		process.kill(first.childPid, 'SIGHUP');
 		await first.waitUntil(/3 lines were not sent/);
