@@ -1,3 +1,4 @@
+import {ConversationFile} from '../../cli/tui/conversation-file.ts';
 import {searchHistory} from '../../cli/tui/history-search.ts';
 import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';
@@ -23,6 +24,7 @@ export class ScreenInChat extends WindowInChat {
 	readonly #onEffect: (effect: OuterEffect) => void;
 	readonly #size: {readonly columns: number; readonly rows: number};
 	#actions!: UserActions;
+	#saved: Pick<UiState, 'conversations'> | undefined;
 	#stateBeforeEvent: UiState | undefined;
 
 	constructor(onEffect: (effect: OuterEffect) => void, size = {columns: 80, rows: 12}) {
@@ -66,6 +68,14 @@ export class ScreenInChat extends WindowInChat {
 		this.screen.close();
 	}
 
+	/** Opens another window, which gets its conversations and drafts through the file at `path`. */
+	restart(path: string): void {
+		new ConversationFile(path, this.store.correspondents).write(this.screen.state);
+		const {conversations} = new ConversationFile(path, this.store.correspondents).read()!;
+		this.#saved = {conversations};
+		this.reopen(false);
+	}
+
 	protected openWindow(): void {
 		const session = this.connect();
 		const {store} = this;
@@ -82,7 +92,7 @@ export class ScreenInChat extends WindowInChat {
 			client: store,
 			monitor,
 			info,
-			initialState: uiStateOf({view: 'chat'}),
+			initialState: {...uiStateOf({view: 'chat'}), ...this.#saved},
 			size: () => this.#size,
 			// Drawing would take most of the time, and has no effect on the state.
 			draw: () => frame,
