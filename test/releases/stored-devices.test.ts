@@ -37,7 +37,9 @@ type Format = keyof typeof patterns;
  * The paths that have been added since the previous release, such as `state: ['.conversations[].cursor']`. Add one only if
  * this build does without it, and if that release may drop it.
  */
-const addedPaths: Partial<Record<Format, readonly string[]>> = {state: ['.mentioning', '.mentioning[]']};
+const addedPaths: Partial<Record<Format, readonly string[]>> = {
+	state: ['.mentioning', '.mentioning[]', '.conversations[].doubt'],
+};
 
 /** The oldest set whose programs still work with this build's replicas, and so may share a device with it. */
 const previousSet = setsFrom(latestLogVersion - 1)[0]!;
