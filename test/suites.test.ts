@@ -36,5 +36,6 @@ test('a path selects the files of all suites, whatever the checkout is called', 
 
 test('every entry of a suite matches a test file', () => {
 	const isUnused = (pattern: string) => !testFiles.some(file => matchesGlob(file, pattern));
-	expect([...slowFiles, ...nightlyPatterns].filter(isUnused)).toEqual([]);
+	expect(nightlyPatterns.filter(isUnused)).toEqual([]);
+	expect(slowFiles.filter(file => !testFiles.includes(file))).toEqual([]);
 });
