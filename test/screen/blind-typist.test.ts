@@ -29,8 +29,8 @@ const firstMessages = [
 /** What people who know other chats try instead of /msg, with every abbreviation. */
 const guesses = [
 	...new Set(
-		['to', 'tell', 'talk', 'pm', 'private', 'whisper', 'write', 'send', 'chat', 'direct'].flatMap(word =>
-			Array.from(word, (_, index) => `/${word.slice(0, index + 1)}`),
+		['to', 'tell', 'talk', 'pm', 'private', 'whisper', 'write', 'say', 'send', 'chat', 'direct'].flatMap(
+			word => Array.from(word, (_, index) => `/${word.slice(0, index + 1)}`),
 		),
 	),
 ];

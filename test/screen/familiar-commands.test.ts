@@ -11,6 +11,7 @@ const input = screenInputOf({
 describe('a command that is typed as in other chats', () => {
 	test.each([
 		['/dm bob secret', '/msg NICK TEXT'],
+		['/say bob secret', '/msg NICK TEXT'],
 		['/mute', '/set notify never'],
 		['/topic #new', '/join #new'],
 		['/topic #dev release on Friday', '/join #dev'],
@@ -34,6 +35,11 @@ describe('a command that is typed as in other chats', () => {
 		});
 		expect(sharedCommandOf({text: '/exit'})).toBe('quit');
 	});
+});
+
+test('/sa is no abbreviation of /save, but /sav is', () => {
+	expect(enterLine('/sa bob secret', input)).toMatchObject({state: {toast: {isError: true}}, effects: []});
+	expect(enterLine('/sav chat.txt', input).effects).toMatchObject([{type: 'save', path: 'chat.txt'}]);
 });
 
 test('/s is the status in line mode', () => {
