@@ -2,7 +2,7 @@ import {type ChildProcess, fork, spawn, spawnSync} from 'node:child_process';
 import {once} from 'node:events';
 import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {tmpdir} from 'node:os';
-import {join, resolve} from 'node:path';
+import {dirname, join, resolve} from 'node:path';
 import {ownCertificate} from '../source/chat/device/own-certificate.ts';
 import {freePorts} from '../source/demo/harness/cluster-files.ts';
 import {BenchCluster} from './cluster.ts';
@@ -10,15 +10,21 @@ import type {FloorReplicaOptions} from './floor/replica-process.ts';
 import type {Load, RunRequest, RunResult} from './timed-run.ts';
 
 /** The keys of cluster.json in which the measured clusters differ. */
-export type ClusterShape = {readonly f: number; readonly tls?: true};
+export type ClusterShape = {
+	readonly f: number;
+	readonly tls?: true;
+	readonly open?: false;
+	readonly writeBytesPerSecond?: number;
+};
 
-/** A running system to be measured: its replicas, a load process and, except for etcd and NATS, a subscriber on a follower. */
-export type Contender = {
+/** A running system to be measured: its replicas, and a load process that answers each `Job` with a `Result`. */
+export type Contender<Job = Load, Result = RunResult> = {
 	readonly name: string;
 	/** The processes of the replicas. */
 	readonly pids: readonly number[];
+	readonly loadPid: number;
 	/** Rejects if one of the contender's child processes exits. */
-	run(load: Load, seconds: number): Promise<RunResult>;
+	run(load: Job, seconds: number): Promise<Result>;
 	stop(): Promise<void>;
 };
 
@@ -47,13 +53,21 @@ class Children {
 		return message;
 	}
 
-	/** Starts a script that calls `serveRuns`. */
-	async startLoad(pids: readonly number[], script: string, ...args: string[]): Promise<Contender['run']> {
+	/** Starts a script that calls `serveRuns` or `serveRooms`. */
+	async startLoad<Job, Result>(
+		pids: readonly number[],
+		script: string,
+		...args: string[]
+	): Promise<Omit<Contender<Job, Result>, 'name' | 'stop'>> {
 		const child = this.start(script, ...args);
 		await this.nextMessage(child);
-		return (load, seconds) => {
-			child.send({load, seconds, pids} satisfies RunRequest);
-			return this.nextMessage(child);
+		return {
+			pids,
+			loadPid: child.pid!,
+			run: (load, seconds) => {
+				child.send({load, seconds, pids} satisfies RunRequest<Job>);
+				return this.nextMessage(child);
+			},
 		};
 	}
 
@@ -62,8 +76,15 @@ class Children {
 	}
 }
 
-/** Starts the replicas and clients of a built checkout. */
-export async function launchCheckout(checkout: string, shape: ClusterShape): Promise<Contender> {
+/**
+ * Starts the replicas of a built checkout, and a load process with its client. Without a `roomScript`, the load only
+ * writes, and one subscriber reads on a follower.
+ */
+export async function launchCheckout<Job = Load, Result = RunResult>(
+	checkout: string,
+	shape: ClusterShape,
+	roomScript?: string,
+): Promise<Contender<Job, Result>> {
 	const cluster = await BenchCluster.launch(shape, {checkout});
 	const children = new Children();
 	const stop = async () => {
@@ -72,9 +93,10 @@ export async function launchCheckout(checkout: string, shape: ClusterShape): Pro
 	};
 	try {
 		const pids = await cluster.pids();
-		children.start(resolve(checkout, 'bench/subscriber-process.ts'), cluster.configPath);
-		const run = await children.startLoad(pids, 'load-process.ts', checkout, cluster.configPath);
-		return {name: checkout === '.' ? 'paxos-chat' : checkout, pids, run, stop};
+		if (!roomScript) children.start(resolve(checkout, 'bench/subscriber-process.ts'), cluster.configPath);
+		const script = roomScript ?? 'load-process.ts';
+		const load = await children.startLoad<Job, Result>(pids, script, checkout, cluster.configPath);
+		return {...load, name: checkout === '.' ? 'paxos-chat' : checkout, stop};
 	} catch (error) {
 		await stop();
 		throw error;
@@ -102,8 +124,8 @@ export async function launchFloor({f, tls}: ClusterShape): Promise<Contender> {
 		const followers = Array.from({length: 2 * f}, () => startReplica({kind: 'follower', leaderUrl}));
 		const [, followerUrl] = await Promise.all(followers);
 		await children.nextMessage(children.start('floor/subscriber-process.ts', followerUrl!));
-		const run = await children.startLoad(pids, 'floor/load-process.ts', leaderUrl);
-		return {name: 'floor', pids, run, stop: async () => children.kill()};
+		const load = await children.startLoad<Load, RunResult>(pids, 'floor/load-process.ts', leaderUrl);
+		return {...load, name: 'floor', stop: async () => children.kill()};
 	} finally {
 		// The replicas keep their journals open, so nothing is left behind however they end.
 		rmSync(directory, {recursive: true});
@@ -138,38 +160,57 @@ export function findNats(): string | undefined {
 }
 
 /** Starts three NATS servers with JetStream, which sync each write. */
-export async function launchNats(version: string): Promise<Contender> {
+export async function launchNats<Job = Load, Result = RunResult>(
+	version: string,
+	{tls}: Pick<ClusterShape, 'tls'> = {},
+	loadScript = 'nats-load-process.ts',
+): Promise<Contender<Job, Result>> {
 	const ports = (await freePorts(6)).map(String);
 	const [clientPorts, peerPorts] = [ports.slice(0, 3), ports.slice(3)];
 	const routes = peerPorts.map(port => `nats://127.0.0.1:${port}`);
-	return launchServers(`NATS ${version}`, 'nats-load-process.ts', clientPorts, (index, directory) => {
+	const urls = clientPorts.map(port => `${tls ? 'tls' : 'nats'}://127.0.0.1:${port}`);
+	return launchServers(`NATS ${version}`, loadScript, urls, async (index, directory) => {
+		// All servers share one self-signed certificate, which is also the authority for their routes.
+		const pem = `${directory}.pem`;
+		if (tls) writeFileSync(pem, (await ownCertificate(dirname(directory))).key);
+		const files = {cert_file: pem, key_file: pem, ca_file: pem};
 		const config = {
+			...(tls && {tls: files}),
 			server_name: `s${index}`,
 			listen: `127.0.0.1:${clientPorts[index]}`,
 			jetstream: {store_dir: directory, sync_interval: 'always'},
-			cluster: {name: 'bench', listen: `127.0.0.1:${peerPorts[index]}`, routes},
+			cluster: {
+				name: 'bench',
+				listen: `127.0.0.1:${peerPorts[index]}`,
+				routes,
+				...(tls && {tls: {...files, insecure: true}}),
+			},
 		};
 		writeFileSync(`${directory}.json`, JSON.stringify(config));
 		return ['nats-server', '--config', `${directory}.json`];
 	});
 }
 
+type Command = readonly [program: string, ...args: string[]];
+
 /**
  * Starts one server of another product for each address, on the same disk as a `BenchCluster`, and a load process
  * whose arguments are the addresses.
  */
-async function launchServers(
+async function launchServers<Job, Result>(
 	name: string,
 	loadScript: string,
 	addresses: readonly string[],
-	commandOf: (index: number, directory: string) => readonly [program: string, ...args: string[]],
-): Promise<Contender> {
+	commandOf: (index: number, directory: string) => Command | Promise<Command>,
+): Promise<Contender<Job, Result>> {
 	const directory = mkdtempSync(join(tmpdir(), 'paxos-chat-peer-'));
 	const children = new Children();
-	const servers = addresses.map((_, index) => {
-		const [program, ...args] = commandOf(index, join(directory, String(index)));
-		return children.add(program, spawn(program, args, {stdio: 'ignore'}));
-	});
+	const servers: ChildProcess[] = [];
+	for (const index of addresses.keys()) {
+		const [program, ...args] = await commandOf(index, join(directory, String(index)));
+		servers.push(children.add(program, spawn(program, args, {stdio: 'ignore'})));
+	}
+
 	const exited = Promise.all(servers.map(server => once(server, 'exit')));
 	const stop = async () => {
 		// A leader that is asked to stop would first wait to hand over to the other servers.
@@ -180,7 +221,7 @@ async function launchServers(
 	};
 	try {
 		const pids = servers.map(({pid}) => pid!);
-		return {name, pids, run: await children.startLoad(pids, loadScript, ...addresses), stop};
+		return {...(await children.startLoad<Job, Result>(pids, loadScript, ...addresses)), name, stop};
 	} catch (error) {
 		await stop();
 		throw error;

@@ -6,6 +6,7 @@ import {exitWithUsageError} from '../test/tools/command-line.ts';
 /** The entry point of `npm run bench -- [NAME] [ARGUMENT…]`. README.md in this folder describes each benchmark. */
 const benchmarks = [
 	'throughput',
+	'room',
 	'breadth',
 	'screen',
 	'irc',

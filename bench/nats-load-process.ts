@@ -4,10 +4,10 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {messageBytes, serveRuns} from './timed-run.ts';
 
 /**
- * Generates load for NATS JetStream, whose servers' ports are the arguments. It speaks the text protocol to the
+ * Generates load for NATS JetStream, whose servers' URLs are the arguments. It speaks the text protocol to the
  * stream's leader directly, so that no client library limits the result.
  */
-const ports = process.argv.slice(2).map(Number);
+const ports = process.argv.slice(2).map(url => Number(new URL(url).port));
 const stream = 'bench';
 let connectionCount = 0;
 

@@ -21,7 +21,7 @@ import {
 } from './contenders.ts';
 import {peakMemoryOf} from './process-usage.ts';
 import {showProgress} from './progress.ts';
-import {mean, quantile} from './statistics.ts';
+import {formatRatios, mean, quantile} from './statistics.ts';
 import type {Load, RunResult} from './timed-run.ts';
 
 /**
@@ -86,12 +86,6 @@ function driftOf(runs: readonly RunResult[]): number {
 	return mean(halves.slice(runs.length)) / mean(halves.slice(0, runs.length));
 }
 
-/** Formats the median and the range of the throughput ratios, each taken within one round. */
-function formatRatio(own: readonly RunResult[], other: readonly RunResult[]): string {
-	const ratios = own.map(({throughput}, round) => throughput / other[round]!.throughput);
-	return `${format(quantile(ratios, 0.5))} (${format(Math.min(...ratios))} to ${format(Math.max(...ratios))})`;
-}
-
 /**
  * Warms up and measures one row. The contenders take short turns in a fixed order, even during the warm-up,
  * because V8 discards optimized code in an idle process: whichever had waited longest would seem slowest.
@@ -118,6 +112,7 @@ async function measureRow(row: string, contenders: readonly Contender[], launch:
 function printLines(row: string, byLaunch: readonly Series[][]): void {
 	const seriesOf = (index: number) => byLaunch.map(series => series[index]!);
 	const runsOf = (index: number) => seriesOf(index).flatMap(({runs}) => runs);
+	const throughputsOf = (index: number) => runsOf(index).map(({throughput}) => throughput);
 	for (const [index, {name}] of byLaunch[0]!.entries()) {
 		const runs = runsOf(index);
 		const median = (figureOf: (run: RunResult) => number) => quantile(runs.map(figureOf), 0.5);
@@ -131,7 +126,7 @@ function printLines(row: string, byLaunch: readonly Series[][]): void {
 			median(run => run.cpuMicroseconds.follower).toFixed(1),
 			format(mean(seriesOf(index).map(series => driftOf(series.runs)))),
 			Math.max(...seriesOf(index).map(({peakMb}) => peakMb)),
-			index === 0 ? '' : `  ${formatRatio(runsOf(0), runs)}`,
+			index === 0 ? '' : `  ${formatRatios(throughputsOf(0), throughputsOf(index))}`,
 		);
 		if (runs.some(run => run.viewChanges > 0)) printRow('The leader changed during these runs: repeat them.');
 	}

@@ -11,7 +11,11 @@ const leadInMs = 1000;
 export type Load = {readonly clients: number; readonly sessionsPerConnection: number};
 
 /** Asks a load process for one run. `pids` are the replicas' processes, in the order of their ids. */
-export type RunRequest = {readonly load: Load; readonly seconds: number; readonly pids: readonly number[]};
+export type RunRequest<Job = Load> = {
+	readonly load: Job;
+	readonly seconds: number;
+	readonly pids: readonly number[];
+};
 
 export type RunResult = {
 	/** Acknowledged messages per second. */
