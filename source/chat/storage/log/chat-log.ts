@@ -25,6 +25,7 @@ import {
 	withoutTexts,
 } from '../../model/state/redaction.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
+import {DecodedSections} from './decoded-sections.ts';
 import {chatLogDamaged, checkWalk, linesOf, overwriteTexts, readSlots} from './log-file.ts';
 import {addMark, type LogMark, summarize} from './log-marks.ts';
 
@@ -63,7 +64,7 @@ export type LogSection = {readonly after: number; readonly end: number; readonly
  * A text in the file is redacted in three stages:
  *
  * 1. `redact` adds a record to `#redacted`, which hides the text from verified reads and from peers although
- *    it is still in the file. The slot enters `#unrecorded` and `#pendingOverwrites`.
+ *    it is still in the file, and drops it from `#decoded`. The slot enters `#unrecorded` and `#pendingOverwrites`.
  * 2. The same call returns the record, and clears `#unrecorded`. The caller makes the record durable, because
  *    without it, recovery would mistake the blanks for damage.
  * 3. `overwriteTexts` erases the slot's redacted texts, syncs the file, and removes the slot from
@@ -76,6 +77,7 @@ export class ChatLog {
 	/** A sparse index of slot ends, about `markBytes` apart. The first mark is the start of the file. */
 	readonly #marks: LogMark[];
 	readonly #redacted: Map<Slot, RedactedSlot>;
+	readonly #decoded = new DecodedSections((from, to) => this.#decode(from, to));
 	#queue: PendingWrite[] = [];
 	#isWriteScheduled = false;
 	/** The end of the data that has been written to the file and can be read. */
@@ -180,23 +182,35 @@ export class ChatLog {
 		let end = after;
 		let size = 0;
 		for (let mark = this.#lastMark(({position}) => position <= after); ; mark++) {
-			const hasNoMessages = this.#marks[mark + 1]?.position === end;
+			const next = this.#marks[mark + 1];
+			const hasNoMessages = next?.position === end;
 			if (hasNoMessages) continue;
-			for (const slot of await this.#readFrom(mark)) {
-				// Skip slots without messages: the state that `restore` appends can take a second to decode.
-				if (slot.end.position <= end) continue;
-				for (const line of linesOf(this.#path, slot)) {
-					if (!('text' in line) || line.position <= after) continue;
-					messages.push(withoutBlanks(line, this.#redacted));
-					size += 100 + (isCounted(line) ? 2 * line.text.length : 0);
-					if (messages.length >= limit || size >= pageBytes) return through(line.position);
-				}
-
-				end = slot.end.position;
+			const section = await this.#decoded.get(this.#marks[mark]!, next ?? this.#end);
+			for (const message of section.messages) {
+				if (message.position <= after) continue;
+				messages.push(message);
+				size += 100 + (isCounted(message) ? 2 * message.text.length : 0);
+				if (messages.length >= limit || size >= pageBytes) return through(message.position);
 			}
 
-			if (mark >= this.#marks.length - 1) return through(end);
+			end = Math.max(end, section.end.position);
+			if (!next) return through(end);
 		}
+	}
+
+	async #decode(from: LogPoint, to: LogPoint): Promise<readonly ChatMessage[]> {
+		const messages: ChatMessage[] = [];
+		let {position} = from;
+		for await (const slots of readSlots(this.#path, this.#file, from, to, this.#redacted))
+			for (const slot of slots) {
+				// Skip slots without messages: the state that `restore` appends can take a second to decode.
+				if (slot.end.position === position) continue;
+				({position} = slot.end);
+				for (const line of linesOf(this.#path, slot))
+					if ('text' in line) messages.push(withoutBlanks(line, this.#redacted));
+			}
+
+		return messages;
 	}
 
 	/** Reads the messages at these positions that are in the same section as the first, and decodes no others. */
@@ -320,6 +334,7 @@ export class ChatLog {
 	#addRecord(record: RedactedSlot): void {
 		this.#redacted.set(record.slot, record);
 		this.#unrecorded.add(record.slot);
+		this.#decoded.forget(record.slot);
 	}
 
 	/** Verifies the next part of the file. Rejects with a UserError if it is damaged. */

@@ -294,6 +294,36 @@ test.each([
 	await log.close();
 });
 
+test('a page from memory is the page that the file gives, amid appends and erasures', async () => {
+	const all = slotsOf(Array.from({length: 60}, (_, index) => `${index}`.padEnd(4000, 'z')));
+	const step = fc.record({appends: fc.nat(12), erased: fc.nat(60), after: fc.nat(60), limit: fc.nat(40)});
+	await fc.assert(
+		fc.asyncProperty(fc.array(step, {minLength: 4, maxLength: 10}), async steps => {
+			const log = await open();
+			const redacted = new Map();
+			let count = 0;
+			for (const {appends, erased, after, limit} of steps) {
+				for (const slot of all.slice(count, count + 1 + appends)) await append(log, slot);
+				count = Math.min(all.length, count + 1 + appends);
+				const {end} = all[count - 1]!;
+				// This read leaves the text in memory, or is still under way when the text is erased.
+				const reading = log.read(0, 100);
+				if (erased % 2 === 0) await reading;
+				const records = await log.redact(erased > 0 && erased <= end.position ? [erased] : []);
+				for (const record of records) redacted.set(record.slot, record);
+				await reading;
+				const unread = await open({marks: log.marks, end, redacted});
+				for (const from of [0, after])
+					expect(await log.read(from, limit)).toEqual(await unread.read(from, limit));
+				await unread.close();
+			}
+
+			await log.close();
+		}),
+		{numRuns: 15},
+	);
+});
+
 test('a flipped bit fails reads of that part and the full scrub, but not other reads', async () => {
 	const all = slotsOf(Array.from({length: 300}, (_, index) => 'z'.repeat(1000 + index)));
 	const log = await logOf(all);
@@ -309,11 +339,14 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		damaged[at]! ^= 1 << (at & 7);
 		writeFileSync(path, damaged);
 		const position = Math.max(1, all.find(({end}) => end.bytes > at)!.end.position);
-		await expect(log.read(position - 1, 1)).rejects.toThrow(
+		// A log that has read the section before would answer from memory.
+		const unread = await open({marks: log.marks, end: all.at(-1)!.end});
+		await expect(unread.read(position - 1, 1)).rejects.toThrow(
 			/chat\.jsonl is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; overwrite the file with the chat log of another replica/,
 		);
 		await expect(log.readSome([position])).rejects.toThrow(/chat\.jsonl is damaged/);
-		await log.read((position + 150) % 300, 1);
+		await unread.read((position + 150) % 300, 1);
+		await unread.close();
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
 		writeFileSync(path, intact);
 		// The scrub resumes at the section where it found the damage.
