@@ -22,9 +22,14 @@ export type TimeSpan = readonly [] | readonly [earliest: number, latest: number]
 /** Returns `span`, widened by the times in these lines. No text can imitate a time, because its quotes are escaped. */
 export function timeSpanOf(lines: Buffer, span: TimeSpan = []): TimeSpan {
 	let [earliest = Number.POSITIVE_INFINITY, latest = Number.NEGATIVE_INFINITY] = span;
-	for (const [, at] of lines.toString('latin1').matchAll(/"at":(\d+)/g)) {
-		earliest = Math.min(earliest, Number(at));
-		latest = Math.max(latest, Number(at));
+	let previous = '';
+	for (const field of lines.toString('latin1').match(/"at":\d+/g) ?? []) {
+		// The lines of a slot share their time, and parsing it for each would take longer than finding it.
+		if (field === previous) continue;
+		previous = field;
+		const at = Number(field.slice('"at":'.length));
+		earliest = Math.min(earliest, at);
+		latest = Math.max(latest, at);
 	}
 
 	return earliest > latest ? [] : [earliest, latest];
