@@ -9,7 +9,7 @@ export const defaultClientLimits = {
 	keptAtEnd: 500,
 	/** How many decided messages, and how many failed ones, stay in `ClientSnapshot.pending`. */
 	keptCompleted: 200,
-	/** How many received messages are kept for comparison with results that arrive after them. */
+	/** The least number of received messages that are kept for comparison with results that arrive after them. */
 	comparedMessages: 1000,
 	/** The most messages that the outbox reads to find one whose result was lost. */
 	searchedMessages: 5000,

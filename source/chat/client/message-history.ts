@@ -1,5 +1,12 @@
 import type {MessageRange, Redactions} from '../model/protocol/events.ts';
-import {amend, applyRedactions, isAmendment, withoutContent} from '../model/state/amendments.ts';
+import {
+	allWithRedactions,
+	amend,
+	applyRedactions,
+	isAmendment,
+	withoutAmendments,
+	withoutContent,
+} from '../model/state/amendments.ts';
 import {loadRoom} from '../model/state/rooms.ts';
 import type {ChatMessage} from '../model/state/types.ts';
 
@@ -111,9 +118,7 @@ export class MessageHistory {
 		if (range.end <= this.lastPosition) return;
 		if (this.#entries.length === 0 && range.after > 0)
 			this.#entries.push({omitted: 'unloaded', first: 1, position: range.after});
-		const messages = range.messages
-			.filter(message => !isAmendment(message))
-			.map(message => applyRedactions(message, this.#redacted));
+		const messages = allWithRedactions(withoutAmendments(range.messages), this.#redacted);
 		addRange(this.#entries, range.after + 1, range.end, messages);
 		if (messages.length === range.messages.length) return;
 		for (const amendment of range.messages.filter(isAmendment)) {

@@ -4,6 +4,7 @@ import {namesOf, namesSeveral} from '../model/state/group-names.ts';
 import {isLoad} from '../model/state/rooms.ts';
 import type {ChatMessage, ClientMessage, Destination} from '../model/state/types.ts';
 import type {ClientLimits} from './limits.ts';
+import {messageAt} from './message-history.ts';
 
 /**
  * Whether a message may be private, so that its absence from a page proves nothing: it is withheld from a sender
@@ -24,12 +25,11 @@ const isSameRoom = (requested = '', logged = ''): boolean =>
  * cannot acknowledge a message that it never committed.
  */
 export class OwnMessages {
-	/**
-	 * Acknowledged requests whose messages have not arrived yet, by position. `#messages` holds the messages
-	 * that arrived before their acknowledgement.
-	 */
+	/** Acknowledged requests whose messages have not arrived yet, by position. */
 	readonly #requests = new Map<number, ClientMessage>();
-	readonly #messages = new Map<number, ChatMessage>();
+	/** The latest pages, oldest first and none of them empty, since a message may arrive before its acknowledgement. */
+	readonly #pages: Array<readonly ChatMessage[]> = [];
+	#messageCount = 0;
 	#lastPosition = 0;
 	/** Messages up to this position are not retained. Null before the first range. */
 	#droppedPosition: number | null = null;
@@ -51,7 +51,9 @@ export class OwnMessages {
 	/** Processes the next range of messages from the log. */
 	onMessages({after, end, messages}: MessageRange): void {
 		this.#droppedPosition ??= after;
-		for (const message of messages) if (!isLoad(message)) this.#messages.set(message.position, message);
+		const page = messages.some(isLoad) ? messages.filter(message => !isLoad(message)) : messages;
+		if (page.length > 0) this.#pages.push(page);
+		this.#messageCount += page.length;
 		this.#lastPosition = end;
 		for (const [position, request] of this.#requests) {
 			if (position > end) continue;
@@ -59,15 +61,16 @@ export class OwnMessages {
 			this.#compare(request, position);
 		}
 
-		for (const position of this.#messages.keys()) {
-			if (this.#messages.size <= this.#limits.comparedMessages) return;
-			this.#messages.delete(position);
-			this.#droppedPosition = position;
+		while (this.#messageCount - (this.#pages[0]?.length ?? 0) >= this.#limits.comparedMessages) {
+			const dropped = this.#pages.shift()!;
+			this.#messageCount -= dropped.length;
+			this.#droppedPosition = dropped.at(-1)!.position;
 		}
 	}
 
 	#compare({client, sequence, text, target}: ClientMessage, position: number): void {
-		const message = this.#messages.get(position);
+		const page = this.#pages.findLast(([first]) => first!.position <= position);
+		const message = page && messageAt(page, position);
 		if (!message && mayBeWithheld(target)) return;
 		const isSame =
 			client === message?.client &&

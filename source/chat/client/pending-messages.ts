@@ -46,8 +46,8 @@ export class PendingMessages {
 	readonly #options: Options;
 	#lastKey = 0;
 	readonly #pending = new Map<number, PendingMessage>();
-	/** The keys of the completed messages in `#pending`, in the order of their completion. */
-	readonly #completed = new Set<number>();
+	/** The keys of the completed messages in `#pending` by their state, in the order of their completion. */
+	readonly #completed = {decided: new Set<number>(), failed: new Set<number>()};
 
 	constructor(options: Options) {
 		this.#options = options;
@@ -113,15 +113,15 @@ export class PendingMessages {
 		// resend. Those in an outbox must stay until they are forgotten.
 		const isLimited = change.state === 'decided' || this.#options.outbox === undefined;
 		// Evict the oldest result, not the oldest message, whose result may be too new for any snapshot.
-		this.#completed.add(key);
-		const alike = [...this.#completed].filter(each => this.#pending.get(each)!.state === change.state);
-		if (isLimited && alike.length > this.#options.keptCompleted) this.#remove(alike[0]!);
+		const alike = this.#completed[change.state].add(key);
+		if (isLimited && alike.size > this.#options.keptCompleted) this.#remove(alike.values().next().value!);
 		this.#options.notifyNow();
 	}
 
 	#remove(key: number): void {
 		this.#pending.delete(key);
-		this.#completed.delete(key);
+		this.#completed.decided.delete(key);
+		this.#completed.failed.delete(key);
 	}
 
 	/** Removes a completed message from the list. */

@@ -18,6 +18,10 @@ type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
 export const isAmendment = ({target}: Targeted): boolean =>
 	target?.reference !== undefined && target.reference.kind !== 'reply';
 
+/** Returns the list itself if it has no amendments, as most have none. */
+export const withoutAmendments = (messages: readonly ChatMessage[]): readonly ChatMessage[] =>
+	messages.some(isAmendment) ? messages.filter(message => !isAmendment(message)) : messages;
+
 /** Whether a message has been edited so often that the log declines further edits. */
 export const hasReachedEditLimit = ({editCount = 0}: ChatMessage): boolean => editCount >= maxEditsPerMessage;
 
@@ -74,6 +78,13 @@ export function applyRedactions(message: ChatMessage, redacted: ReadonlyMap<numb
 	const {position} = reference?.kind === 'edit' ? reference : message;
 	return redacted.has(position) ? withoutContent(message) : message;
 }
+
+/** Like `applyRedactions`, for a list. Returns the list itself in a chat without redactions. */
+export const allWithRedactions = (
+	messages: readonly ChatMessage[],
+	redacted: ReadonlyMap<number, string>,
+): readonly ChatMessage[] =>
+	redacted.size === 0 ? messages : messages.map(message => applyRedactions(message, redacted));
 
 /** Applies a reaction amendment to a list of reactions, adding or removing one entry. Idempotent. */
 function applyReaction(

@@ -97,10 +97,10 @@ export function decodeMessageRow(row: readonly unknown[]): ChatMessage | undefin
 		return undefined;
 	if (typeof client !== 'string' || typeof author !== 'string') return undefined;
 	if (typeof nick !== 'string' || typeof text !== 'string') return undefined;
-	const message = {position, slot, client, sequence, author, nick, text, at};
-	if (row.length === 8) return message;
+	if (row.length === 8) return {position, slot, client, sequence, author, nick, text, at};
 	const target = decodeTarget(row[8]);
-	return target && {...message, target};
+	// Avoid object spread, which is slower on this hot path.
+	return target && {position, slot, client, sequence, author, nick, text, at, target};
 }
 
 const count = v.custom<number>(isCount);
