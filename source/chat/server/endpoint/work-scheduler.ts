@@ -1,11 +1,13 @@
 import type {Clock} from '../../../replication/index.ts';
 import {FairQueue} from './fair-queue.ts';
-import {isNewcomerShare} from './fair-share.ts';
+import {isNetwork, isNewcomerShare} from './fair-share.ts';
 
 /** Length of a time slice: how long client work may delay everything else, such as messages from peers. */
 const workMs = 5;
+/** A slice grows up to this length if everything else has just taken as long, as under an operator's load. */
+const maxWorkMs = 50;
 /**
- * How much client work may run before throttling starts. It covers a thousand clients failing over at once,
+ * How much throttled work may run before throttling starts. It covers a thousand clients failing over at once,
  * but not a sustained attack.
  */
 const defaultBurstMs = 1000;
@@ -14,11 +16,13 @@ type Work = {
 	readonly run: () => unknown;
 	/** Estimated CPU time that the work uses asynchronously, after `run` has returned. */
 	readonly deferredMs: number;
+	/** Whether the work is charged to a network, and so may be anybody's. */
+	readonly isThrottled: boolean;
 };
 
 /**
- * Schedules CPU-bound work for clients through a fair queue. Sustained client work gets at most half of the
- * CPU time, which leaves the rest for consensus and storage.
+ * Schedules CPU-bound work for clients through a fair queue. Consensus and storage run between its time slices.
+ * Sustained work for people who are neither members nor operators gets at most half of the CPU time.
  */
 export class WorkScheduler {
 	readonly #clock: Clock;
@@ -31,9 +35,11 @@ export class WorkScheduler {
 	#isScheduled = false;
 	#pausedUntil = 0;
 	readonly #burstMs: number;
-	/** CPU time that client work has used in excess of its 50% allowance. */
+	/** CPU time that throttled work has used in excess of its 50% allowance. */
 	#excessMs = 0;
 	#changedAt = 0;
+	/** Since when the next slice has been due. */
+	#dueAt = 0;
 
 	/** For `dispatched`, see `ClientNetwork`. */
 	constructor(clock: Clock, dispatched: () => Promise<void>, burstMs = defaultBurstMs) {
@@ -49,7 +55,11 @@ export class WorkScheduler {
 	 */
 	add(path: readonly string[], run: Work['run'], deferredMs = 0): void {
 		const group = isNewcomerShare(path[0] ?? '') ? 'strangers' : 'people';
-		this.#waiting.add([group, ...path], `${this.#count++}`, {run, deferredMs});
+		this.#waiting.add([group, ...path], `${this.#count++}`, {
+			run,
+			deferredMs,
+			isThrottled: isNetwork(path[0] ?? ''),
+		});
 		this.#schedule();
 	}
 
@@ -59,14 +69,16 @@ export class WorkScheduler {
 	 * connections time out.
 	 */
 	addBroadcast(run: Work['run']): void {
-		this.#broadcasts.push({run, deferredMs: 0});
+		this.#broadcasts.push({run, deferredMs: 0, isThrottled: false});
 		this.#schedule();
 	}
 
 	#schedule(): void {
 		if (this.#isScheduled || this.#waiting.size + this.#broadcasts.length === 0) return;
 		this.#isScheduled = true;
-		const pauseMs = this.#pausedUntil - this.#clock.now();
+		const now = this.#clock.now();
+		const pauseMs = this.#pausedUntil - now;
+		this.#dueAt = Math.max(now, this.#pausedUntil);
 		const work = () => void this.#work();
 		if (pauseMs < 1) this.#clock.defer(work);
 		else this.#clock.schedule(work, pauseMs);
@@ -77,7 +89,9 @@ export class WorkScheduler {
 		this.#excessMs = Math.max(0, this.#excessMs - (start - this.#changedAt));
 		let deferredMs = 0;
 		let workedMs = 0;
-		while (workedMs < workMs) {
+		let throttledMs = 0;
+		const sliceMs = Math.min(maxWorkMs, Math.max(workMs, start - this.#dueAt));
+		while (workedMs < sliceMs && throttledMs < workMs) {
 			const broadcast = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#broadcasts.shift() : undefined;
 			const next = broadcast ?? this.#waiting.take();
 			if (!next) break;
@@ -88,10 +102,11 @@ export class WorkScheduler {
 			const turnMs = this.#clock.now() - start + deferredMs - workedMs;
 			this.#owedMs = broadcast ? turnMs : this.#owedMs - turnMs;
 			workedMs += turnMs;
+			if (next.isThrottled) throttledMs += turnMs;
 		}
 
 		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
-		const pauseMs = deferredMs + Math.min(workedMs, workMs);
+		const pauseMs = deferredMs + Math.min(throttledMs, workMs);
 		this.#excessMs += pauseMs;
 		this.#changedAt = this.#clock.now();
 		this.#pausedUntil = this.#excessMs > this.#burstMs ? this.#changedAt + pauseMs : 0;

@@ -74,6 +74,37 @@ test('does not throttle a burst after an idle period', async () => {
 	expect(pause.mock.calls.reduce((sum, [, ms]) => sum + ms!, 0)).toBeGreaterThan(50);
 });
 
+test('never pauses for the work of members, or for broadcasts', async () => {
+	const advance = simulateClock();
+	const pause = jest.spyOn(globalThis, 'setTimeout');
+	const scheduler = createScheduler(0);
+	for (let count = 0; count < 100; count++) {
+		scheduler.add(['ada'], () => advance(2));
+		scheduler.addBroadcast(() => advance(2));
+	}
+
+	await new Promise<void>(done => scheduler.add(['ada'], done));
+	expect(pause).not.toHaveBeenCalled();
+});
+
+test.each([
+	['ada', 20],
+	['10.0.0.1', 5],
+])('gives the work of %s %i ms after other work has taken 20', async (share, expectedMs) => {
+	const advance = simulateClock();
+	const scheduler = createScheduler();
+	let done = 0;
+	for (let count = 0; count < 40; count++)
+		scheduler.add([share], () => {
+			advance(1);
+			done++;
+		});
+	advance(20);
+	await nextTurn();
+	expect(done).toBe(expectedMs);
+	await pollUntil(() => done >= 40, 'all tasks');
+});
+
 test('accounts for deferred work', async () => {
 	const scheduler = createScheduler();
 	let done = 0;
