@@ -231,6 +231,24 @@ describe('a client on a fast link', () => {
 	});
 
 	test.each([
+		['subscribe', {after: 0}],
+		['read', {recent: 1}],
+	])('does not take the wait of a %s for a narrow link', async (name, start) => {
+		const {join, timeUntil} = await startChat(60);
+		const {client, host, seen} = join('bob', fast, start);
+		await timeUntil(() => seen.positions.length > 0);
+		// To the client, a request that is held up is one that waits at the replica.
+		host.delay = [200, 200];
+		const sizes: number[] = [];
+		host.onSent = (event, {bytes = fast}) => {
+			if (event === name) sizes.push(bytes);
+		};
+		void client.read({limit: name === 'read' ? 60 : 0});
+		await timeUntil(() => sizes.includes(fast));
+		expect(sizes).toEqual(sizes.toSorted((one, other) => one - other));
+	});
+
+	test.each([
 		[10, 6],
 		[600, 9],
 	])('that is %i ms away catches up on 240 KB within %i pages', async (roundTripMs, maxPages) => {

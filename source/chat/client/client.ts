@@ -4,7 +4,7 @@ import type {ClusterConfig} from '../model/configuration/cluster.ts';
 import type {Presence, Profile, ReadMarks, ReadRequest, Welcome} from '../model/protocol/events.ts';
 import {createIdentity, newWord} from '../model/protocol/identity.ts';
 import {checkedNamePattern, maxSessionsPerConnection} from '../model/protocol/limits.ts';
-import {applyRedactions, isAmendment} from '../model/state/amendments.ts';
+import {allWithRedactions, withoutAmendments} from '../model/state/amendments.ts';
 import type {LoggedFounding} from '../model/state/foundings.ts';
 import {privately} from '../model/state/rooms.ts';
 import type {AdminChange, ChatMessage, DeviceChange} from '../model/state/types.ts';
@@ -468,7 +468,7 @@ export class Client {
 				const {connection} = this.#failover;
 				connection?.emit('subscribe', {after, ...(hasLoads && {hasLoads}), ...connection.pageSize.limit});
 			},
-			onAnswered: ({messages}, ms) => this.#failover.connection?.pageSize.onPage(messages, ms),
+			onAnswered: ({messages}, ms) => this.#failover.connection?.timePage(messages, ms),
 			onMessages: received => {
 				if (this.#closeError) return;
 				this.#ownMessages?.onMessages(received);
@@ -476,9 +476,8 @@ export class Client {
 				if (range === null) return;
 				this.store.append(range);
 				const {onMessages, withAmendments} = this.#options;
-				const messages = withAmendments ? range.messages : range.messages.filter(each => !isAmendment(each));
-				if (messages.length > 0)
-					onMessages?.(messages.map(each => applyRedactions(each, this.store.redacted)));
+				const messages = withAmendments ? range.messages : withoutAmendments(range.messages);
+				if (messages.length > 0) onMessages?.(allWithRedactions(messages, this.store.redacted));
 			},
 		});
 	}

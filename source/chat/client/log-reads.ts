@@ -146,7 +146,7 @@ export class LogReads {
 			return;
 		}
 
-		this.#connection?.pageSize.onPage(part.messages, this.#clock.now() - read.sentAt);
+		this.#connection?.timePage(part.messages, this.#clock.now() - read.sentAt);
 		this.#waiting.splice(index, 1);
 		if (index === 0) [this.#attempts, this.#deadline, this.#hasLagged] = [0, null, false];
 		read.result.resolve(part);

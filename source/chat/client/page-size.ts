@@ -1,9 +1,8 @@
-import {estimatePageBytes} from '../model/protocol/slow-links.ts';
+import {estimatePageBytes, minPageBytes} from '../model/protocol/slow-links.ts';
 import type {ChatMessage} from '../model/state/types.ts';
 
 /** How long a page should occupy the link, and thus how long it may hold up a result. */
 const targetMs = 400;
-const minBytes = 1024;
 const initialBytes = 4096;
 /** A link that carries less than this in `targetMs` is narrow. */
 const narrowBytes = 16_384;
@@ -29,14 +28,14 @@ export class PageSize {
 		this.#minRoundTripMs = Math.min(ms, this.#minRoundTripMs ?? ms);
 	}
 
-	/** Records a page that arrived `elapsedMs` after it was requested. */
+	/** Records a page that has taken `elapsedMs` to arrive. */
 	onPage(messages: readonly ChatMessage[], elapsedMs: number): void {
 		const bytes = estimatePageBytes(messages);
 		const growth = (targetMs + (this.#minRoundTripMs ?? 0)) / Math.max(1, elapsedMs);
 		const fitting = Math.round(bytes * Math.min(maxGrowth, growth));
 		// A page that is mostly empty was not held up by its size, but for example by a search.
 		const isTooLarge = growth < 1 && bytes >= this.#bytes / maxGrowth;
-		this.#bytes = Math.min(unlimitedBytes, Math.max(isTooLarge ? minBytes : this.#bytes, fitting));
+		this.#bytes = Math.min(unlimitedBytes, Math.max(isTooLarge ? minPageBytes : this.#bytes, fitting));
 		this.isNarrow = (this.isNarrow || isTooLarge) && this.#bytes < narrowBytes;
 	}
 }

@@ -22,6 +22,7 @@ import type {
 	ResultRow,
 } from './events.ts';
 import {isCheckedRoom, maxTextBytes, sessionIdPattern} from './limits.ts';
+import {decodeRuns, encodeRuns} from './message-runs.ts';
 import {validateNick} from './nick-validation.ts';
 import {
 	checkedName,
@@ -132,19 +133,22 @@ export function createRejection(
 }
 
 export function decodeResults(value: unknown): IndexedResults | undefined {
-	return decodeRows(value, decodeResult);
+	if (!Array.isArray(value)) return undefined;
+	const results = value.map(row => (Array.isArray(row) ? decodeResult(row) : undefined));
+	return results.every(result => result !== undefined) ? results : undefined;
 }
 
-export const encodeMessagePage = (page: MessagePage): EncodedMessagePage => ({
+/** Encodes a page as rows, or in the short form of message-runs.ts if its receivers have said that they `takeRuns`. */
+export const encodeMessagePage = (page: MessagePage, takeRuns = false): EncodedMessagePage => ({
 	...page,
-	messages: page.messages.map(encodeMessageRow),
+	messages: takeRuns ? encodeRuns(page.messages) : page.messages.map(encodeMessageRow),
 });
 
 /** Decodes a page of messages. Also rejects pages whose messages are out of order or outside the range. */
 export function decodeMessagePage(value: unknown): MessagePage | undefined {
 	if (typeof value !== 'object' || value === null) return undefined;
 	const {after, end, isLive, messages: rows} = {...value} as Record<keyof MessagePage, unknown>;
-	const messages = decodeRows(rows, decodeMessage);
+	const messages = decodeRuns(rows, decodeMessage);
 	if (!isCount(after) || !isCount(end) || typeof isLive !== 'boolean' || !messages) return undefined;
 	let last = after;
 	for (const {position} of messages) {
@@ -260,8 +264,9 @@ function decodeMessage(row: readonly unknown[]): ChatMessage | null | undefined 
 	if (text.length > maxTextBytes || (target?.room !== undefined && !isCheckedRoom(target.room)))
 		return undefined;
 	if (target?.reference && target.reference.position >= position) return undefined;
-	const areNumbersValid = [position, slot, sequence].every(isPositiveInteger) && isBoundedCount(at);
-	return areNumbersValid ? message : undefined;
+	const areNumbersValid =
+		isPositiveInteger(position) && isPositiveInteger(slot) && isPositiveInteger(sequence);
+	return areNumbersValid && isBoundedCount(at) ? message : undefined;
 }
 
 const decodeKnownTarget = createDecoder(nullIfUnknown(targetSchema));
@@ -283,20 +288,4 @@ function decodeExtendedRow(row: readonly unknown[]): ChatMessage | null | undefi
 		...edits,
 		...(reactions.length > 0 && {reactions}),
 	};
-}
-
-/** Decodes a list of rows. `decodeRow` returns null to skip a row, and undefined to reject the list. */
-function decodeRows<T>(
-	value: unknown,
-	decodeRow: (row: readonly unknown[]) => T | null | undefined,
-): T[] | undefined {
-	if (!Array.isArray(value)) return undefined;
-	const items: T[] = [];
-	for (const row of value as unknown[]) {
-		const item = Array.isArray(row) ? decodeRow(row) : undefined;
-		if (item === undefined) return undefined;
-		if (item !== null) items.push(item);
-	}
-
-	return items;
 }

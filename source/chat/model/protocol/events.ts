@@ -95,7 +95,7 @@ export type MessageRange = {
 /** A summary of a slot and its surroundings in the log. */
 export type SlotReport = NonNullable<FromServer['read']['slot']>;
 /**
- * A page of a subscription. If `isLive`, new messages are now pushed; otherwise the client must request the
+ * A page of a subscription. If `isLive`, the messages that follow are pushed; otherwise the client must request the
  * next page with another `subscribe`.
  */
 export type MessagePage = MessageRange & {readonly isLive: boolean};

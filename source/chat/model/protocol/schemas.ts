@@ -7,7 +7,7 @@ import {maxContacts} from '../state/contacts.ts';
 import type {LinkedDevice} from '../state/device-table.ts';
 import {foundingsSchema} from '../state/foundings.ts';
 import {lineKinds} from '../state/log-lines.ts';
-import {type MessageRow, reactionSchema} from '../state/message-codec.ts';
+import {reactionSchema} from '../state/message-codec.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
 import type {EncodedRequest} from '../state/request-codec.ts';
 import {deviceNamePattern} from '../state/request-schemas.ts';
@@ -156,7 +156,8 @@ export const revisions = object({
 const pageBytes = v.exactOptional(positiveInteger);
 /** Reports this many more bytes as received; see `Receipts`. */
 const received = object({bytes: count});
-const page = {after: count, end: count, messages: rows<MessageRow>(), isLive: v.boolean()};
+/** Each of the `messages` is a `MessageRow`, or a cell of message-runs.ts. */
+const page = {after: count, end: count, messages: rows<unknown>(), isLive: v.boolean()};
 
 const slotReport = object({
 	slot: count,
@@ -203,6 +204,8 @@ export const clientEvents = {
 			proof: v.nullable(digest),
 			/** Opts in to private messages with more than two readers. Replicas of protocol 20 ignore it. */
 			withGroups: v.exactOptional(v.literal(true)),
+			/** Says that pages may have the short form of message-runs.ts. */
+			takesRuns: v.exactOptional(v.literal(true)),
 		}),
 		v.object({role: v.literal('administrator'), version: count, nonce: hexId, proof: digest}),
 	]),
@@ -304,6 +307,8 @@ export const serverEvents = {
 	refused: reason,
 	/** The batch of results from one step of the replica. */
 	results: rows<ResultRow>(),
+	/** Directly precedes a requested page, so that the time between the two is the link's alone; see `PageSize`. */
+	pageFollows: object({}),
 	messages: object(page),
 	read: object({
 		...page,

@@ -7,6 +7,9 @@ export const keepAliveMs = 10_000;
 /** The longest that a probe or a ping may wait behind other data, however much of it arrives. */
 export const maxBacklogMs = 60_000;
 
+/** The smallest size to which a client limits its pages. A smaller page says nothing about a link. */
+export const minPageBytes = 1024;
+
 const receiptIntervalMs = 400;
 /** A client probes once per second, so after this long a probe is probably waiting behind other data. */
 const lateProbeMs = 1300;

@@ -1,4 +1,4 @@
-import {isAmendment, maxEditsPerMessage, maxReactionsPerMessage} from './amendments.ts';
+import {isAmendment, maxEditsPerMessage, maxReactionsPerMessage, withoutContent} from './amendments.ts';
 import {areGroup, recipientsIn} from './group-names.ts';
 import {addressedTo} from './private-targets.ts';
 import {isLoad, mainRoom, roomOf} from './rooms.ts';
@@ -27,6 +27,16 @@ export function toOriginal(message: ChatMessage): Original | null {
 	const {author, nick, target} = message;
 	if (isAmendment(message) || isLoad(message) || target?.isTopic) return null;
 	return {author, nick, room: roomOf(message), readers: target?.readers ?? null};
+}
+
+/** Returns a message without its text if a deletion or a redaction has been applied to it. */
+export function withoutErasedText(
+	message: ChatMessage,
+	{redacted, references}: {readonly redacted: ReadonlyMap<number, string>; readonly references: References},
+): ChatMessage {
+	if (!references.erased.has(message.position)) return message;
+	const isDeleted = !redacted.has(message.position) && !isAmendment(message);
+	return {...withoutContent(message), ...(isDeleted && {isDeleted})};
 }
 
 /**

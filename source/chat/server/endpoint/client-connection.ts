@@ -1,6 +1,6 @@
 import {networksOf} from '../../../common/local-address.ts';
 import type {ResultRow} from '../../model/protocol/events.ts';
-import {Receipts} from '../../model/protocol/slow-links.ts';
+import {estimatePageBytes, minPageBytes, Receipts} from '../../model/protocol/slow-links.ts';
 import {chooseVersion} from '../../model/protocol/versions.ts';
 import {areGroup} from '../../model/state/group-names.ts';
 import {groupsLogVersion} from '../../model/state/log-version.ts';
@@ -32,6 +32,8 @@ export class ClientConnection implements ConnectionUsage {
 	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
 	hasSentHello = false;
+	/** Whether the client can decode the short form of a page. */
+	takesRuns = false;
 	protocolErrors = 0;
 	sharePath: readonly string[];
 	isGateway = false;
@@ -135,6 +137,11 @@ export class ClientConnection implements ConnectionUsage {
 
 	whenDrained(callback: () => void): void {
 		this.socket.whenDrained(callback);
+	}
+
+	/** Call it right before the answer to a `subscribe` or a `read`, so that the client can time its link alone. */
+	announcePage(messages: readonly ChatMessage[]): void {
+		if (estimatePageBytes(messages) >= minPageBytes) this.socket.emit('pageFollows', {});
 	}
 
 	/** Sends the reason in a `refused` event, then closes the connection. */

@@ -29,6 +29,7 @@ import {
 import {nameKeyOf} from '../../model/protocol/names.ts';
 import type {LoggedFounding} from '../../model/state/foundings.ts';
 import type {Members} from '../../model/state/members.ts';
+import {withoutErasedText} from '../../model/state/references.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
 import {Admission, type AdmissionOptions, isUnknownDevice, mayMultiplex, type Visitor} from './admission.ts';
@@ -57,7 +58,10 @@ export type EndpointHandlers = {
 	/** Returns the time in Unix milliseconds with which this replica would stamp a message. */
 	readonly clusterTime: () => number;
 	readonly executeCommand: (command: AdminRequest) => Promise<CommandResult>;
-	readonly chat: () => Pick<ReplicatedState, 'logVersion' | 'members' | 'redacted' | 'rooms' | 'writerOf'>;
+	readonly chat: () => Pick<
+		ReplicatedState,
+		'logVersion' | 'members' | 'redacted' | 'references' | 'rooms' | 'writerOf'
+	>;
 	readonly serviceState: () => ServiceState;
 	/** See `ChatMachine.foundings`. */
 	readonly foundings: () => readonly LoggedFounding[] | null;
@@ -253,6 +257,8 @@ export class ClientEndpoint {
 			gate,
 			scheduler,
 			limits,
+			clock: host.clock,
+			withoutErasedText: message => withoutErasedText(message, chat()),
 			readMessages: handlers.readMessages,
 			lastPosition: handlers.lastPosition,
 			onError: handlers.onError,
@@ -407,6 +413,7 @@ export class ClientEndpoint {
 		const identify = () => this.#admission.identify(hello, connection);
 		const visitor = connection.hasSentHello ? 'a second hello' : identify();
 		connection.hasSentHello = true;
+		connection.takesRuns = 'takesRuns' in hello;
 		// A denial stops the client, and even a replica that reaches the leader may lack the slot that admits it.
 		// A skipped slot would hold up the read, and nothing behind it has been acknowledged.
 		if (isUnknownDevice(visitor) && !this.#handlers.serviceState().isHoleSkipped)

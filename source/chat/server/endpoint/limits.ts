@@ -32,10 +32,13 @@ export const defaultEndpointLimits: EndpointLimits = {
 	hardPackets: 1000,
 	hardBytes: 4_194_304,
 	stallMs: 10_000,
-	pageMessages: 200,
+	pageMessages: 1000,
+	smallPageMessages: 200,
 	pageBytes: 262_144,
 	minBurstBytes: 16_384,
 	bufferedMessages: 4096,
 	// Broadcasting to this many connections takes about 2 ms.
 	connectionsPerTurn: 64,
+	packetsPerMs: 5,
+	maxRestMs: 100,
 };

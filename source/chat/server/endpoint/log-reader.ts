@@ -106,6 +106,7 @@ export class LogReader {
 			const messages = range.messages.filter(message => connection.mayRead(message));
 			const owners =
 				name !== undefined && this.#options.ownersOf(name, person => connection.isAmong([person]));
+			connection.announcePage(messages);
 			this.#options.gate.answer(connection, id, {...range, messages, ...owners});
 		} catch (error) {
 			connection.refuse('this replica cannot read its chat log: try another');

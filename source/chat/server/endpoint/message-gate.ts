@@ -21,13 +21,17 @@ export class MessageGate {
 
 	/** Sends a page of its subscription to one connection. */
 	send(connection: ClientConnection, page: MessagePage): void {
-		if (this.#check(connection, page)) connection.socket.emit('messages', encodeMessagePage(page));
+		if (this.#check(connection, page))
+			connection.socket.emit('messages', encodeMessagePage(page, connection.takesRuns));
 	}
 
 	/** Answers the `read` request with this id. */
 	answer(connection: ClientConnection, id: number, range: MessageRange): void {
 		if (this.#check(connection, range))
-			connection.socket.emit('read', {...encodeMessagePage({...range, isLive: false}), id});
+			connection.socket.emit('read', {
+				...encodeMessagePage({...range, isLive: false}, connection.takesRuns),
+				id,
+			});
 	}
 
 	/** Sends public messages to `receivers`: the connections in `room` whose socket ids are not in `except`. */
@@ -38,8 +42,9 @@ export class MessageGate {
 		except: readonly string[],
 	): void {
 		const forbidden = page.messages.find(isPrivate);
+		const takeRuns = receivers.every(({takesRuns}) => takesRuns);
 		if (forbidden) this.#refuse(receivers, forbidden);
-		else this.#network.publish([room], 'messages', encodeMessagePage(page), except);
+		else this.#network.publish([room], 'messages', encodeMessagePage(page, takeRuns), except);
 	}
 
 	#check(connection: ClientConnection, {messages}: MessageRange): boolean {

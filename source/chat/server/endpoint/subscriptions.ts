@@ -1,21 +1,30 @@
+import type {Clock} from '../../../replication/index.ts';
 import type {MessageRange} from '../../model/protocol/events.ts';
 import {estimateBytes, estimatePageBytes} from '../../model/protocol/slow-links.ts';
 import {isLoad, isPrivate} from '../../model/state/rooms.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {MessageGate} from './message-gate.ts';
+import {PushBudget} from './push-budget.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
 export type SubscriptionLimits = {
+	/** The most messages in a page of history. */
 	readonly pageMessages: number;
+	/** The most messages that are read for a subscriber that has limited the size of its pages. */
+	readonly smallPageMessages: number;
 	/** Approximate size of a page of history and of a broadcast. A single message may be larger. */
 	readonly pageBytes: number;
 	/** The bytes of new messages that a subscriber is sent at once, however small its pages are. */
 	readonly minBurstBytes: number;
 	/** Maximum number of connections that are sent a broadcast in one scheduler turn. */
 	readonly connectionsPerTurn: number;
-	/** Maximum number of messages buffered for waiting groups. A group that is further behind reads from disk. */
+	/** Maximum number of messages that wait for a group's broadcast. A group that is further behind reads the log. */
 	readonly bufferedMessages: number;
+	/** The rate of broadcast packets, over all subscribers, that the groups' rests keep to. */
+	readonly packetsPerMs: number;
+	/** The longest rest between two broadcasts to a group, however many subscribers there are. */
+	readonly maxRestMs: number;
 };
 
 /**
@@ -33,6 +42,7 @@ export type ReadMessages = (
 ) => Promise<MessageRange>;
 
 export type SubscriptionsOptions = {
+	readonly clock: Pick<Clock, 'now' | 'schedule'>;
 	readonly gate: MessageGate;
 	/** Name of the room for live subscribers. */
 	readonly room: string;
@@ -58,13 +68,16 @@ type Subscriber = {
 	hasLoads: boolean;
 	/** The size of the pages that the subscriber's link can take; infinite on a fast link. */
 	pageBytes: number;
-	/** The bytes of broadcasts that may still be on their way. Each sweep assumes that a page has arrived. */
-	pushedBytes: number;
+	readonly budget: PushBudget;
 	/** The number of broadcasts since the last sweep in which the subscriber could see no message. */
 	emptyPages: number;
 	/** Where the empty pages start that a live subscriber has not been sent yet; null if there are none. */
 	withheldAfter: number | null;
 	isLive: boolean;
+	/** How many messages the subscriber lacked after its latest page; infinite until it has had one, or if it was live. */
+	lag: number;
+	/** Whether its pages follow each other unasked, as fast as its send queue drains, until it is live. */
+	isStreaming: boolean;
 	/** Whether a page read for this subscriber is queued in the scheduler. */
 	isWaiting: boolean;
 	/** Incremented on every page request, so that pages read for an earlier request are discarded. */
@@ -92,10 +105,10 @@ export class Subscriptions {
 	}
 
 	/**
-	 * Subscribes a connection to the messages following `after`. It gets one page and, unless that makes it
-	 * live, must request the next one, which gives flow control for slow readers. A subscriber that is ahead of
-	 * this replica joins the live room immediately. If new messages come faster than `pageBytes` per sweep, it has
-	 * to request pages again, so that they wait in the log instead of in front of its results.
+	 * Subscribes a connection to the messages following `after`. It gets one page and, unless that says `isLive`, must
+	 * request the next one, which gives flow control for slow readers. A subscriber that is ahead of this replica joins
+	 * the live room immediately. If new messages exceed its `PushBudget`, it has to request pages again, so that they
+	 * wait in the log instead of in front of its results.
 	 */
 	subscribe(
 		connection: ClientConnection,
@@ -109,10 +122,12 @@ export class Subscriptions {
 			after,
 			hasLoads,
 			pageBytes,
-			pushedBytes: 0,
+			budget: new PushBudget(this.#options.limits.minBurstBytes),
 			emptyPages: 0,
 			withheldAfter: null,
 			isLive: false,
+			lag: Number.POSITIVE_INFINITY,
+			isStreaming: false,
 			isWaiting: false,
 			requestNumber: 0,
 		};
@@ -121,7 +136,8 @@ export class Subscriptions {
 		subscriber.after = after;
 		subscriber.hasLoads = hasLoads;
 		subscriber.pageBytes = pageBytes;
-		subscriber.pushedBytes = 0;
+		subscriber.isStreaming = false;
+		subscriber.budget.onRequest(pageBytes, this.#options.clock.now());
 		this.#requestPage(subscriber);
 	}
 
@@ -145,10 +161,9 @@ export class Subscriptions {
 		this.#retry();
 	}
 
-	/** Lets each subscriber take another page of broadcasts, and retries reads. Call about once per second. */
+	/** Sends the empty pages that were withheld, and retries reads. Call about once per second. */
 	sweep(): void {
 		for (const subscriber of this.#subscribers.values()) {
-			subscriber.pushedBytes = Math.max(0, subscriber.pushedBytes - subscriber.pageBytes);
 			subscriber.emptyPages = 0;
 			this.#sendWithheld(subscriber);
 		}
@@ -183,6 +198,8 @@ export class Subscriptions {
 			privateMessages.length === 0 && !hasLoads
 				? messages
 				: messages.filter(message => !isPrivate(message) && !isLoad(message));
+		const publicBytes = estimatePageBytes(publicMessages);
+		const now = this.#options.clock.now();
 		/** Socket ids of the subscribers whose page has private or load test messages. */
 		const servedSeparately: string[] = [];
 		const behind: Subscriber[] = [];
@@ -193,10 +210,12 @@ export class Subscriptions {
 			const hasOwnPage =
 				(hasLoads && subscriber.hasLoads) || privateMessages.some(message => connection.mayRead(message));
 			const visible = hasOwnPage ? messagesFor(subscriber, messages) : publicMessages;
+			const bytes = hasOwnPage ? estimatePageBytes(visible) : publicBytes;
 			if (connection.isSlow) {
 				this.#leaveLiveRoom(subscriber);
 				behind.push(subscriber);
-			} else if (this.#throttle(subscriber, visible, range.end)) servedSeparately.push(connection.socket.id);
+			} else if (this.#throttle(subscriber, visible, range.end, bytes, now))
+				servedSeparately.push(connection.socket.id);
 			else if (hasOwnPage) {
 				this.#options.gate.send(connection, {...range, messages: visible});
 				servedSeparately.push(connection.socket.id);
@@ -211,7 +230,13 @@ export class Subscriptions {
 	}
 
 	/** Withholds or shortens a broadcast that is too much for a subscriber's link. Returns whether it did. */
-	#throttle(subscriber: Subscriber, messages: readonly ChatMessage[], end: number): boolean {
+	#throttle(
+		subscriber: Subscriber,
+		messages: readonly ChatMessage[],
+		end: number,
+		bytes: number,
+		now: number,
+	): boolean {
 		const {connection, pageBytes} = subscriber;
 		const after = this.#publishedPosition!;
 		// A subscriber that is ahead of this replica would ignore the page, and not request the next one.
@@ -222,8 +247,7 @@ export class Subscriptions {
 		}
 
 		this.#sendWithheld(subscriber);
-		subscriber.pushedBytes += estimatePageBytes(messages);
-		if (subscriber.pushedBytes <= Math.max(this.#options.limits.minBurstBytes, pageBytes)) return false;
+		if (subscriber.budget.take(bytes, now)) return false;
 		this.#leaveLiveRoom(subscriber);
 		const page = firstPageOf({after, end, messages}, pageBytes);
 		this.#options.gate.send(connection, {...page, isLive: false});
@@ -291,8 +315,9 @@ export class Subscriptions {
 		const {limits, onError, readMessages} = this.#options;
 		subscriber.isWaiting = false;
 		if (subscriber.isLive || this.#subscribers.get(connection) !== subscriber) return;
+		const limit = Number.isFinite(subscriber.pageBytes) ? limits.smallPageMessages : limits.pageMessages;
 		try {
-			const range = await readMessages(after, limits.pageMessages, limits.pageBytes, message =>
+			const range = await readMessages(after, limit, limits.pageBytes, message =>
 				connection.mayRead(message),
 			);
 			if (this.#isCurrentRequest(subscriber, requestNumber))
@@ -319,15 +344,22 @@ export class Subscriptions {
 		const page = firstPageOf({...range, messages: messagesFor(subscriber, range.messages)}, pageBytes);
 		const {end} = page;
 		const isEmpty = end === subscriber.after;
+		const lag = this.#publishedPosition! - end;
+		// A page per round trip may never catch up with a busy room, however fast the link is.
+		const isGaining = subscriber.lag - lag >= (end - subscriber.after) / 2;
+		subscriber.isLive = lag <= 0;
+		subscriber.isStreaming = lag > 0 && !Number.isFinite(pageBytes) && (subscriber.isStreaming || !isGaining);
+		subscriber.lag = subscriber.isLive ? Number.POSITIVE_INFINITY : lag;
 		subscriber.after = end;
-		subscriber.isLive = end >= this.#publishedPosition!;
 		if (subscriber.isLive) connection.socket.join(this.#options.room);
 		else if (isEmpty) {
 			this.#awaitingLog.add(subscriber);
 			return;
 		}
 
-		this.#options.gate.send(connection, {...page, isLive: subscriber.isLive});
+		connection.announcePage(page.messages);
+		this.#options.gate.send(connection, {...page, isLive: subscriber.isLive || subscriber.isStreaming});
+		if (subscriber.isStreaming) this.#requestPage(subscriber);
 	}
 }
 

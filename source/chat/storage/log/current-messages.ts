@@ -1,5 +1,5 @@
 import type {MessageRange} from '../../model/protocol/events.ts';
-import {isAmendment, withoutContent} from '../../model/state/amendments.ts';
+import {withoutErasedText} from '../../model/state/references.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {ChatLog} from './chat-log.ts';
@@ -63,12 +63,6 @@ export async function readCurrentMessages(
 
 	const end = messages.length < range.messages.length ? messages.at(-1)!.position : range.end;
 	return {after: range.after, end, messages: messages.map(message => withoutErasedText(message, chat))};
-}
-
-function withoutErasedText(message: ChatMessage, {redacted, references}: Chat): ChatMessage {
-	if (!references.erased.has(message.position)) return message;
-	const isDeleted = !redacted.has(message.position) && !isAmendment(message);
-	return {...withoutContent(message), ...(isDeleted && {isDeleted})};
 }
 
 /** Reads one page of texts, from the lowest of these positions, which it always includes, to the highest. */

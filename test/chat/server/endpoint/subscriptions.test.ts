@@ -32,6 +32,8 @@ function failTest(line: string): never {
 	throw new Error(line);
 }
 
+const clock = {now: () => 0, schedule: () => failTest('a group has rested')};
+
 /** An in-memory subscriber that receives pages synchronously. */
 class FakeSubscriber {
 	/** The position up to which the subscriber has all messages. */
@@ -79,6 +81,8 @@ class FakeSubscriber {
 	refuse(): void {
 		this.refusals++;
 	}
+
+	announcePage(): void {}
 
 	whenDrained(callback: () => void): void {
 		this.#callback = callback;
@@ -141,6 +145,8 @@ class LogSimulation {
 				add: (_path, run) => void (this.queuedReads ? this.queuedReads.push(run) : run()),
 				addBroadcast: run => void this.queuedBroadcasts.push(run),
 			},
+			clock,
+			withoutErasedText: message => message,
 			lastPosition: () => last,
 			readMessages: (after, limit) =>
 				new Promise(resolve => {
@@ -151,7 +157,13 @@ class LogSimulation {
 			onError: error => {
 				throw error;
 			},
-			limits: {...defaultEndpointLimits, pageMessages: 3, pageBytes: 500, connectionsPerTurn: 2},
+			limits: {
+				...defaultEndpointLimits,
+				pageMessages: 3,
+				pageBytes: 500,
+				connectionsPerTurn: 2,
+				maxRestMs: 0,
+			},
 		});
 	}
 
@@ -363,6 +375,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 	const received: MessagePage[] = [];
 	const subscriptions = new Subscriptions({
 		gate: new MessageGate({publish() {}}, failTest),
+		clock,
 		room: 'chat',
 		scheduler: {add: (_path, run) => void run(), addBroadcast: () => {}},
 		lastPosition: () => 9,
@@ -371,7 +384,14 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 		limits: {...defaultEndpointLimits, pageMessages: 10, pageBytes: 1000, connectionsPerTurn: 1},
 	});
 	const socket = {emit: (_: string, rows: EncodedMessagePage) => received.push(decodeMessagePage(rows)!)};
-	const connection = {isSlow: false, sharePath: [], nonce: '', socket, mayRead: () => true};
+	const connection = {
+		isSlow: false,
+		sharePath: [],
+		nonce: '',
+		socket,
+		mayRead: () => true,
+		announcePage() {},
+	};
 	subscriptions.subscribe(connection as unknown as ClientConnection, 0);
 	await nextTurn();
 	expect(received).toEqual([{after: 0, end: 2, messages: [messageAt(1), messageAt(2)], isLive: false}]);
@@ -392,7 +412,7 @@ describe('Subscriptions with real connections', () => {
 	}
 
 	test('sends history in pages, the last of which is live', async () => {
-		const {client, ...fixture} = await startWithClient();
+		const {client, ...fixture} = await startWithClient({limits: {pageMessages: 200}});
 		fixture.log.write(450);
 		client.socket.emit('subscribe', {after: 20});
 		const first = await client.next('messages');
