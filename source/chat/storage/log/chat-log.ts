@@ -201,14 +201,13 @@ export class ChatLog {
 	async #decode(from: LogPoint, to: LogPoint): Promise<readonly ChatMessage[]> {
 		const messages: ChatMessage[] = [];
 		let {position} = from;
-		for await (const slots of readSlots(this.#path, this.#file, from, to, this.#redacted))
-			for (const slot of slots) {
-				// Skip slots without messages: the state that `restore` appends can take a second to decode.
-				if (slot.end.position === position) continue;
-				({position} = slot.end);
-				for (const line of linesOf(this.#path, slot))
-					if ('text' in line) messages.push(withoutBlanks(line, this.#redacted));
-			}
+		for (const slot of await this.#readBetween(from, to)) {
+			// Skip slots without messages: the state that `restore` appends can take a second to decode.
+			if (slot.end.position === position) continue;
+			({position} = slot.end);
+			for (const line of linesOf(this.#path, slot))
+				if ('text' in line) messages.push(withoutBlanks(line, this.#redacted));
+		}
 
 		return messages;
 	}
@@ -357,10 +356,13 @@ export class ChatLog {
 	}
 
 	/** Reads and verifies the slots from one mark to a later one, or to the end of the file. */
-	async #readFrom(mark: number, toMark = mark + 1): Promise<readonly LogSlot[]> {
+	#readFrom(mark: number, toMark = mark + 1): Promise<readonly LogSlot[]> {
+		return this.#readBetween(this.#marks[mark]!, this.#marks[toMark] ?? this.#end);
+	}
+
+	async #readBetween(from: LogPoint, to: LogPoint): Promise<readonly LogSlot[]> {
 		const slots: LogSlot[] = [];
-		const to = this.#marks[toMark] ?? this.#end;
-		for await (const some of readSlots(this.#path, this.#file, this.#marks[mark]!, to, this.#redacted))
+		for await (const some of readSlots(this.#path, this.#file, from, to, this.#redacted))
 			for (const {end, lines} of some) slots.push({end, lines: Buffer.from(lines)});
 		return slots;
 	}
