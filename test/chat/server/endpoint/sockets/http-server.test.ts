@@ -86,7 +86,7 @@ testWithAddresses('schedules handshakes fairly across networks', async () => {
 		answered.push(localAddress);
 	};
 	// Stall the scheduler until all connections have arrived.
-	scheduler.add([], () => {}, 1000);
+	scheduler.add(['10.0.0.1'], () => {}, 1000);
 	await Promise.all([...Array.from({length: 20}, () => ask('127.0.0.1')), ask('127.0.0.2')]);
 	expect(answered.indexOf('127.0.0.2')).toBeLessThan(10);
 });
