@@ -142,23 +142,25 @@ describe('a busy room', () => {
 		const {pages, requests} = members[0].seen;
 		// A reader that could only ever be sent the minimum burst would ask about every 50 messages.
 		expect(count).toBeGreaterThan(1000);
-		expect(requests - before.requests).toBeLessThanOrEqual(4);
+		expect(requests - before.requests).toBeLessThanOrEqual(6);
 		expect(pages - before.pages).toBeLessThan((log().slot - before.slot) / 2);
 		await wait(200);
 		expect(members.map(lagOf).filter(lag => lag > 0)).toEqual([]);
 	});
 
 	test('lets a distant reader catch up although more than a page is written in each round trip', async () => {
-		const {simulation, invite, gather, write, lagOf} = await startRoom({endpointLimits: {pageMessages: 120}});
-		const members = await gather(16);
-		const writing = write(members, 8000);
-		const reader = await invite('reader', 'read');
-		reader.host.delay = [40, 40];
-		reader.host.breakConnections();
+		const {simulation, invite, gather, write, lagOf} = await startRoom({endpointLimits: {pageMessages: 420}});
+		const members = await gather(4);
+		const writers = members.flatMap(({client, nick}) =>
+			Array.from({length: 8}, () => ({session: client.session(nick)})),
+		);
+		const reader = await simulation.result(invite('reader', 'read'));
+		reader.host.delay = [50, 50];
 		let lag = 0;
-		simulation.eventQueue.schedule(7000 / msPerUnit, () => (lag = lagOf(reader)));
-		// The reader lacks only what is on its way, which takes 200 ms.
-		const perMs = (await writing) / 8000;
+		simulation.eventQueue.schedule(9000 / msPerUnit, () => (lag = lagOf(reader)));
+		const perMs = (await write(writers, 9000)) / 9000;
+		expect(500 * perMs).toBeGreaterThan(420);
+		// The reader lacks only what is on its way, which takes 250 ms.
 		expect(lag).toBeLessThan(400 * perMs);
 	});
 

@@ -121,6 +121,19 @@ describe('a client on a slow link', () => {
 		expect(seen).toMatchObject({positions: upTo(42), dials: 1});
 	});
 
+	test('that is far away asks for no page that takes much over 400 ms', async () => {
+		const {join, timeUntil} = await startChat(200);
+		const {host, say, seen} = join('bob', 1200, {after: 0});
+		host.delay = [60, 60];
+		let largest = 0;
+		host.onReceived = (event, data) => {
+			if (event === 'messages') largest = Math.max(largest, JSON.stringify(data).length);
+		};
+		await say('hello');
+		await timeUntil(() => seen.positions.length > 200);
+		expect((8 * largest) / 1200).toBeLessThan(500);
+	});
+
 	test('is not sent a page for each message that it cannot see', async () => {
 		const {amy, join, timeUntil} = await startChat(0);
 		const {client, host, say, seen} = join('bob', 64, 'now');

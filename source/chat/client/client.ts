@@ -466,7 +466,14 @@ export class Client {
 			read: this.store.read,
 			subscribe: (after, hasLoads) => {
 				const {connection} = this.#failover;
-				connection?.emit('subscribe', {after, ...(hasLoads && {hasLoads}), ...connection.pageSize.limit});
+				if (!connection) return;
+				const {fullPages: pages, limit} = connection.pageSize;
+				connection.emit('subscribe', {
+					after,
+					...(hasLoads && {hasLoads}),
+					...limit,
+					...(pages > 1 && {pages}),
+				});
 			},
 			onAnswered: ({messages}, ms) => this.#failover.connection?.timePage(messages, ms),
 			onMessages: received => {

@@ -17,6 +17,8 @@ export class PageSize {
 	#minRoundTripMs: number | undefined;
 	/** Whether the link has proved so slow that pages should be requested one at a time. */
 	isNarrow = false;
+	/** How many of the replica's largest pages the link carries in `targetMs`, judging by the latest page. */
+	fullPages = 1;
 
 	/** The field that limits the answer to a `subscribe` or a `read`. */
 	get limit(): {readonly bytes?: number} {
@@ -28,14 +30,19 @@ export class PageSize {
 		this.#minRoundTripMs = Math.min(ms, this.#minRoundTripMs ?? ms);
 	}
 
-	/** Records a page that has taken `elapsedMs` to arrive. */
-	onPage(messages: readonly ChatMessage[], elapsedMs: number): void {
+	/**
+	 * Records a page that arrived `elapsedMs` after it was requested. That includes waits at both ends, so `transferMs`,
+	 * the time since the page's announcement, counts instead if it is known.
+	 */
+	onPage(messages: readonly ChatMessage[], elapsedMs: number, transferMs?: number): void {
 		const bytes = estimatePageBytes(messages);
-		const growth = (targetMs + (this.#minRoundTripMs ?? 0)) / Math.max(1, elapsedMs);
+		const allowedMs = targetMs + (transferMs === undefined ? (this.#minRoundTripMs ?? 0) : 0);
+		const growth = allowedMs / Math.max(1, transferMs ?? elapsedMs);
 		const fitting = Math.round(bytes * Math.min(maxGrowth, growth));
 		// A page that is mostly empty was not held up by its size, but for example by a search.
 		const isTooLarge = growth < 1 && bytes >= this.#bytes / maxGrowth;
 		this.#bytes = Math.min(unlimitedBytes, Math.max(isTooLarge ? minPageBytes : this.#bytes, fitting));
+		this.fullPages = bytes < unlimitedBytes ? 1 : Math.max(1, Math.floor(fitting / bytes));
 		this.isNarrow = (this.isNarrow || isTooLarge) && this.#bytes < narrowBytes;
 	}
 }

@@ -106,6 +106,7 @@ export type EncodedMessagePage = FromServer['messages'];
  * searched so far, and is empty if the replica's log does not reach it yet; the client requests the rest.
  */
 export type ReadRequest = Omit<NumberedRead, 'id' | 'bytes'>;
+export type SubscribeRequest = FromClient['subscribe'];
 export type NumberedRead = FromClient['read'];
 /** The number of reads that a connection may have outstanding. A replica ignores further ones. */
 export const maxConcurrentReads = 8;

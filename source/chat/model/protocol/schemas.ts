@@ -225,7 +225,13 @@ export const clientEvents = {
 	/** Submits the batch of requests from one event loop turn. */
 	submit: rows<EncodedRequest<number>>(),
 	/** Subscribes to all messages after a position, including those of load tests if `hasLoads` is set. */
-	subscribe: object({after: count, hasLoads: v.exactOptional(v.literal(true)), bytes: pageBytes}),
+	subscribe: object({
+		after: count,
+		hasLoads: v.exactOptional(v.literal(true)),
+		bytes: pageBytes,
+		/** How many pages may answer this request, if one would not gain on the chat. Default: 1. */
+		pages: v.exactOptional(positiveInteger),
+	}),
 	received,
 	read: object({
 		...rangeRequest,

@@ -168,11 +168,8 @@ export class ClientEndpoint {
 				(rows, {sessionIds}) => clientDecoders.submit(rows, sessionIds),
 				(connection, requests) => this.#onSubmit(connection, requests),
 			),
-			subscribe: createEventHandler(
-				['client'],
-				clientDecoders.subscribe,
-				(connection, {after, hasLoads, bytes}) =>
-					this.#subscriptions.subscribe(connection, after, hasLoads, bytes),
+			subscribe: createEventHandler(['client'], clientDecoders.subscribe, (connection, request) =>
+				this.#subscriptions.subscribe(connection, request),
 			),
 			// The arrival of this event is all that matters: it keeps the connection alive.
 			received: createEventHandler(allRoles, clientDecoders.received, () => {}),

@@ -1,7 +1,7 @@
 /** The shortest time over which a rate is measured, because a throttled link lets a burst through at full speed. */
 const minMeasuredMs = 250;
-/** How long a measured rate is relied on. The link must then prove it again. */
-const validMs = 5000;
+/** How long a measured rate is relied on. A throttled link keeps it up only until its allowance is spent. */
+const validMs = 1500;
 /** How long pushed messages may occupy a link at its measured rate, and thus hold up a result. */
 const maxBacklogMs = 400;
 

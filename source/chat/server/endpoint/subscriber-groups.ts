@@ -1,3 +1,4 @@
+import type {SubscribeRequest} from '../../model/protocol/events.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {Subscriptions, type SubscriptionsOptions} from './subscriptions.ts';
@@ -36,10 +37,10 @@ export class SubscriberGroups {
 		return this.#groupOf.keys();
 	}
 
-	subscribe(connection: ClientConnection, after: number, hasLoads?: boolean, bytes?: number): void {
+	subscribe(connection: ClientConnection, request: SubscribeRequest): void {
 		const group = this.#groupOf.get(connection) ?? this.#groupWithRoom();
 		this.#groupOf.set(connection, group);
-		group.subscribe(connection, after, hasLoads, bytes);
+		group.subscribe(connection, request);
 	}
 
 	unsubscribe(connection: ClientConnection): void {

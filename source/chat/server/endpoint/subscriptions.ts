@@ -1,5 +1,5 @@
 import type {Clock} from '../../../replication/index.ts';
-import type {MessageRange} from '../../model/protocol/events.ts';
+import type {MessageRange, SubscribeRequest} from '../../model/protocol/events.ts';
 import {estimateBytes, estimatePageBytes} from '../../model/protocol/slow-links.ts';
 import {isLoad, isPrivate} from '../../model/state/rooms.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
@@ -76,7 +76,9 @@ type Subscriber = {
 	isLive: boolean;
 	/** How many messages the subscriber lacked after its latest page; infinite until it has had one, or if it was live. */
 	lag: number;
-	/** Whether its pages follow each other unasked, as fast as its send queue drains, until it is live. */
+	/** How many more pages its latest request allows. */
+	pagesLeft: number;
+	/** Whether those follow each other unasked. */
 	isStreaming: boolean;
 	/** Whether a page read for this subscriber is queued in the scheduler. */
 	isWaiting: boolean;
@@ -112,11 +114,10 @@ export class Subscriptions {
 	 */
 	subscribe(
 		connection: ClientConnection,
-		after: number,
-		hasLoads = false,
-		pageBytes = Number.POSITIVE_INFINITY,
+		{after, hasLoads: wantsLoads, bytes: pageBytes = Number.POSITIVE_INFINITY, pages = 1}: SubscribeRequest,
 	): void {
 		this.#publishedPosition ??= this.#options.lastPosition();
+		const hasLoads = wantsLoads === true;
 		const subscriber = this.#subscribers.get(connection) ?? {
 			connection,
 			after,
@@ -127,6 +128,7 @@ export class Subscriptions {
 			withheldAfter: null,
 			isLive: false,
 			lag: Number.POSITIVE_INFINITY,
+			pagesLeft: pages,
 			isStreaming: false,
 			isWaiting: false,
 			requestNumber: 0,
@@ -136,6 +138,7 @@ export class Subscriptions {
 		subscriber.after = after;
 		subscriber.hasLoads = hasLoads;
 		subscriber.pageBytes = pageBytes;
+		subscriber.pagesLeft = pages;
 		subscriber.isStreaming = false;
 		subscriber.budget.onRequest(pageBytes, this.#options.clock.now());
 		this.#requestPage(subscriber);
@@ -348,7 +351,7 @@ export class Subscriptions {
 		// A page per round trip may never catch up with a busy room, however fast the link is.
 		const isGaining = subscriber.lag - lag >= (end - subscriber.after) / 2;
 		subscriber.isLive = lag <= 0;
-		subscriber.isStreaming = lag > 0 && !Number.isFinite(pageBytes) && (subscriber.isStreaming || !isGaining);
+		subscriber.isStreaming = --subscriber.pagesLeft > 0 && lag > 0 && (subscriber.isStreaming || !isGaining);
 		subscriber.lag = subscriber.isLive ? Number.POSITIVE_INFINITY : lag;
 		subscriber.after = end;
 		if (subscriber.isLive) connection.socket.join(this.#options.room);

@@ -171,7 +171,7 @@ class LogSimulation {
 		if (!this.subscribers.includes(subscriber)) this.subscribers.push(subscriber);
 		subscriber.pendingPages = 0;
 		const {hasLoads, position} = subscriber;
-		this.#subscriptions.subscribe(subscriber as unknown as ClientConnection, position, hasLoads);
+		this.#subscriptions.subscribe(subscriber as unknown as ClientConnection, {after: position, hasLoads});
 	}
 
 	publish(count: number): void {
@@ -392,7 +392,7 @@ test('Subscriptions sends nothing beyond a gap in the log', async () => {
 		mayRead: () => true,
 		announcePage() {},
 	};
-	subscriptions.subscribe(connection as unknown as ClientConnection, 0);
+	subscriptions.subscribe(connection as unknown as ClientConnection, {after: 0});
 	await nextTurn();
 	expect(received).toEqual([{after: 0, end: 2, messages: [messageAt(1), messageAt(2)], isLive: false}]);
 });
