@@ -64,7 +64,8 @@ export type LogSection = {readonly after: number; readonly end: number; readonly
  * A text in the file is redacted in three stages:
  *
  * 1. `redact` adds a record to `#redacted`, which hides the text from verified reads and from peers although
- *    it is still in the file, and drops it from `#decoded`. The slot enters `#unrecorded` and `#pendingOverwrites`.
+ *    it is still in the file, and drops it from `#decoded`. The slot enters `#unrecorded` and
+ *    `#pendingOverwrites`.
  * 2. The same call returns the record, and clears `#unrecorded`. The caller makes the record durable, because
  *    without it, recovery would mistake the blanks for damage.
  * 3. `overwriteTexts` erases the slot's redacted texts, syncs the file, and removes the slot from
