@@ -73,7 +73,14 @@ export const activities: Readonly<Record<string, readonly [weight: number, activ
 	'skip the hello': [1, ({simulation}) => skipHello(simulation)],
 	monitor: [1, ({simulation, transcript}) => monitor(simulation, transcript)],
 	link: [2, (community, seat) => community.link(seat)],
-	'remove a device': [6, (community, seat) => community.removeDevice(seat)],
+	'remove a device': [
+		6,
+		async (community, seat) => {
+			// Few people happen to have a second device.
+			if (seat.device.person.devices.length === 1) await community.link(seat);
+			await community.removeDevice(seat);
+		},
+	],
 	recover: [1, (community, {device}) => community.recover(device.person)],
 	revoke: [1, (community, {device}) => community.revoke(device.person)],
 	redact: [1, redact],

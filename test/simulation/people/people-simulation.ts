@@ -47,6 +47,7 @@ const quietUnits = 1000;
 /** Returns limits that a short chat reaches, so that it needs several pages and has slow readers. */
 const randomLimits = (random: Random): Partial<EndpointLimits> => ({
 	pageMessages: random.pick([3, 10, 200]),
+	smallPageMessages: random.pick([3, 10, 200]),
 	pageBytes: random.pick([1000, 4000, 262_144]),
 	minBurstBytes: random.pick([0, 0, 16_384]),
 	requestsPerConnection: random.pick([1, 8192, 8192]),
