@@ -1,69 +1,68 @@
 /** Reads the messages that line mode prints at its start and on request, since it cannot scroll back. */
 import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
-import {readParts} from '../../source/chat/client/log-reads.ts';
-import {maxMentions, readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
-import {mayBeInThread} from '../../source/chat/model/state/amendments.ts';
+import {readAll, readParts} from '../../source/chat/client/log-reads.ts';
+import {inLogOrder, latestMatches, type Search} from '../../source/chat/client/shared-search.ts';
+import {isAmendment} from '../../source/chat/model/state/amendments.ts';
 import {mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
-import {isCountable, isIgnored, mentionsUser} from '../../source/screen/attention.ts';
+import {isIgnored} from '../../source/screen/attention.ts';
 import {topicText} from '../../source/screen/conversations.ts';
 import type {Listing} from '../../source/screen/line-mode/differences.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
-import {joinedRooms} from '../../source/screen/state.ts';
+import {readLatestMentions} from '../../source/screen/line-mode/latest-mentions.ts';
 import {log} from '../output.ts';
+import type {MentionsFile} from './mentions-file.ts';
 
 /** How many recent #main messages, and how many recent private messages, a person sees at startup. */
 const latestMessages = 10;
 const messagesOnJoining = 5;
-const searchedForReplies = 200;
 const maxResults = 20;
 
+/** What line mode reads earlier messages with. */
+export type Reader = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
+
 /** Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already. */
-export async function printLatest(
-	client: Client,
-	screen: LineScreen,
-	isPrinted: (message: ChatMessage) => boolean,
-): Promise<void> {
-	const isWanted = (message: ChatMessage) => !isIgnored(message, screen.state);
+export async function printLatest(reader: Reader, isPrinted: (message: ChatMessage) => boolean): Promise<void> {
+	const {client, screen} = reader;
+	const inPrivate = latestMatches(
+		{room: privately, after: 0},
+		latestMessages + 1,
+		each => !isAmendment(each) && screen.conversationOf(each) !== null && !isIgnored(each, screen.state),
+	);
 	try {
-		const [inMain, inPrivate] = await Promise.all([
-			client.read({room: mainRoom, limit: latestMessages, text: ''}),
-			readPrivate(client, screen, latestMessages + 1, isWanted),
-		]);
+		const {end, messages: inMain} = await readAll(client.store.read, {room: mainRoom, after: 0, by: -1, limit: latestMessages});
 		// The read marks, which name the user's rooms, have arrived by now.
-		const mentions = await readAllMentions(client, screen);
+		const mentions = await readAllMentions(reader, end, [inPrivate]);
 		const elsewhere = mentions.filter(each => roomOf(each) !== mainRoom);
-		const latest = [...inMain, ...inPrivate.slice(-latestMessages), ...elsewhere];
-		screen.show(latest.filter(each => !isPrinted(each)).sort((one, other) => one.position - other.position));
-		if (inPrivate.length > latestMessages) logOmission(latestMessages);
+		const latest = inLogOrder(inMain.slice(-latestMessages), inPrivate.found.slice(0, latestMessages), elsewhere);
+		screen.show(latest.filter(each => !isPrinted(each)));
+		if (inPrivate.found.length > latestMessages) logOmission(latestMessages);
 	} catch (error) {
 		if (!(error instanceof ClientError && error.code === 'unanswered')) throw error;
 		log(`cannot read the latest messages; /history ${latestMessages} tries the private ones again`);
 	}
 }
 
-/** Reads the latest mentions of the user, and in their rooms also `@all` and the recent replies to them. */
-async function readAllMentions(client: Client, {state, input}: LineScreen): Promise<readonly ChatMessage[]> {
-	const {lastPosition, read} = client.store;
-	const isWanted = (message: ChatMessage) => isCountable(message, state, input);
-	const found = await Promise.all([
-		readMentions(read, state.ownNicks, 0, lastPosition, isWanted),
-		...joinedRooms(state).flatMap(room => [
-			readRoomMentions(read, room, 0, lastPosition, isWanted),
-			client
-				.read({room, limit: searchedForReplies, text: ''})
-				.then(all => all.filter(each => isWanted(each) && mentionsUser(each, state))),
-		]),
-	]);
-	const unique = new Map(found.flat().map(message => [message.position, message]));
-	return [...unique.values()].sort((one, other) => one.position - other.position).slice(-maxMentions);
+/** Reads the user's latest mentions up to position `through`, in one pass with the `others`. */
+async function readAllMentions(
+	{client, screen, mentions: file}: Reader,
+	through: number,
+	others: readonly Search[] = [],
+): Promise<readonly ChatMessage[]> {
+	const {clusterId, store} = client;
+	const {state, input} = screen;
+	const known = file.read(clusterId);
+	const found = await readLatestMentions({read: store.read, state, input, through, known, others});
+	if (client.clusterId === clusterId) file.write(clusterId, found.known);
+	return found.mentions;
 }
 
 /** Prints the messages that a command has asked for, oldest first. */
-export async function printListing(client: Client, screen: LineScreen, listing: Listing): Promise<void> {
+export async function printListing(reader: Reader, listing: Listing): Promise<void> {
+	const {client, screen} = reader;
 	if (listing.type === 'private') return printHistory(client, screen, listing.count);
 	const show = (messages: readonly ChatMessage[]) => screen.show(messages, {isRequested: true});
 	if (listing.type === 'room') {
@@ -81,7 +80,7 @@ export async function printListing(client: Client, screen: LineScreen, listing: 
 
 	const found = await (listing.type === 'search'
 		? search(client, screen, listing.query)
-		: readAllMentions(client, screen));
+		: readAllMentions(reader, client.store.lastPosition));
 	show(found);
 	log(found.length === 0 ? 'no message matches' : `${countOf(found.length, 'message')} found`);
 }
@@ -89,13 +88,12 @@ export async function printListing(client: Client, screen: LineScreen, listing: 
 async function search(client: Client, screen: LineScreen, query: string): Promise<readonly ChatMessage[]> {
 	const parsed = parseQuery(query, screen.state.conversation)!;
 	const {thread} = parsed;
-	if (thread !== undefined && thread <= client.store.lastPosition) await client.store.loadOriginal(thread);
-	const request = requestOf(parsed, screen.input);
+	const request = requestOf(parsed, screen.state, screen.input);
 	const found: ChatMessage[] = [];
 	const results = () => resultsOf({query, found}, screen.state, screen.input);
 	if (request === null || request.after >= client.store.lastPosition) return [];
 	for await (const {messages} of readParts(client.store.read, request)) {
-		found.push(...messages.filter(message => mayBeInThread(message, parsed.thread)));
+		found.push(...messages);
 		if (thread === undefined && found.length > maxResults && results().length > maxResults) break;
 	}
 
@@ -105,7 +103,10 @@ async function search(client: Client, screen: LineScreen, query: string): Promis
 }
 
 async function printHistory(client: Client, screen: LineScreen, count: number): Promise<void> {
-	const messages = await readPrivate(client, screen, count + 1);
+	const messages = await client.readMatching(
+{room: privately, after: 0, by: -1, limit: count + 1},
+message => screen.conversationOf(message) !== null,
+);
 	if (messages.length === 0) log('you have no private messages');
 	screen.show(messages.slice(-count), {isRequested: true});
 	if (messages.length > count) logOmission(count);
@@ -113,14 +114,3 @@ async function printHistory(client: Client, screen: LineScreen, count: number): 
 
 const logOmission = (count: number): void =>
 	log(`earlier private messages are left out; /history ${5 * count} prints the last ${5 * count}`);
-
-const readPrivate = (
-	client: Client,
-	screen: LineScreen,
-	limit: number,
-	passes = (_message: ChatMessage) => true,
-): Promise<readonly ChatMessage[]> =>
-	client.readMatching(
-		{room: privately, after: 0, by: -1, limit},
-		message => screen.conversationOf(message) !== null && passes(message),
-	);

@@ -30,7 +30,7 @@ async function findPosition(
 	{goal, from, by}: HistorySearch,
 	signal: AbortSignal,
 	onProgress: (position: number) => void,
-	{includes, room}: SearchedPart,
+	{includes, room, with: partners}: SearchedPart,
 ): Promise<number | null> {
 	if (goal.type === 'position') return goal.position;
 	if (goal.type === 'slot') return findSlot(store, goal.slot);
@@ -40,6 +40,7 @@ async function findPosition(
 		by,
 		limit: candidates,
 		...(room !== undefined && {room}),
+		...(partners && {with: partners}),
 		// A replica requires all words of a text, so mentions of several nicks must be picked out here.
 		text: goal.type === 'mention' && goal.nicks.length === 1 ? goal.nicks[0]! : '',
 	})) {

@@ -1,17 +1,15 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
-import {readMentions, readRoomMentions} from '../../source/chat/client/mentions.ts';
+import {latestMentionsOf, maxMentions, mentionSearches, mentionsAfter, roomMentionText} from '../../source/chat/client/mentions.ts';
+import {latestMatches, searchTogether} from '../../source/chat/client/shared-search.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {mainRoom, privately} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {addressesRoom} from '../../source/chat/model/text/addressing.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
-import {isByUser} from '../../source/screen/conversations.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
-import {markNameOf, readPositionsOf} from '../../source/screen/update/unread.ts';
-
-/** The maximum number of unread messages that are fetched for each room, and for all private conversations. */
-const limit = 500;
+import {ReadPositions} from '../../source/screen/unread-searches.ts';
 
 /**
  * Reads the messages up to position `through` that a new device shows as unread, oldest first: mentions,
@@ -23,28 +21,26 @@ export async function readOlderUnread(
 	screen: Pick<ScreenController, 'state' | 'input' | 'dispatch'>,
 	through: number,
 ): Promise<readonly ChatMessage[]> {
-	const isWanted = (message: ChatMessage) => !isIgnored(message, screen.state);
-	const found = [...(await readMentions(read, screen.state.ownNicks, 0, through, isWanted))];
-	// The read marks have arrived by now, and they name the user's rooms.
+	// The read marks, which name the user's rooms, arrive before the first answer.
+	await read({after: through - 1, before: through + 1, by: -1, limit: 1});
 	screen.dispatch({type: 'storeUpdate'});
 	const {state, input} = screen;
-	const marks = readPositionsOf(state, input);
-	const mark = (name: string | null, position: number) =>
-		marks.set(name, Math.max(position, marks.get(name) ?? 0));
-	const isUnread = (message: ChatMessage) =>
-		isWanted(message) && message.position > (marks.get(markNameOf(message, state)) ?? 0);
-	const rooms = joinedRooms(state).filter(room => marks.has(room));
-	for (const room of rooms)
-		found.push(...(await readRoomMentions(read, room, marks.get(room)!, through, isUnread)));
-	for (const room of [privately, ...rooms.filter(room => room !== mainRoom)]) {
-		const wanted = {room, after: marks.get(room) ?? 0, before: through + 1, by: -1, limit} as const;
-		found.push(...(await readMatching(read, wanted, isUnread)));
-	}
-
-	for (const message of found)
-		if (isByUser(message, state, input)) mark(markNameOf(message, state), message.position);
-	const unique = new Map(found.filter(isUnread).map(message => [message.position, message]));
-	return [...unique.values()].sort((one, other) => one.position - other.position);
+	const positions = new ReadPositions(state, input);
+	const rooms = joinedRooms(state).filter(room => positions.markOf(room) !== undefined);
+	const mentions = mentionSearches(state.ownNicks, 0, through, message => !isIgnored(message, state));
+	const others = [
+		positions.searchPrivate(),
+		...rooms.filter(room => room !== mainRoom).map(room => positions.searchRoom(room)),
+		...rooms.map(room =>
+			latestMatches(
+				{room, text: roomMentionText, after: mentionsAfter(positions.markOf(room)!, through)},
+				maxMentions,
+				message => addressesRoom(message) && positions.isUnread(message),
+			),
+		),
+	];
+	await searchTogether(read, [...mentions, ...others], through);
+	return positions.unreadIn(latestMentionsOf(mentions), ...others.map(({found}) => found));
 }
 
 /** Reads the messages of the user's groups in the range (`after`, `through`], oldest first. */

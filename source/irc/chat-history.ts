@@ -1,3 +1,4 @@
+import type {ConversationFilter} from '../chat/client/conversation-filter.ts';
 import {type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
@@ -87,8 +88,9 @@ export async function answerChatHistory(
 		const isWanted = (message: ChatMessage) => isRoom || delivery.isWith(target, message);
 		const pages = subcommand.pages(limit, spans[0]!, spans[1]!);
 		const isByTime = connection.tags.hasTime && !parameters.some(each => each.startsWith('msgid='));
+		const filter = isRoom ? {room} : delivery.filterOfQuery(target);
 		const read = (page: Page) =>
-			selectLines(readMessages(log, page, room, isWanted), page, isByTime, linesOf);
+			selectLines(readMessages(log, page, filter, isWanted), page, isByTime, linesOf);
 		send((await Promise.all(pages.map(read))).flat());
 	} catch (error) {
 		if (!(error instanceof UserError)) throw error;
@@ -132,7 +134,7 @@ async function findReference(
 async function* readMessages(
 	{read, last}: Log,
 	{from, to, by, limit}: Page,
-	room: string,
+	filter: ConversationFilter,
 	isWanted: (message: ChatMessage) => boolean,
 ): AsyncGenerator<ChatMessage> {
 	// A read past the end of the log would wait until it times out.
@@ -140,7 +142,7 @@ async function* readMessages(
 	// The first part usually suffices: it has the page, and one more message on either side.
 	let parts = 0;
 	const readPart: ReadPart = request => read(parts++ === 0 ? {...request, limit: limit + 2} : request);
-	for await (const {messages} of readParts(readPart, {...range, by, limit: maxHistory, room, text: ''}))
+	for await (const {messages} of readParts(readPart, {...range, by, limit: maxHistory, ...filter, text: ''}))
 		yield* inDirection(messages.filter(isWanted), by);
 }
 

@@ -1,3 +1,4 @@
+import {type ConversationFilter, filterOfConversation} from '../chat/client/conversation-filter.ts';
 import type {Session} from '../chat/client/session.ts';
 import type {Renames} from '../chat/model/people/names.ts';
 import {groupKey, isGroup} from '../chat/model/state/group-names.ts';
@@ -528,6 +529,14 @@ export class Delivery {
 		if (target === null) return true;
 		const wanted = pseudoNickOf(nicksIn(target).map(nick => this.#host.renames.nickOf(nick)));
 		return foldName(this.bufferOf(message)) === foldName(wanted);
+	}
+
+	/** Returns a filter that covers the messages for which `isWith` holds. */
+	filterOfQuery(target: string): ConversationFilter {
+		const {renames} = this.#host;
+		const nicks = nicksIn(target).map(nick => renames.nickOf(nick));
+		// `safeNick` shows a character as `?` if it is not sure of it, so such a name tells nothing.
+		return target.includes('?') ? {room: privately} : filterOfConversation(`@${nicks.join()}`, renames);
 	}
 
 	/** Returns the buffer in which a client displays a message: the room, or the query with the other readers. */

@@ -1,3 +1,4 @@
+import {filterOfConversation} from '../chat/client/conversation-filter.ts';
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {
 	type ChatPart,
@@ -14,7 +15,7 @@ import {
 	type Renames,
 } from '../chat/model/people/names.ts';
 import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
-import {isLoad, loadRoom, mainRoom, privately, type Room} from '../chat/model/state/rooms.ts';
+import {isLoad, loadRoom, mainRoom, type Room} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {rememberLast} from '../common/remember-last.ts';
@@ -98,13 +99,13 @@ export function partOf(state: Shown): ChatPart {
 	const isPrivate = conversation.startsWith('@');
 	return {
 		name: isPrivate ? [conversation, renames.version, ...ownNicks].join(' ') : conversation,
-		room: isPrivate ? privately : conversation,
+		...filterOfConversation(conversation, renames),
 		includes: message => conversationOf(message, state) === conversation,
 	};
 }
 
 /** A part of the chat to search. Without a `room`, it covers all conversations except the load room. */
-export type SearchedPart = Pick<ChatPart, 'includes'> & {readonly room?: string};
+export type SearchedPart = Omit<ChatPart, 'name'>;
 
 /**
  * Returns the part of the chat to search. A search for a mention covers all conversations except the

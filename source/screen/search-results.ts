@@ -1,11 +1,11 @@
-import {findOriginal} from '../chat/client/message-history.ts';
+import {filterOfConversation} from '../chat/client/conversation-filter.ts';
 import {localDate} from '../chat/model/argument-types.ts';
 import type {ReadRequest} from '../chat/model/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/model/protocol/limits.ts';
 import {repliedPosition} from '../chat/model/state/amendments.ts';
 import {namesOf, privateRoom} from '../chat/model/state/group-names.ts';
 import {isInPeriod, type Period, toPeriod} from '../chat/model/state/period.ts';
-import {foldName, isLoad, isPrivate, loadRoom, privately, roomOf} from '../chat/model/state/rooms.ts';
+import {foldName, isLoad, loadRoom} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {foldCase, searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
@@ -25,7 +25,7 @@ export type SearchQuery = {
 	readonly conversation: string | undefined;
 	/** The times that `after:` and `before:` select, or null if one of them is not followed by a date. */
 	readonly period: Period | null;
-	/** The message after `thread:`, which selects that one and its direct and indirect answers. */
+	/** The message after `thread:`, which selects its whole thread: the root, and all direct and indirect answers. */
 	readonly thread?: number | undefined;
 };
 
@@ -50,24 +50,9 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	return {words, from, period, thread, conversation: named ?? (shown === loadRoom ? loadRoom : undefined)};
 }
 
-/** Returns the filter with which a replica finds a query's matches, or null if its room or a date cannot exist. */
-function filterOf({
-	words,
-	from,
-	conversation,
-	period,
-	thread,
-}: SearchQuery): (Pick<ReadRequest, 'from' | 'room' | 'text'> & Period) | null {
-	if (period === null || (conversation?.startsWith('#') && !roomPattern.test(conversation))) return null;
-	// An answer can depend on messages that match nothing else.
-	if (thread !== undefined) return {text: ''};
-	return {
-		...period,
-		text: shortened(words.join(' ')),
-		...(from !== undefined && {from: shortened(from)}),
-		...(conversation !== undefined && {room: conversation.startsWith('@') ? privately : conversation}),
-	};
-}
+/** Returns the conversation that a query is confined to, if any. */
+const placeOf = ({conversation}: SearchQuery, {ownNicks}: UiState): string | undefined =>
+	conversation?.startsWith('@') ? privateRoom(withoutUser(namesOf(conversation), ownNicks)) : conversation;
 
 /** Cuts a text to the length that a replica accepts. What remains still matches all that the text does. */
 const shortened = (text: string): string => text.slice(0, maxSearchLength).replace(/[\ud800-\udbff]$/, '');
@@ -83,8 +68,8 @@ export function resultsOf(
 ): readonly ChatMessage[] {
 	const query = parseQuery(search.query, state.conversation);
 	if (!query?.period) return [];
-	const {period, conversation: named} = query;
-	const place = named?.startsWith('@') ? privateRoom(withoutUser(namesOf(named), state.ownNicks)) : named;
+	const {period} = query;
+	const place = placeOf(query, state);
 	const isByAuthor = createAuthorTest(query.from, client.messages);
 	const candidates = new Map(search.found.map(message => [message.position, message]));
 	// A loaded message is more recent than the replica's answer: it may have been edited or deleted since.
@@ -95,12 +80,12 @@ export function resultsOf(
 		const isInPlace = place ? conversation === place : !isLoad(message);
 		if (conversation === null || !isInPlace || !isInPeriod(message, period)) return false;
 		if (message.text === '' || client.redacted.has(message.position)) return false;
-		const text = searchable(message.text);
+		const text = query.words.length === 0 ? '' : searchable(message.text);
 		return query.words.every(word => text.includes(word));
 	};
 	const all = [...candidates.values()].sort((one, other) => one.position - other.position);
 	if (query.thread === undefined) return all.filter(matches).reverse();
-	const inThread = new Set([query.thread]);
+	const inThread = new Set([rootOf(query.thread, candidates)]);
 	for (const message of all) if (inThread.has(repliedPosition(message) ?? 0)) inThread.add(message.position);
 	return all.filter(
 		message =>
@@ -108,15 +93,34 @@ export function resultsOf(
 	);
 }
 
-/** Returns the read that finds a query's matches, newest first, or null if there can be none. */
-export function requestOf(query: SearchQuery, {client}: ScreenInput): ReadRequest | null {
-	const filter = filterOf(query);
-	if (query.thread === undefined) return filter && {...filter, after: 0, by: -1, limit: pageResults};
-	const root = findOriginal(client, query.thread);
-	const room = root && {room: isPrivate(root) ? privately : roomOf(root)};
-	return (
-		filter && {...filter, ...room, thread: query.thread, after: query.thread - 1, by: -1, limit: pageOfThread}
-	);
+/** Follows a message back to the first one of its thread, or to the first that is not among `messages`. */
+function rootOf(position: number, messages: ReadonlyMap<number, ChatMessage>): number {
+	for (let root = position; ; ) {
+		const parent = repliedPosition(messages.get(root) ?? {}) ?? root;
+		if (parent >= root) return root;
+		root = parent;
+	}
+}
+
+/** Returns the read that finds a query's matches, newest first except in a thread, or null if there can be none. */
+export function requestOf(query: SearchQuery, state: UiState, {client}: ScreenInput): ReadRequest | null {
+	const {words, from, period, thread} = query;
+	const place = placeOf(query, state);
+	if (period === null || (place?.startsWith('#') && !roomPattern.test(place))) return null;
+	// An answer can depend on messages that match nothing else.
+	if (thread !== undefined)
+		return thread > client.lastPosition
+			? null
+			: {thread, text: '', after: 0, before: client.lastPosition + 1, by: 1, limit: pageOfThread};
+	return {
+		...period,
+		text: shortened(words.join(' ')),
+		...(from !== undefined && {from: shortened(from)}),
+		...(place !== undefined && filterOfConversation(place, state.renames)),
+		after: 0,
+		by: -1,
+		limit: pageResults,
+	};
 }
 
 /** Tests for the person who last used `nick` in `messages`. Every message passes if there is no nick. */

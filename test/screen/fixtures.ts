@@ -168,6 +168,7 @@ export function screenInputOf(
 			entries: change.client?.messages ?? [],
 			lastPosition: change.client?.messages?.at(-1)?.position ?? 0,
 			originals: new Map(),
+			amendments: [],
 			isLoading: false,
 			pending: [],
 			...change.client,

@@ -49,7 +49,7 @@ test.each([
 	expect(notices.map(each => each.text)).toEqual(warning ? [expect.stringContaining(warning)] : []);
 });
 
-test('/thread lists a message with its direct and indirect answers, even behind a deleted one', () => {
+test.each([2, 5, 6])('/thread %d lists the whole thread from its root, even behind a deleted answer', number => {
 	const reply = (position: number, to: number, text = 'answer') =>
 		chatMessageOf(position, {text, target: {reference: {kind: 'reply', position: to, nick: 'bob'}}});
 	const input = inputOf([
@@ -60,10 +60,8 @@ test('/thread lists a message with its direct and indirect answers, even behind 
 		reply(5, 3),
 		reply(6, 2),
 	]);
-	const {state, effects} = press(aliceIn('#main'), "'/thread 2' enter", input);
-	expect(effects).toContainEqual(
-		expect.objectContaining({request: expect.objectContaining({after: 1, room: '#main'})}),
-	);
+	const {state, effects} = press(aliceIn('#main'), `'/thread ${number}' enter`, input);
+	expect(effects).toContainEqual(expect.objectContaining({request: expect.objectContaining({thread: number})}));
 	expect(resultsOf(state.mode as SearchState, state, input).map(({position}) => position)).toEqual([2, 5, 6]);
 });
 

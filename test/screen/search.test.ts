@@ -143,3 +143,54 @@ describe('a long result', () => {
 		expect(costOf(4000)).toBeLessThan(20 * costOf(200));
 	});
 });
+
+describe('a message that is listed without being loaded', () => {
+	const old = chatMessageOf(3, {text: 'an old review'});
+	const amendment = (position: number, kind: 'edit' | 'delete', text = '', of = 3) =>
+		chatMessageOf(position, {text, target: {reference: {kind, position: of}}});
+	const after = (amendments: readonly ChatMessage[]) => ({...input, client: {...input.client, amendments}});
+
+	describe.each(['review', 'thread:3'])('by /search %s', query => {
+		const asked = search(query);
+		const [read] = readsOf(asked);
+
+		test.each([
+			[amendment(16, 'edit', 'a new review'), true],
+			[amendment(16, 'delete'), false],
+		])('follows %j, which may also overtake the answer', (change, isListed) => {
+			const listed = answer(asked, read!, [old]).state;
+			expect(pictureOf(listed, input)).toContain('an old review');
+			const range = {after: 0, end: 15, messages: [old]};
+			for (const {state} of [
+				update(listed, {type: 'storeUpdate'}, after([change])),
+				update(asked.state, {...read!, type: 'matches', range}, after([change])),
+			]) {
+				expect(pictureOf(state, input)).not.toContain('an old review');
+				expect(pictureOf(state, input).includes('a new review')).toBe(isListed);
+			}
+		});
+
+		test('is read again after more amendments than the client keeps', () => {
+			const many = Array.from({length: 1000}, (_, index) => amendment(100 + index, 'delete', '', 50));
+			const result = update(answer(asked, read!, [old]).state, {type: 'storeUpdate'}, after(many));
+			expect(pictureOf(result.state, input)).not.toContain('an old review');
+			expect(readsOf(result)).toEqual([read]);
+		});
+	});
+
+	test('in the log view loses its text when it is deleted', () => {
+		const lookup = {slot: 4, found: {after: 2, end: 3, messages: [old]}};
+		const {state} = update({...start, lookup}, {type: 'storeUpdate'}, after([amendment(16, 'delete')]));
+		expect(state.lookup!.found!.messages).toMatchObject([{text: '', isDeleted: true}]);
+	});
+});
+
+test('a thread is read upward, page by page, until the end of the chat', () => {
+	const asked = search('thread:3');
+	const page = (result: UpdateResult, after: number, end: number) =>
+		update(result.state, {...readsOf(result)[0]!, type: 'matches', range: {after, end, messages: []}}, input);
+	const second = page(asked, 0, 8);
+	expect(readsOf(second)).toMatchObject([{request: {thread: 3, after: 8, before: 16, by: 1}}]);
+	expect(pictureOf(second.state, input)).toContain('searching: 50%');
+	expect(readsOf(page(second, 8, 15))).toEqual([]);
+});

@@ -7,6 +7,7 @@ import {
 	withoutAmendments,
 	withoutContent,
 } from '../model/state/amendments.ts';
+import type {Partners} from '../model/state/places.ts';
 import {loadRoom} from '../model/state/rooms.ts';
 import type {ChatMessage} from '../model/state/types.ts';
 
@@ -30,6 +31,8 @@ export type ChatPart = {
 	readonly name: string;
 	/** The room filter that covers all of this part's messages; see `MessageFilter`. Without it, all rooms but that of load tests. */
 	readonly room?: string;
+	/** Narrows the filter for a private conversation. */
+	readonly with?: Partners;
 	readonly includes: (message: ChatMessage) => boolean;
 };
 
@@ -82,12 +85,12 @@ export function findOriginal(
 /** The maximum size of `Originals`, which is far more than one screen can quote. */
 const keptOriginals = 1000;
 /** How many amendments are kept for pages that arrive late or come from a lagging replica. */
-const keptAmendments = 1000;
+export const keptAmendments = 1000;
 
 /** The loaded history. Its entries cover every position from 1 on, with omissions for the gaps. */
 export class MessageHistory {
 	#entries: HistoryEntry[];
-	readonly #amendments: ChatMessage[] = [];
+	#amendments: readonly ChatMessage[] = [];
 	#originals: Originals = new Map();
 	#redacted: ReadonlyMap<number, string> = new Map();
 
@@ -103,6 +106,11 @@ export class MessageHistory {
 	/** The map is replaced whenever it changes. */
 	get originals(): Originals {
 		return this.#originals;
+	}
+
+	/** The latest amendments. The list is replaced whenever it changes. */
+	get amendments(): readonly ChatMessage[] {
+		return this.#amendments;
 	}
 
 	get entries(): readonly HistoryEntry[] {
@@ -121,12 +129,9 @@ export class MessageHistory {
 		const messages = allWithRedactions(withoutAmendments(range.messages), this.#redacted);
 		addRange(this.#entries, range.after + 1, range.end, messages);
 		if (messages.length === range.messages.length) return;
-		for (const amendment of range.messages.filter(isAmendment)) {
-			this.amend(amendment);
-			this.#amendments.push(amendment);
-		}
-
-		this.#amendments.splice(0, this.#amendments.length - keptAmendments);
+		const amendments = range.messages.filter(isAmendment);
+		for (const amendment of amendments) this.amend(amendment);
+		this.#amendments = this.#amendments.concat(amendments).slice(-keptAmendments);
 	}
 
 	/** Replaces a loaded message with another version of it. */

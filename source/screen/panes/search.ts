@@ -37,7 +37,7 @@ const helpLines = [
 	'in:@NICK           only this private conversation',
 	'after:2026-03-31   only from this day on',
 	'before:2026-03-31  only before this day',
-	'thread:12          only message 12 and its answers',
+	'thread:12          only the thread of message 12',
 ];
 
 /** The lines are short enough for the narrowest window. */
@@ -149,7 +149,8 @@ function coverageOf(search: SearchState, count: number, {client}: ScreenInput): 
 	if (client.connection.state === 'offline' || client.connection.state === 'connecting')
 		return [span('older messages are searched once you are connected', 'warn')];
 	if (!search.isReading) return [];
-	const share = search.before === null ? 0 : Math.max(0, 1 - search.before / (client.lastPosition + 1));
+	const end = client.lastPosition + 1;
+	const share = Math.max(0, 1 - ((search.before ?? end) - search.after) / end);
 	return [span(`searching: ${Math.floor(100 * share)}%`, 'accent')];
 }
 

@@ -109,10 +109,10 @@ export const searchCommands = {
 		run: ({state, texts}) => openSearch(state, safeLine(texts.words ?? '')),
 	},
 	thread: {
-		description: 'list a message with all answers to it',
+		description: 'list the whole thread of a message',
 		arguments: [{name: 'number', number: wholeNumber, isSelectable: true}],
 		example: '/thread 12',
-		run: ({state, numbers}) => openSearch(state, `thread:${numbers.number}`),
+		run: ({state, numbers}) => openSearch(state, `thread:${numbers.number}`, numbers.number),
 	},
 	goto: {
 		description: 'the message with this number',

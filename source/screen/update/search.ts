@@ -1,4 +1,3 @@
-import {mayBeInThread} from '../../chat/model/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
 import {parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
@@ -22,6 +21,7 @@ export function openSearch(state: UiState, query: string, selected: number | nul
 		query,
 		selected,
 		found: [],
+		after: 0,
 		before: null,
 		isReading,
 		hasFailed: false,
@@ -44,30 +44,21 @@ export function readMoreResults(state: UiState, input: ScreenInput): UpdateResul
 	const {mode} = state;
 	if (mode.type !== 'search' || mode.isReading || mode.hasFailed || isComplete(mode))
 		return withEffects(state);
-	const {query, before} = mode;
+	const {query, after, before} = mode;
 	const parsed = parseQuery(query, state.conversation);
 	if (parsed === null) return withEffects(state);
-	const wanted = requestOf(parsed, input);
-	if (
-		wanted === null ||
-		wanted.after + 1 >= (before ?? (parsed.thread === undefined ? Infinity : input.client.lastPosition + 1))
-	)
+	const wanted = requestOf(parsed, state, input);
+	if (wanted === null || after + 1 >= (wanted.before ?? Number.POSITIVE_INFINITY))
 		return withEffects({...state, mode: {...mode, before: 1}});
 	// Loaded messages from before the searched range do not count, because matches may be missing among them.
 	const results = resultsOf(mode, state, input);
 	const lastVisible = results[selectedIndex(mode, results) + input.rows];
-	if (
-		before !== null &&
-		parsed.thread === undefined &&
-		lastVisible !== undefined &&
-		lastVisible.position >= before
-	)
-		return withEffects(state);
-	const request = {...wanted, ...(before !== null && {before})};
+	if (before !== null && lastVisible !== undefined && lastVisible.position >= before) return withEffects(state);
+	const request = {...wanted, after, ...(before !== null && {before})};
 	return withEffects({...state, mode: {...mode, isReading: true}}, {type: 'readMatches', query, request});
 }
 
-/** Whether the replica has searched back to the first message. */
+/** Whether the replica has searched the whole chat. */
 export const isComplete = ({before}: SearchState): boolean => before === 1;
 
 /** Adds a replica's answer to the results, unless the query has changed since it was requested. */
@@ -75,11 +66,13 @@ export function onMatches(state: UiState, {query, request, range}: UiEvent & {ty
 	const {mode} = state;
 	if (mode.type !== 'search') return state;
 	const idle = {...mode, isReading: false};
-	if (query !== mode.query || (request.before ?? null) !== mode.before) return {...state, mode: idle};
+	const isNext = request.by > 0 ? request.after === mode.after : (request.before ?? null) === mode.before;
+	if (query !== mode.query || !isNext) return {...state, mode: idle};
 	if (range === null) return {...state, mode: {...idle, hasFailed: true}};
-	const parsed = parseQuery(query, state.conversation)!;
-	const found = [...mode.found, ...range.messages.filter(message => mayBeInThread(message, parsed.thread))];
-	return {...state, mode: {...idle, found, before: range.after + 1}};
+	const found = [...mode.found, ...range.messages];
+	if (request.by < 0) return {...state, mode: {...idle, found, before: range.after + 1}};
+	const isLast = range.end === range.after || range.end + 1 >= request.before!;
+	return {...state, mode: {...idle, found, after: range.end, before: isLast ? 1 : null}};
 }
 
 /** Moves the selection down the list, to older results, or up if `by` is negative. */

@@ -108,7 +108,7 @@ export const selectionKeys: NonNullable<KeyTable['message']> = [
 	action(['right'], 'choose a reaction', offerReactions, each => reactionsOf(each).length > 0 && 'react'),
 	back,
 	action(['left'], 'select the original of a reply', showOriginal, each => isReply(each) && 'original'),
-	action(['ctrl+t'], 'list it with all answers', run('thread'), () => 'thread'),
+	action(['ctrl+t'], 'list its whole thread', run('thread'), () => 'thread'),
 	action(['ctrl+y'], 'copy the text', copy, () => 'copy'),
 	action(['alt+m'], 'unfold or fold a long message', ({message: {position}, state, input}) =>
 		withEffects(leaveMode(select(toggleFold(state, position), position, input).state)),

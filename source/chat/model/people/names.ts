@@ -113,6 +113,12 @@ export class Renames {
 		return names ? nicksOf(names) : [name];
 	}
 
+	/** Returns the ids and the names that cover every message in which `partnerOf` or `nickOf` finds somebody called `name`. */
+	aliasesOf(name: string): readonly string[] {
+		const owners = [...this.#byPerson.values()].filter(names => isNickOf(names, name));
+		return [...new Set([name, ...owners.map(({person}) => person), ...this.nicksOf(name)])];
+	}
+
 	/** Returns the id of the person who owns `name`, if they have ever changed their nick. */
 	ownerOf(name: string): string | undefined {
 		return this.#byName.get(foldName(name))?.person;

@@ -8,6 +8,12 @@ export {nickPattern} from '../text/name-characters.ts';
 export const nickRule = (nick = ''): string => nameRule(maxNickLength, nick);
 /** The maximum length of a search text in UTF-16 code units, which bounds the cost of each search step. */
 export const maxSearchLength = 100;
+/** The maximum number of searches that share a read; see `MessageFilter.any`. */
+export const maxAlternatives = 600;
+/** The maximum number of ids and names by which a read selects one person's private messages. */
+export const maxAliases = 50;
+/** The maximum number of private conversations that a read leaves out. */
+export const maxExcepted = 100;
 /** The maximum length of an away message, in UTF-16 code units. */
 export const maxAwayLength = 200;
 const maxRoomLength = 31;

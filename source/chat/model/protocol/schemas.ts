@@ -6,6 +6,7 @@ import {maxDevices} from '../state/authorize.ts';
 import {maxContacts} from '../state/contacts.ts';
 import type {LinkedDevice} from '../state/device-table.ts';
 import {foundingsSchema} from '../state/foundings.ts';
+import {maxPeople} from '../state/group-names.ts';
 import {lineKinds} from '../state/log-lines.ts';
 import {reactionSchema} from '../state/message-codec.ts';
 import type {ReplicaListState} from '../state/replica-list.ts';
@@ -15,7 +16,10 @@ import {foldName, privately} from '../state/rooms.ts';
 import {replicasSchema} from '../state/state-codec.ts';
 import type {Denial} from '../state/types.ts';
 import {
+	maxAliases,
+	maxAlternatives,
 	maxAwayLength,
+	maxExcepted,
 	maxPeoplePerClient,
 	maxReaders,
 	maxReadMarks,
@@ -144,6 +148,13 @@ export const rangeRequest = {
 	text: v.exactOptional(text(maxSearchLength)),
 };
 
+/** The fields of a `Selection` that pick among private messages. A replica may ignore them. */
+const conversations = {
+	with: v.exactOptional(list(list(text(maxSearchLength), maxAliases), maxPeople)),
+	except: v.exactOptional(list(text(1000), maxExcepted)),
+};
+const {after, room, text: words} = rangeRequest;
+
 /** The last column of a `MessageRow`; see `Revisions`. */
 export const revisions = object({
 	lastEdit: v.exactOptional(count),
@@ -238,7 +249,11 @@ export const clientEvents = {
 		/** A `Period`. Replicas of protocol 20 ignore it, so clients apply it too. */
 		since: v.exactOptional(count),
 		until: v.exactOptional(count),
-		/** Selects this message, and the replies to it or to later ones. A replica may ignore it. */
+		...conversations,
+		/** See `MessageFilter`. A replica may ignore both. */
+		any: v.exactOptional(list(object({after, room, text: words, ...conversations}), maxAlternatives)),
+		withEdits: v.exactOptional(v.boolean()),
+		/** Selects the whole thread that has this message. A replica may add other replies, or ignore it. */
 		thread: v.exactOptional(count),
 		bytes: pageBytes,
 		/** The answer carries the same id. */

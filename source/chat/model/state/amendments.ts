@@ -29,10 +29,6 @@ export const hasReachedEditLimit = ({editCount = 0}: ChatMessage): boolean => ed
 export const repliedPosition = ({target}: Targeted): number | undefined =>
 	target?.reference?.kind === 'reply' ? target.reference.position : undefined;
 
-/** Whether a message is the one at position `thread`, or answers that or a later one. Without a thread, all are. */
-export const mayBeInThread = (message: ChatMessage, thread: number | undefined): boolean =>
-	thread === undefined || message.position === thread || (repliedPosition(message) ?? 0) >= thread;
-
 /**
  * Applies an edit, deletion or reaction to a message and returns the result. Replaying amendments in log
  * order is idempotent, even if the message already reflects some of them.

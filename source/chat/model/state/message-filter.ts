@@ -1,13 +1,15 @@
+import {rememberLast} from '../../../common/remember-last.ts';
 import {foldCase, searchable, searchWords} from '../text/searchable.ts';
-import {isAmendment, mayBeInThread} from './amendments.ts';
+import {isAmendment} from './amendments.ts';
 import {decodeLogLines} from './log-lines.ts';
-import {isInPeriod, type Period} from './period.ts';
-import {isLoad, isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
+import {isInPeriod, isUnbounded, type Period, reachesInto, type TimeSpan} from './period.ts';
+import {isPrivatePlace, isWith, type Partners, placeOf, readersAt} from './places.ts';
+import {isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
 import {WordScanner} from './word-scanner.ts';
 
-/** Selects the messages to read. An empty filter matches all of them. */
-export type MessageFilter = Period & {
+/** Selects messages by where they are and what they say. */
+type Selection = {
 	/** The room to read, such as `#ops`, or `privately` for private messages. */
 	readonly room?: string;
 	/**
@@ -15,6 +17,21 @@ export type MessageFilter = Period & {
 	 * load-test messages match only if their room is selected.
 	 */
 	readonly text?: string;
+	/** Selects among the private messages those of one conversation; see `isWith`. */
+	readonly with?: Partners;
+	/** Leaves out the messages at these places; see `placeOf`. */
+	readonly except?: readonly string[];
+};
+
+/** One of several searches that share a read. It selects only messages behind the position `after`. */
+export type Alternative = Selection & {readonly after: number};
+
+/** Selects the messages to read. An empty filter matches all of them. */
+export type MessageFilter = Period & Selection & {
+	/** If set, a message must also pass one of these. */
+	readonly any?: readonly Alternative[];
+	/** Also selects the edits whose room and text pass, since they may change messages outside the range. */
+	readonly withEdits?: boolean;
 	/**
 	 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the messages
 	 * that were posted under it.
@@ -25,59 +42,123 @@ export type MessageFilter = Period & {
 /** A filter with the id of the person who owns the nick `from`, if anybody does. */
 export type ResolvedFilter = MessageFilter & {
 	readonly author?: string | undefined;
-	/** See `mayBeInThread`. */
-	readonly thread?: number | undefined;
 };
 
 export type MessageTest = (message: ChatMessage) => boolean;
 
-/** Returns the test of a filter, which no amendment passes. */
-export function createTest(filter: ResolvedFilter): MessageTest {
-	const passes = createEditTest(filter);
-	const nick = filter.author === undefined && filter.from !== undefined ? foldCase(filter.from) : undefined;
+/** Several searches test each text in turn. */
+const searchableText = rememberLast(searchable);
+
+/** Whether a selection covers a room, or `privately`. */
+const coversRoom = ({room, text}: Selection, name: string): boolean =>
+	room === undefined ? text === undefined || name !== loadRoom : room === name;
+
+const coversPlace = (selection: Selection, place: string): boolean =>
+	coversRoom(selection, isPrivatePlace(place) ? privately : place) &&
+	!selection.except?.includes(place) &&
+	(!selection.with || (isPrivatePlace(place) && isWith(place, selection.with)));
+
+/** Tests only the room and the text, which an edit shares with the edited message. */
+function createTextTest(selection: Selection): MessageTest {
+	const words = searchWords(selection.text ?? '');
 	return message =>
-		!isAmendment(message) &&
+		coversRoom(selection, isPrivate(message) ? privately : roomOf(message)) &&
+		words.every(word => searchableText(message.text).includes(word));
+}
+
+function createSelectionTest(selection: Selection): MessageTest {
+	const passes = createTextTest(selection);
+	if (!selection.with && !selection.except) return passes;
+	return message => passes(message) && coversPlace(selection, placeOf(message));
+}
+
+/** Returns the test of a filter, which no amendment passes unless it asks for edits. */
+export function createTest(filter: ResolvedFilter): MessageTest {
+	const {any, author, from, withEdits} = filter;
+	const passes = createSelectionTest(filter);
+	const alternatives = any?.map(each => ({after: each.after, passes: createSelectionTest(each)}));
+	const nick = author === undefined && from !== undefined ? foldCase(from) : undefined;
+	return message =>
+		(!isAmendment(message) || (withEdits === true && message.target!.reference!.kind === 'edit')) &&
 		isInPeriod(message, filter) &&
-		mayBeInThread(message, filter.thread) &&
+		(author === undefined || message.author === author) &&
 		(nick === undefined || foldCase(message.nick) === nick) &&
-		passes(message);
+		passes(message) &&
+		(alternatives?.some(each => message.position > each.after && each.passes(message)) ?? true);
 }
 
 /**
  * Returns a test that the latest edit of a message passes if the edited message passes the filter. An edit
  * has the room and the author of its message, but has its own time, and may have been posted under another nick.
  */
-export function createEditTest({author, room, text}: ResolvedFilter): MessageTest {
-	const words = searchWords(text ?? '');
-	return message => {
-		if (author !== undefined && message.author !== author) return false;
-		if (room === undefined && text !== undefined && isLoad(message)) return false;
-		if (room !== undefined && room !== (isPrivate(message) ? privately : roomOf(message))) return false;
-		const searched = words.length === 0 ? '' : searchable(message.text);
-		return words.every(word => searched.includes(word));
-	};
+export function createEditTest(filter: ResolvedFilter): MessageTest {
+	const passes = createTextTest(filter);
+	const alternatives = filter.any?.map(createTextTest);
+	return message =>
+		(filter.author === undefined || message.author === filter.author) &&
+		passes(message) &&
+		(alternatives?.some(each => each(message)) ?? true);
 }
 
-/** Selects lines of chat.jsonl by their bytes. It selects every line that may pass a filter. */
-export type Prefilter = {
+/** What the log's index knows about the messages of a section. */
+export type SectionContents = {
+	/** A span that covers their times. */
+	readonly times: TimeSpan;
+	/** A list that covers their places, unless a stored index lacks it; see `placeOf`. */
+	readonly places: readonly string[] | undefined;
+};
+
+/** Whether a section, whose last position is `end`, may have a wanted message. */
+export type SectionTest = (contents: SectionContents, end: number) => boolean;
+
+/**
+ * Returns a test that a section passes if one of its messages may pass the filter. A private place counts only if
+ * `mayRead` accepts its readers, so that the time of a read does not tell with whom other people talk.
+ */
+export function createSectionTest(
+	filter: MessageFilter,
+	mayRead: (readers: readonly string[]) => boolean,
+): SectionTest {
+	const {any = [{after: 0}]} = filter;
+	/** For each place seen, the position behind which its messages are wanted. */
+	const starts = new Map<string, number>();
+	const startAt = (place: string): number => {
+		const isCovered = (!isPrivatePlace(place) || mayRead(readersAt(place))) && coversPlace(filter, place);
+		const covering = isCovered ? any.filter(each => coversPlace(each, place)) : [];
+		const start = Math.min(...covering.map(({after}) => after));
+		starts.set(place, start);
+		return start;
+	};
+	return ({times, places}, end) =>
+		(isUnbounded(filter) || reachesInto(times, filter)) &&
+		(places?.some(place => (starts.get(place) ?? startAt(place)) < end) ?? true);
+}
+
+/** Selects lines of chat.jsonl by their bytes. One of its parts selects each line that may pass a filter. */
+export type Prefilter = ReadonlyArray<{
 	/** Matches a line, read as Latin-1, up to the start of its text. */
 	readonly head: RegExp;
 	readonly words: WordScanner;
-};
+}>;
 
-/** Returns undefined if all lines pass the filter. Decoding every line instead would be ten times slower. */
-export function createPrefilter({author, from, room, text, thread}: ResolvedFilter): Prefilter | undefined {
-	if (thread !== undefined && !text) {
-		const head = `(?:"position":${thread},"slot":|"kind":"reply")[^\\n]*?"text":"`;
-		return {head: new RegExp(head, 'g'), words: new WordScanner([])};
-	}
+/** Each part scans all lines, so with more than this many, it is faster to decode them. */
+const maxParts = 20;
 
-	if (room === undefined && text === undefined && from === undefined) return undefined;
+/** Returns undefined if all lines may pass the filter. Decoding every line instead would be ten times slower. */
+export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
+	const {any, author, from, room, text} = filter;
+	if (!any && room === undefined && text === undefined && from === undefined) return undefined;
 	const writer = author === undefined ? '' : `"author":"${bytesPattern(author)}",[^\\n]*?`;
-	const place = room === undefined && text === undefined ? '' : placePattern(room);
-	const words = searchWords(text ?? '');
-	const head = `${writer}${place}(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
-	return {head: new RegExp(head, 'g'), words: new WordScanner(words)};
+	const byText = Map.groupBy<string, Selection>(any ?? [filter], each => each.text ?? '');
+	if (byText.size > maxParts) return undefined;
+	return Array.from(byText, ([text, selections]) => {
+		const places = selections.map(each =>
+			each.room === undefined && each.text === undefined ? '' : placePattern(each.room),
+		);
+		const words = searchWords(text);
+		const head = `${writer}(?:${[...new Set(places)].sort().join('|')})(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
+		return {head: new RegExp(head, 'g'), words: new WordScanner(words)};
+	});
 }
 
 /**
@@ -103,26 +184,25 @@ const bytesPattern = (text: string): string =>
 		.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
 /**
- * Decodes the messages in `bytes` that the prefilter selects, in log order. Returns undefined if one of their
- * lines is damaged.
+ * Decodes the messages in `bytes` that the prefilter selects, once each. Returns undefined if one of their lines is
+ * damaged.
  */
-export function decodeCandidates(
-	bytes: Buffer,
-	{head, words}: Prefilter,
-): readonly ChatMessage[] | undefined {
+export function decodeCandidates(bytes: Buffer, prefilter: Prefilter): readonly ChatMessage[] | undefined {
 	// Decoding UTF-8 would take longer than the search, and offsets in Latin-1 are those of the bytes.
 	const lines = bytes.toString('latin1');
-	const messages: ChatMessage[] = [];
-	head.lastIndex = 0;
-	while (head.test(lines)) {
-		if (!words.mayMatch(bytes, head.lastIndex)) continue;
-		const start = lines.lastIndexOf('\n', head.lastIndex - 1) + 1;
-		const end = lines.indexOf('\n', head.lastIndex) + 1;
-		const [line] = decodeLogLines(bytes.toString('utf8', start, end)) ?? [];
-		if (!line) return undefined;
-		if ('text' in line) messages.push(line);
-		head.lastIndex = end;
+	const messages = new Map<number, ChatMessage>();
+	for (const {head, words} of prefilter) {
+		head.lastIndex = 0;
+		while (head.test(lines)) {
+			if (!words.mayMatch(bytes, head.lastIndex)) continue;
+			const start = lines.lastIndexOf('\n', head.lastIndex - 1) + 1;
+			const end = lines.indexOf('\n', head.lastIndex) + 1;
+			const [line] = decodeLogLines(bytes.toString('utf8', start, end)) ?? [];
+			if (!line) return undefined;
+			if ('text' in line) messages.set(line.position, line);
+			head.lastIndex = end;
+		}
 	}
 
-	return messages;
+	return [...messages.values()];
 }

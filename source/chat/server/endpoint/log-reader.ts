@@ -7,51 +7,37 @@ import {
 	type SlotReport,
 } from '../../model/protocol/events.ts';
 import {estimateBytes} from '../../model/protocol/slow-links.ts';
-import {decodeLogLines} from '../../model/state/log-lines.ts';
-import {
-	createEditTest,
-	createPrefilter,
-	createTest,
-	decodeCandidates,
-	type MessageTest,
-	type Prefilter,
-	type ResolvedFilter,
-} from '../../model/state/message-filter.ts';
-import {isUnbounded, type Period, reachesInto, timeSpanOf} from '../../model/state/period.ts';
-import {type ReadableLines, readableLines} from '../../model/state/readable-lines.ts';
+import {createSectionTest, createTest, type ResolvedFilter, type SectionTest} from '../../model/state/message-filter.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
+import {CandidateFinder, type LastEditOf} from './candidate-finder.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNewcomerShare} from './fair-share.ts';
 import type {EndpointLimits} from './limits.ts';
 import type {MessageGate} from './message-gate.ts';
+import {type InTurn, type Positions, type ReadableSection, type ReadSection, type Section, SectionBuffer} from './section-buffer.ts';
 import type {ReadMessages} from './subscriptions.ts';
+import {ThreadWalk} from './thread-walk.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
-
-/** The positions in (`after`, `end`]. */
-type Positions = {readonly after: number; readonly end: number};
 
 const positionsOf = ({position}: ChatMessage): Positions => ({after: position - 1, end: position});
 
-/** The raw lines of the messages at a range of positions. */
-type Section = Positions & {readonly bytes: Buffer};
-
-/** A section as one connection may see it. Its lines are filtered on first use, within a scheduler turn. */
-type ReadableSection = Positions & {readonly lines: () => ReadableLines};
-
-/** A lower bound on the length of a message's line. */
-const minLineBytes = 64;
+/** How one read finds its messages. */
+type Finder = {
+	/** Selects the sections to read. */
+	readonly isWanted: SectionTest;
+	/** Resolves with the positions in a range of a section that may match, once each and in any order. */
+	readonly find: (section: ReadableSection, range: Positions) => Promise<number[]>;
+};
 
 /** The endpoint's interface to the chat log. */
 export type LogHandlers = {
 	readonly readMessages: ReadMessages;
-	/** Returns the position of a message's latest edit, if it has one. */
-	readonly lastEditOf: (position: number) => number | undefined;
+	readonly lastEditOf: LastEditOf;
 	/** See `ChatLog.readSlot`. */
 	readonly readSlot: (slot: Slot) => Promise<SlotReport & {readonly after: number; readonly end: number}>;
-	/** See `ChatLog.readSection`. */
-	readonly readSection: (position: number, spare?: Buffer) => Promise<Section>;
+	readonly readSection: ReadSection;
 	/** See `ChatLog.skipTo`. */
-	readonly skipTo: (period: Period, position: number, by: -1 | 1) => number;
+	readonly skipTo: (isWanted: SectionTest, position: number, by: -1 | 1) => number;
 	/** Returns the position of the last message in the log. Called when the first client subscribes. */
 	readonly lastPosition: () => number;
 	/** Reports that a handler failed because of a bug or a disk error. */
@@ -68,9 +54,9 @@ export type LogReaderOptions = Omit<LogHandlers, 'lastPosition'> & {
 };
 
 /**
- * Answers clients' `read` requests by scanning the log one section at a time. Only the messages that may
- * match are decoded. Every step is a turn of the scheduler, so the reads of one connection
- * advance side by side, and yield to other clients.
+ * Answers clients' `read` requests by scanning the log one section at a time. Only the sections that the index
+ * cannot rule out are read, and only the messages that may match are decoded. Every step is a turn of the
+ * scheduler, so the reads of one connection advance side by side, and yield to other clients.
  *
  * Other people's private messages are removed before anything is matched. Otherwise, the time that a search
  * takes would reveal their texts.
@@ -79,6 +65,8 @@ export class LogReader {
 	readonly #options: LogReaderOptions;
 	/** The unanswered reads of each connection, oldest first. */
 	readonly #reads = new WeakMap<ClientConnection, Set<Promise<void>>>();
+	/** The thread that each connection has begun to read. */
+	readonly #threads = new WeakMap<ClientConnection, ThreadWalk>();
 
 	constructor(options: LogReaderOptions) {
 		this.#options = options;
@@ -131,16 +119,20 @@ export class LogReader {
 
 	async #read(
 		connection: ClientConnection,
-		{after, before, by, limit, ...wanted}: ReadRequest,
+		{after, before, by, limit, thread, ...wanted}: ReadRequest,
 		maxBytes = Number.POSITIVE_INFINITY,
 	): Promise<MessageRange> {
-		const {lastEditOf, limits, ownerOf, readSection, skipTo} = this.#options;
+		const {limits, ownerOf, readSection, skipTo} = this.#options;
 		const filter = {...wanted, author: wanted.from === undefined ? undefined : ownerOf(wanted.from)};
 		const passes = createTest(filter);
 		const end = before === undefined ? (await readSection(Number.POSITIVE_INFINITY)).end : before - 1;
-		const scanned = new SectionBuffer(readSection, connection);
-		const edits = new SectionBuffer(readSection, connection);
-		const finder = new CandidateFinder(filter, edits, lastEditOf, work => this.#inTurn(connection, work));
+		const mayRead = (readers: readonly string[]) => connection.isAmong(readers);
+		const scanned = new SectionBuffer(readSection, mayRead);
+		const others = new SectionBuffer(readSection, mayRead);
+		const finder =
+			thread === undefined
+				? this.#filterFinder(connection, filter, others)
+				: await this.#threadFinder(connection, thread, others);
 		const page = new Page({limit, maxBytes, pageBytes: limits.pageBytes});
 		const isBackward = by < 0;
 		/** Returns the part of the requested range that comes after `searched` in the direction of the read. */
@@ -151,8 +143,10 @@ export class LogReader {
 		/** How many candidates to read at once. It doubles as long as too few of them match. */
 		let batchSize = limit;
 		while (rest.after < rest.end && !page.isFull) {
-			if (scanned.bytesRead + edits.bytesRead >= limits.searchedBytes) break;
-			const next = skipTo(filter, isBackward ? rest.end : rest.after + 1, by);
+			if (scanned.bytesRead > 0 && scanned.bytesRead + others.bytesRead >= limits.searchedBytes) break;
+			// Several searches page through much of the log, so their pages end where the next one rereads nothing.
+			if (filter.any && page.isHalfFull) break;
+			const next = skipTo(finder.isWanted, isBackward ? rest.end : rest.after + 1, by);
 			rest = isBackward ? {after, end: Math.max(after, next)} : {after: Math.min(end, next - 1), end};
 			if (rest.after === rest.end) break;
 			const section = await scanned.read(next);
@@ -163,7 +157,7 @@ export class LogReader {
 			const candidates = await finder.find(section, range);
 			candidates.sort((one, other) => by * (one - other));
 			for (; candidates.length > 0 && !page.isFull; batchSize *= 2) {
-				const current = await this.#readCurrent(connection, candidates.splice(0, batchSize));
+				const current = await this.#readCurrent(connection, section.whole, candidates.splice(0, batchSize));
 				const found = await this.#inTurn(connection, () => current.filter(passes));
 				page.fill(isBackward ? found.reverse() : found);
 			}
@@ -172,17 +166,50 @@ export class LogReader {
 			rest = beyond(page.isFull ? positionsOf(page.messages.at(-1)!) : range);
 		}
 
+		if (thread !== undefined && rest.after === rest.end) this.#threads.delete(connection);
 		const {messages} = page;
 		return isBackward
 			? {after: rest.end, end, messages: messages.reverse()}
 			: {after, end: rest.after, messages};
 	}
 
+	/** `others` reads the sections in which messages were edited. */
+	#filterFinder(connection: ClientConnection, filter: ResolvedFilter, others: SectionBuffer): Finder {
+		const inTurn: InTurn = work => this.#inTurn(connection, work);
+		const finder = new CandidateFinder(filter, others, this.#options.lastEditOf, inTurn);
+		return {
+			isWanted: createSectionTest(filter, readers => connection.isAmong(readers)),
+			find: (section, range) => finder.find(section, range),
+		};
+	}
+
+	/** `others` reads the thread's sections that precede the requested range. */
+	async #threadFinder(connection: ClientConnection, asked: number, others: SectionBuffer): Promise<Finder> {
+		const inTurn: InTurn = work => this.#inTurn(connection, work);
+		const known = this.#threads.get(connection);
+		const walk = known?.asked === asked ? known : await ThreadWalk.begin(asked, others, inTurn);
+		this.#threads.set(connection, walk);
+		const isInPlace = createSectionTest(walk.place, readers => connection.isAmong(readers));
+		const isWanted: SectionTest = (summary, end) => end >= walk.root && isInPlace(summary, end);
+		const find: Finder['find'] = async (section, range) => {
+			while (walk.through < section.after && !connection.isClosed) {
+				const next = this.#options.skipTo(isWanted, walk.through + 1, 1);
+				if (next > section.after) break;
+				const earlier = await others.read(next);
+				await inTurn(() => walk.add(earlier));
+			}
+
+			await inTurn(() => walk.add(section));
+			return walk.positionsIn(range);
+		};
+		return {isWanted, find};
+	}
+
 	/**
-	 * Reads the messages at these positions that the connection may see, verified, with their current texts and
+	 * Reads the messages at these positions of a section that the connection may see, verified, with their current texts and
 	 * in log order. It takes several turns if their edits are far apart.
 	 */
-	async #readCurrent(connection: ClientConnection, positions: readonly number[]): Promise<ChatMessage[]> {
+	async #readCurrent(connection: ClientConnection, section: Section, positions: readonly number[]): Promise<ChatMessage[]> {
 		const wanted = new Set(positions);
 		const isWanted = (message: ChatMessage) => connection.mayRead(message) && wanted.has(message.position);
 		const messages: ChatMessage[] = [];
@@ -193,7 +220,7 @@ export class LogReader {
 			if (connection.isClosed) break;
 			const count = sorted.at(-1)! - first + 1;
 			const range = await this.#inTurn(connection, () =>
-				this.#options.readMessages(first - 1, count, Number.POSITIVE_INFINITY, isWanted, sorted.slice(index)),
+				this.#options.readMessages(first - 1, count, Number.POSITIVE_INFINITY, isWanted, {section, positions: sorted.slice(index)}),
 			);
 			messages.push(...range.messages.filter(isWanted));
 			end = range.end;
@@ -225,10 +252,17 @@ class Page {
 	}
 
 	get isFull(): boolean {
+		return this.#share >= 1;
+	}
+
+	get isHalfFull(): boolean {
+		return this.#share >= 0.5;
+	}
+
+	/** How much is used of the nearest limit. */
+	get #share(): number {
 		const {limit, maxBytes, pageBytes} = this.#limits;
-		return (
-			this.messages.length >= limit || this.#bytes >= maxBytes || this.#bytes + this.#escapeBytes >= pageBytes
-		);
+		return Math.max(this.messages.length / limit, this.#bytes / maxBytes, (this.#bytes + this.#escapeBytes) / pageBytes);
 	}
 
 	/** Adds messages until the page is full. */
@@ -240,127 +274,4 @@ class Page {
 			this.messages.push(message);
 		}
 	}
-}
-
-/** Runs `work` as one turn of the scheduler. */
-type InTurn = <Result>(work: () => Result) => Promise<Result>;
-
-/** The positions of a message, and of its latest edit, which is in a later section. */
-type DistantEdit = {readonly position: number; readonly edit: number};
-
-/** Finds the messages that may pass a filter, as written or as edited. */
-class CandidateFinder {
-	readonly #period: Period;
-	readonly #prefilter: Prefilter | undefined;
-	readonly #passes: MessageTest;
-	readonly #editPasses: MessageTest;
-	readonly #searchesText: boolean;
-	readonly #edits: SectionBuffer;
-	readonly #lastEditOf: LogHandlers['lastEditOf'];
-	readonly #inTurn: InTurn;
-
-	/** `edits` reads the later sections in which messages were edited. */
-	constructor(
-		filter: ResolvedFilter,
-		edits: SectionBuffer,
-		lastEditOf: LogHandlers['lastEditOf'],
-		inTurn: InTurn,
-	) {
-		this.#period = filter;
-		this.#prefilter = createPrefilter(filter);
-		this.#passes = createTest(filter);
-		this.#editPasses = createEditTest(filter);
-		this.#searchesText = Boolean(filter.text);
-		this.#edits = edits;
-		this.#lastEditOf = lastEditOf;
-		this.#inTurn = inTurn;
-	}
-
-	/** Resolves with the positions in a range of the section that may match, once each and in any order. */
-	async find(section: ReadableSection, range: Positions): Promise<number[]> {
-		const {candidates, distantEdits} = await this.#inTurn(() => this.#scan(section, range));
-		for (const {position, edit} of distantEdits.sort((one, other) => one.edit - other.edit)) {
-			const later = await this.#edits.read(edit);
-			if (await this.#inTurn(() => this.#mayEditMatch(later, edit))) candidates.push(position);
-		}
-
-		return [...new Set(candidates)];
-	}
-
-	/** Returns the candidates that the section itself shows, and the edits that remain to be looked up. */
-	#scan(
-		section: ReadableSection,
-		{after, end}: Positions,
-	): {candidates: number[]; distantEdits: DistantEdit[]} {
-		const {bytes, hidden} = section.lines();
-		if (!isUnbounded(this.#period) && !reachesInto(timeSpanOf(bytes), this.#period))
-			return {candidates: [], distantEdits: []};
-		// The first section of a trimmed log may span millions of positions that it does not hold.
-		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
-		const first = Math.max(after + 1, section.end - maxMessages);
-		const lines = this.#prefilter && decodeCandidates(bytes, this.#prefilter);
-		// Without a prefilter, or with a damaged line, no message can be ruled out.
-		if (!lines)
-			return {
-				candidates: Array.from({length: end - first + 1}, (_, index) => first + index),
-				distantEdits: [],
-			};
-
-		const distantEdits: DistantEdit[] = [];
-		for (let position = first; this.#searchesText && position <= end; position++) {
-			const edit = hidden.has(position) ? undefined : this.#lastEditOf(position);
-			if (edit !== undefined && edit > section.end) distantEdits.push({position, edit});
-		}
-
-		const matches = lines.flatMap(line => this.#matchOf(line) ?? []);
-		return {candidates: matches.filter(position => position > after && position <= end), distantEdits};
-	}
-
-	/** If a line passes the filter, returns its position or, for an edit, that of the edited message. */
-	#matchOf(line: ChatMessage): number | undefined {
-		const reference = line.target?.reference;
-		if (reference?.kind === 'edit') return this.#editPasses(line) ? reference.position : undefined;
-		return this.#passes(line) ? line.position : undefined;
-	}
-
-	/** Whether an edit may make its message match. Also true if its line is damaged or not written yet. */
-	#mayEditMatch(section: ReadableSection, position: number): boolean {
-		const edit = messageIn(section.lines(), position);
-		return !edit || this.#editPasses(edit);
-	}
-}
-
-/** Holds one section of the log at a time, and reuses its memory, since a search reads thousands. */
-class SectionBuffer {
-	readonly #readSection: LogHandlers['readSection'];
-	readonly #mayRead: (readers: readonly string[]) => boolean;
-	#memory: Buffer = Buffer.alloc(0);
-	#section: ReadableSection | undefined;
-	bytesRead = 0;
-
-	constructor(readSection: LogHandlers['readSection'], connection: ClientConnection) {
-		this.#readSection = readSection;
-		this.#mayRead = readers => connection.isAmong(readers);
-	}
-
-	/** Returns the section that contains `position`, or the last one. It is valid until the next call. */
-	async read(position: number): Promise<ReadableSection> {
-		const held = this.#section;
-		if (held && held.after < position && position <= held.end) return held;
-		const {after, end, bytes} = await this.#readSection(position, this.#memory);
-		let lines: ReadableLines | undefined;
-		this.#section = {after, end, lines: () => (lines ??= readableLines(bytes, this.#mayRead))};
-		if (bytes.length > this.#memory.length) this.#memory = bytes;
-		this.bytesRead += bytes.length;
-		return this.#section;
-	}
-}
-
-/** Decodes the message at `position`. Returns undefined if it is missing or damaged. */
-function messageIn({bytes}: ReadableLines, position: number): ChatMessage | undefined {
-	// A message is the first line with its position. No text can imitate this, because quotes are escaped.
-	const start = bytes.indexOf(`{"position":${position},"slot":`);
-	if (start === -1) return undefined;
-	const [line] = decodeLogLines(bytes.toString('utf8', start, bytes.indexOf('\n', start) + 1)) ?? [];
-	return line && 'text' in line ? line : undefined;
 }

@@ -6,6 +6,7 @@ import type {ChatMessage} from '../../model/state/types.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {MessageGate} from './message-gate.ts';
 import {PushBudget} from './push-budget.ts';
+import type {Section} from './section-buffer.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
 
 export type SubscriptionLimits = {
@@ -37,8 +38,8 @@ export type ReadMessages = (
 	bytes: number,
 	/** Selects the messages whose edits and reactions are looked up. The caller must discard the others. */
 	isWanted: (message: ChatMessage) => boolean,
-	/** The only positions in the range that the caller needs, in ascending order. The others may be left out. */
-	positions?: readonly number[],
+	/** The only positions that the caller needs, in ascending order, and their section. The others may be left out. */
+	only?: {readonly positions: readonly number[]; readonly section: Section},
 ) => Promise<MessageRange>;
 
 export type SubscriptionsOptions = {

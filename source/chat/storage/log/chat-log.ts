@@ -16,7 +16,7 @@ import type {MessageRange, SlotReport} from '../../model/protocol/events.ts';
 import {slotsAround} from '../../model/protocol/limits.ts';
 import {kindOf} from '../../model/state/log-lines.ts';
 import {type LogSlot, LogWalk} from '../../model/state/log-walk.ts';
-import {isUnbounded, type Period, reachesInto} from '../../model/state/period.ts';
+import type {SectionTest} from '../../model/state/message-filter.ts';
 import {
 	findText,
 	type RedactedSlot,
@@ -213,10 +213,9 @@ export class ChatLog {
 		return messages;
 	}
 
-	/** Reads the messages at these positions that are in the same section as the first, and decodes no others. */
-	async readSome(positions: readonly number[]): Promise<MessageRange> {
-		const start = this.#marks[this.#lastMark(each => each.position < positions[0]!)]!;
-		const {after, end, bytes} = await this.readSection(positions[0]!);
+	/** Decodes the messages at these positions from a result of `readSection`, and no others. */
+	decodeSome({after, end, bytes}: LogSection, positions: readonly number[]): MessageRange {
+		const start = this.#marks[this.#lastMark(each => each.position <= after)]!;
 		const missing = new Set(positions);
 		const messages: ChatMessage[] = [];
 		for (const match of bytes.toString('latin1').matchAll(/\{"position":(\d+),"slot":(\d+),.*\n/g)) {
@@ -245,26 +244,26 @@ export class ChatLog {
 		const mark = this.#lastMark(each => each.position < position);
 		const [from, to = this.#end] = this.#marks.slice(mark, mark + 2);
 		const bytes = await readAt(this.#file, from!.bytes, to.bytes - from!.bytes, spare);
-		if (from!.summary?.checksum !== crc32(bytes)) {
+		const isUnchanged = from!.summary?.checksum === crc32(bytes);
+		if (!isUnchanged) {
 			const walk = new LogWalk(from!, this.#redacted);
 			walk.add(bytes);
 			walk.finish();
 			checkWalk(this.#path, walk, from!, to);
-			// The last section may have grown during the read.
-			if (to === (this.#marks[mark + 1] ?? this.#end))
-				this.#marks[mark] = {...from!, summary: summarize(bytes)};
 		}
 
+		// The last section may have grown during the read.
+		if (!(isUnchanged && from!.summary?.places) && to === (this.#marks[mark + 1] ?? this.#end))
+			this.#marks[mark] = {...from!, summary: summarize(bytes)};
 		return {after: from!.position, end: to.position, bytes};
 	}
 
-	/** Returns the nearest position, from `position` in the direction `by`, whose section may reach into the period. */
-	skipTo(period: Period, position: number, by: -1 | 1): number {
-		if (isUnbounded(period)) return position;
+	/** Returns the nearest position, from `position` in the direction `by`, whose section the index cannot rule out. */
+	skipTo(isWanted: SectionTest, position: number, by: -1 | 1): number {
 		for (let mark = this.#lastMark(each => each.position < position); ; mark += by) {
 			const [from, to] = [this.#marks[mark], this.#marks[mark + 1]];
 			if (!from) return 0;
-			if (!to || !from.summary || reachesInto(from.summary.times, period))
+			if (!to || (to.position > from.position && (!from.summary || isWanted(from.summary, to.position))))
 				return Math.min(Math.max(position, from.position + 1), to?.position ?? Number.POSITIVE_INFINITY);
 		}
 	}

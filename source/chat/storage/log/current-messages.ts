@@ -2,10 +2,10 @@ import type {MessageRange} from '../../model/protocol/events.ts';
 import {withoutErasedText} from '../../model/state/references.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
-import type {ChatLog} from './chat-log.ts';
+import type {ChatLog, LogSection} from './chat-log.ts';
 
 type Chat = Pick<ReplicatedState, 'redacted' | 'references'>;
-type Log = Pick<ChatLog, 'read' | 'readSome' | 'written'>;
+type Log = Pick<ChatLog, 'read' | 'decodeSome' | 'written'>;
 
 /** Edits that are fewer than this many positions apart are read together. */
 const editRunMessages = 200;
@@ -17,7 +17,7 @@ const maxEditReads = 2;
  * without text once a deletion or redaction has been applied. Ends the page early if edits or reactions make
  * it exceed `pageBytes`, or if its edits are scattered over the log. Edits and reactions are looked up only
  * for the messages that satisfy `isWanted`. The others count as lines, so that the page's end does not tell their lengths.
- * If `positions` is set, the page holds only those messages and their edits, as far as `ChatLog.readSome` reads them.
+ * If `only` is set, the page holds only those messages and their edits, as far as its section has them.
  */
 export async function readCurrentMessages(
 	log: Log,
@@ -26,12 +26,12 @@ export async function readCurrentMessages(
 	limit: number,
 	pageBytes: number,
 	isWanted: (message: ChatMessage) => boolean,
-	positions?: readonly number[],
+	only?: {readonly positions: readonly number[]; readonly section: LogSection},
 ): Promise<MessageRange> {
 	const lastEditOf = (position: number) => chat.references.editsOf(position)?.at(-1) ?? [];
-	const range = await (positions
-		? log.readSome([...positions, ...positions.flatMap(lastEditOf)])
-		: log.read(after, limit, pageBytes, isWanted));
+	const range = only
+		? log.decodeSome(only.section, [...only.positions, ...only.positions.flatMap(lastEditOf)])
+		: await log.read(after, limit, pageBytes, isWanted);
 	const editLists = range.messages.map(message =>
 		isWanted(message) ? chat.references.editsOf(message.position) : undefined,
 	);

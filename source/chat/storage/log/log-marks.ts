@@ -1,12 +1,12 @@
 /** The chat log's sparse index. Reads and checks always cover whole sections, from one mark to the next. */
 import {crc32} from 'node:zlib';
 import type {LogPoint} from '../../../replication/index.ts';
-import {type TimeSpan, timeSpanOf} from '../../model/state/period.ts';
+import type {SectionContents} from '../../model/state/message-filter.ts';
+import {timeSpanOf} from '../../model/state/period.ts';
+import {placesIn} from '../../model/state/places.ts';
 
 /** The facts about a section's lines that let a reader skip them, or trust them without hashing. */
-type SectionSummary = {
-	/** A span that covers the times of their messages. */
-	readonly times: TimeSpan;
+type SectionSummary = SectionContents & {
 	/** Their CRC-32 when they were last known to be intact. Erasing a text changes it. */
 	readonly checksum: number;
 };
@@ -14,11 +14,12 @@ type SectionSummary = {
 /** The start of a section. It has no summary while the section is empty, or if a stored index lacks one. */
 export type LogMark = LogPoint & {readonly summary?: SectionSummary};
 
-const noLines: SectionSummary = {times: [], checksum: 0};
+const noLines: SectionSummary = {times: [], places: [], checksum: 0};
 
 /** Returns the summary of the lines that `before` summarizes, followed by `lines`. */
 export const summarize = (lines: Buffer, before = noLines): SectionSummary => ({
 	times: timeSpanOf(lines, before.times),
+	places: before.places && placesIn(lines, before.places),
 	checksum: crc32(lines, before.checksum),
 });
 
@@ -35,7 +36,7 @@ export function addMark(marks: LogMark[], lines: Buffer, end: LogPoint, start = 
 	const last = marks.at(-1)!;
 	const before = last.bytes + lines.length === end.bytes ? noLines : last.summary;
 	const summary = isSkippable
-		? {times: [] as const, checksum: crc32(lines)}
+		? {...noLines, checksum: crc32(lines)}
 		: before && summarize(lines, before);
 	if (summary) marks[marks.length - 1] = {...last, summary};
 	if (end.bytes >= last.bytes + markBytes) marks.push(end);

@@ -1,12 +1,14 @@
+import {crc32} from 'node:zlib';
 import {UserError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
-import {type Disk, type LogPoint, logStart, type ReadableFile} from '../../../replication/index.ts';
+import {type Disk, type LogPoint, logStart, type ReadableFile, readAt} from '../../../replication/index.ts';
 import type {RedactedSlots} from '../../model/state/redaction.ts';
+import {placesIn} from '../../model/state/places.ts';
 import {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ReplicaPaths} from '../directory/paths.ts';
 import {ChatLog} from './chat-log.ts';
 import {linesOf, logProgress, overwriteTexts, readSlots} from './log-file.ts';
-import {addMark} from './log-marks.ts';
+import {addMark, type LogMark} from './log-marks.ts';
 import {recoverRedactions} from './redactions.ts';
 import {readStateCache, type StateCache, writeStateCache} from './state-cache.ts';
 
@@ -44,6 +46,8 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 	try {
 		// Finish erasing redacted texts, in case a crash interrupted that.
 		await overwriteTexts(file, redacted, start.bytes);
+		const lacksPlaces = cache?.marks.some(({summary}) => summary && !summary.places);
+		if (cache && lacksPlaces) cache = {...cache, marks: await withPlaces(options, file, cache)};
 		const {chat, marks} = await replayLog(options, file, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
 			const problem = error instanceof UserError ? error.problem : error.message;
@@ -52,7 +56,7 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 			return replayLog(options, file, redacted);
 		});
 		// Update the cache, so that the next start does not have to replay the same part again.
-		if (start.bytes > (cache?.state.end.bytes ?? 0))
+		if (lacksPlaces || start.bytes > (cache?.state.end.bytes ?? 0))
 			await writeStateCache(paths.snapshot, {state: chat.state(), marks}, disk);
 		// Read on to the next known hash, so that a damaged first slot is not mistaken for another cluster's.
 		let founding: string | undefined;
@@ -62,6 +66,27 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 	} finally {
 		await file.close();
 	}
+}
+
+/**
+ * Adds the places to the summaries that lack them. A section that has changed since loses its summary, and gets a new
+ * one when it is next read and verified.
+ */
+async function withPlaces(
+	{paths, log}: RecoverOptions,
+	file: ReadableFile,
+	{marks, state: {end}}: StateCache,
+): Promise<readonly LogMark[]> {
+	const onProgress = logProgress(`is indexing ${paths.chatLog}`, log);
+	const indexed: LogMark[] = [];
+	for (const [index, {summary, ...start}] of marks.entries()) {
+		const bytes = await readAt(file, start.bytes, (marks[index + 1] ?? end).bytes - start.bytes);
+		const isUnchanged = summary?.checksum === crc32(bytes);
+		indexed.push(isUnchanged ? {...start, summary: {...summary, places: placesIn(bytes)}} : start);
+		onProgress(start.bytes / end.bytes);
+	}
+
+	return indexed;
 }
 
 async function replayLog(

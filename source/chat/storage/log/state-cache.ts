@@ -5,6 +5,7 @@ import {noReferences} from '../../model/state/references.ts';
 import type {StateSnapshot} from '../../model/state/replicated-state.ts';
 import {decodeState, encodeState} from '../../model/state/state-codec.ts';
 import type {LogMark} from './log-marks.ts';
+import {type PackedPlaces, packPlaces, unpackPlaces} from './packed-places.ts';
 
 /** The state after a slot, with the chat log's index marks up to that slot (see `ChatLog`). */
 export type StateCache = {readonly state: StateSnapshot; readonly marks: readonly LogMark[]};
@@ -20,7 +21,9 @@ export async function writeStateCache(
 	{state: {end, ...content}, marks}: StateCache,
 	disk: Disk,
 ): Promise<void> {
-	const chunks = checksummedChunks({format, end, marks: marks.map(toRow), state: encodeState(content)});
+	const known = marks.map(({summary}) => summary?.places);
+	const places = known.some(Boolean) ? packPlaces(known) : undefined;
+	const chunks = checksummedChunks({format, end, marks: marks.map(toRow), places, state: encodeState(content)});
 	await writeAtomically(path, chunks, disk);
 }
 
@@ -29,15 +32,19 @@ export async function readStateCache(path: string, disk: Disk): Promise<StateCac
 	const {format: written, ...data} = decodeChecksummed((await disk.readPrivateFile(path))?.text ?? '') ?? {};
 	if (written !== format) return undefined;
 	// The checksum matched, so the data was written by a replica and can be trusted.
-	const {end, marks, state: encoded} = data as Content;
+	const {end, marks: rows, places: packed, state: encoded} = data as Content;
 	// The references need no conversion, and the schema's copy of them can take 50 MB.
 	const state = decodeState({...encoded, references: noReferences});
-	return state && {state: {...state, references: encoded.references, end}, marks: marks.map(fromRow)};
+	const places = packed && unpackPlaces(packed);
+	const marks = rows.map((row, index) => fromRow(row, places?.[index]));
+	return state && {state: {...state, references: encoded.references, end}, marks};
 }
 
 type Content = {
 	readonly end: LogPoint;
 	readonly marks: readonly Row[];
+	/** The places of the marks' sections. Releases up to fa553be6 neither write nor read them. */
+	readonly places?: PackedPlaces | undefined;
 	readonly state: ReturnType<typeof encodeState>;
 };
 
@@ -51,10 +58,10 @@ type Row = readonly [
 ];
 const toRow = ({slot, position, bytes, hash, summary}: LogMark): Row =>
 	summary ? [slot, position, bytes, hash, summary.times, summary.checksum] : [slot, position, bytes, hash];
-const fromRow = ([slot, position, bytes, hash, times, checksum]: Row): LogMark => ({
+const fromRow = ([slot, position, bytes, hash, times, checksum]: Row, places: readonly string[] | undefined): LogMark => ({
 	slot,
 	position,
 	bytes,
 	hash,
-	...(times && checksum !== undefined && {summary: {times, checksum}}),
+	...(times && checksum !== undefined && {summary: {times, places, checksum}}),
 });

@@ -237,13 +237,3 @@ test('a damaged or truncated line is reported, so that a verified read reveals t
 		expect(decodeCandidates(Buffer.from(lines), createPrefilter({text: 'hello'})!)).toBeUndefined();
 	expect(decodeCandidates(Buffer.from(line), createPrefilter({text: 'hello'})!)).toHaveLength(1);
 });
-
-test('a thread selects its first message, and the replies to that or a later one', () => {
-	const reply = (position: number) =>
-		messageOf('yes', {room: '#ops', reference: {kind: 'reply', position, nick: 'ann'}});
-	expect(find({thread: 7}, messageOf('question'))).toEqual([true, true]);
-	expect(find({thread: 5}, messageOf('"kind":"reply"'))).toEqual([false, false]);
-	expect(find({thread: 5}, reply(4))).toEqual([false, false]);
-	expect(find({thread: 5}, reply(5))).toEqual([true, true]);
-	expect(find({thread: 5, room: '#ops', text: ''}, reply(6))).toEqual([true, true]);
-});

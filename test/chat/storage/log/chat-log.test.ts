@@ -4,6 +4,7 @@ import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {encodeLogLine} from '../../../../source/chat/model/state/log-lines.ts';
 import {LogWalk} from '../../../../source/chat/model/state/log-walk.ts';
+import {createSectionTest} from '../../../../source/chat/model/state/message-filter.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
 import type {ChatMessage, Request} from '../../../../source/chat/model/state/types.ts';
 import {ChatLog} from '../../../../source/chat/storage/log/chat-log.ts';
@@ -70,7 +71,7 @@ test('opens the file with mode 0600, truncates it to the end of the state, and a
 	const log = await open({marks: [logStart], end});
 	expect([statSync(path).size, statSync(path).mode & 0o777]).toEqual([end.bytes, 0o600]);
 	expect((await log.read(0, 10)).messages.map(({text}) => text)).toEqual(['one', 'two']);
-	expect((await log.readSome([1, 2])).messages.map(({text}) => text)).toEqual(['one', 'two']);
+	expect(log.decodeSome(await log.readSection(1), [1, 2]).messages.map(({text}) => text)).toEqual(['one', 'two']);
 	await append(log, slots[3]!);
 	await log.close();
 	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
@@ -156,7 +157,7 @@ describe('ChatLog.read', () => {
 				await log.redact(erased.filter(position => position < all.length));
 				const found: ChatMessage[] = [];
 				for (let rest = wanted; rest.length > 0; ) {
-					const {end, messages} = await log.readSome(rest);
+					const {end, messages} = log.decodeSome(await log.readSection(rest[0]!), rest);
 					found.push(...messages);
 					rest = rest.slice(1).filter(position => position > end);
 				}
@@ -344,7 +345,7 @@ test('a flipped bit fails reads of that part and the full scrub, but not other r
 		await expect(unread.read(position - 1, 1)).rejects.toThrow(
 			/chat\.jsonl is damaged (?:at|after|between) bytes? \d+.*; this replica is stopping; overwrite the file with the chat log of another replica/,
 		);
-		await expect(log.readSome([position])).rejects.toThrow(/chat\.jsonl is damaged/);
+		await expect(log.readSection(position)).rejects.toThrow(/chat\.jsonl is damaged/);
 		await unread.read((position + 150) % 300, 1);
 		await unread.close();
 		await expect(checkAll()).rejects.toBeInstanceOf(UserError);
@@ -499,7 +500,7 @@ describe('a search by time', () => {
 	async function sectionsRead(log: ChatLog, since: number, by: -1 | 1) {
 		const ends: number[] = [];
 		for (let position = by > 0 ? 1 : 610; position <= 610; ) {
-			position = log.skipTo({since, until: since + 1}, position, by);
+			position = log.skipTo(createSectionTest({since, until: since + 1}, () => true), position, by);
 			if (position < 1) break;
 			const {after, end} = await log.readSection(position);
 			ends.push(end);

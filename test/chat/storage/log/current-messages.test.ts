@@ -14,8 +14,7 @@ function createScatteredEdits() {
 	const read = jest.fn(async (after: number, limit: number) =>
 		rangeOf(messages.slice(after, after + limit), after),
 	);
-	const readSome = (positions: readonly number[]) => read(positions[0]! - 1, 100);
-	const readMessages = readCurrentMessages.bind(undefined, {read, readSome, written: async () => {}}, chat);
+	const readMessages = readCurrentMessages.bind(undefined, {read, written: async () => {}}, chat);
 	return {read, readMessages};
 }
 

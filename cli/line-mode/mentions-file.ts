@@ -1,0 +1,36 @@
+import {join} from 'node:path';
+import * as v from 'valibot';
+import {isCount} from '../../source/common/checks.ts';
+import type {KnownMentions} from '../../source/screen/line-mode/latest-mentions.ts';
+import {StateFile} from '../tui/state-file.ts';
+
+const count = v.custom<number>(isCount);
+const names = v.array(v.string());
+const whole = v.object({
+	cluster: v.string(),
+	nicks: names,
+	rooms: names,
+	ignored: names,
+	positions: v.array(v.pipe(count, v.minValue(1))),
+	after: count,
+	through: count,
+});
+
+/** Persists where line mode has found the user's mentions. It holds no texts, and its loss costs only time. */
+export class MentionsFile {
+	readonly #file: StateFile<v.InferOutput<typeof whole>>;
+
+	constructor(directory: string) {
+		this.#file = new StateFile(join(directory, 'mentions.json'), {whole, salvaged: whole});
+	}
+
+	/** Returns nothing for another cluster, because a restore gives the positions to other messages. */
+	read(cluster: string | undefined): KnownMentions | undefined {
+		const content = this.#file.read();
+		return content?.cluster === cluster ? content : undefined;
+	}
+
+	write(cluster: string | undefined, known: KnownMentions): void {
+		if (cluster !== undefined) this.#file.write({cluster, ...known});
+	}
+}

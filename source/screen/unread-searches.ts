@@ -1,0 +1,85 @@
+/** Finds the unread messages of a user's conversations in the log, for a screen that has not counted them itself. */
+import {maxExcepted} from '../chat/model/protocol/limits.ts';
+import {isAmendment} from '../chat/model/state/amendments.ts';
+import {isGroup} from '../chat/model/state/group-names.ts';
+import {placeOf} from '../chat/model/state/places.ts';
+import {privately} from '../chat/model/state/rooms.ts';
+import type {ChatMessage} from '../chat/model/state/types.ts';
+import {type Collecting, inLogOrder, latestMatches} from '../chat/client/shared-search.ts';
+import {isIgnored} from './attention.ts';
+import type {ScreenInput} from './cluster-view.ts';
+import {isByUser} from './conversations.ts';
+import type {UiState} from './state.ts';
+import {markNameOf, readPositionsOf} from './update/unread.ts';
+
+/** The maximum number of unread messages that are fetched for each conversation. */
+export const maxUnread = 500;
+
+/** What the user has read: everything up to a conversation's read mark, or up to their own latest message in it. */
+export class ReadPositions {
+	readonly #state: UiState;
+	readonly #input: ScreenInput;
+	readonly #positions: Map<string | null, number>;
+
+	constructor(state: UiState, input: ScreenInput) {
+		this.#state = state;
+		this.#input = input;
+		this.#positions = readPositionsOf(state, input);
+	}
+
+	/** Returns the read mark of a room, if it has one. */
+	markOf(room: string): number | undefined {
+		return this.#positions.get(room);
+	}
+
+	/** Whether a message is unread, as far as the messages so far show. The user's own one covers those before it. */
+	readonly isUnread = (message: ChatMessage): boolean => {
+		if (isAmendment(message)) return false;
+		const name = markNameOf(message, this.#state);
+		if (message.position <= (this.#positions.get(name) ?? 0)) return false;
+		if (!isByUser(message, this.#state, this.#input)) return !isIgnored(message, this.#state);
+		this.#positions.set(name, message.position);
+		return false;
+	};
+
+	/** Returns the search for a room's unread messages. */
+	searchRoom(room: string): Collecting {
+		const search = latestMatches({room, after: 0}, maxUnread, this.isUnread);
+		return {...search, wanted: () => search.wanted() && {room, after: this.markOf(room) ?? 0}};
+	}
+
+	/**
+	 * Returns the search for the unread messages of all private conversations. Once it has nothing more to find in one,
+	 * the replica is asked to leave that out, so a bot's many messages neither hide others nor have to travel.
+	 */
+	searchPrivate(): Collecting {
+		const found: ChatMessage[] = [];
+		const counts = new Map<string, number>();
+		/** How many needless messages have come from each place. */
+		const surplus = new Map<string, number>();
+		const add = (message: ChatMessage): void => {
+			const place = placeOf(message);
+			const count = counts.get(place) ?? 0;
+			if (count < maxUnread && this.isUnread(message)) {
+				found.push(message);
+				counts.set(place, count + 1);
+			} else if (count >= maxUnread || this.#endsUnread(message)) surplus.set(place, (surplus.get(place) ?? 0) + 1);
+		};
+		const wanted = () => {
+			const busiest = [...surplus].sort(([, one], [, other]) => other - one).slice(0, maxExcepted);
+			return {room: privately, after: 0, except: busiest.map(([place]) => place)};
+		};
+		return {found, add, wanted};
+	}
+
+	/** Whether no earlier message of the same people can be unread. An ignored person's group may have others. */
+	#endsUnread(message: ChatMessage): boolean {
+		if (message.position <= (this.#positions.get(markNameOf(message, this.#state)) ?? 0)) return true;
+		return isIgnored(message, this.#state) && !isGroup(message);
+	}
+
+	/** Returns what is still unread among the findings of searches, oldest first. */
+	unreadIn(...lists: ReadonlyArray<readonly ChatMessage[]>): readonly ChatMessage[] {
+		return inLogOrder(...lists).filter(this.isUnread);
+	}
+}
