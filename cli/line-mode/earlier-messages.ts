@@ -1,18 +1,23 @@
 /** Reads the messages that line mode prints at its start and on request, since it cannot scroll back. */
 import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
-import {readAll, readParts} from '../../source/chat/client/log-reads.ts';
-import {inLogOrder, latestMatches, type Search} from '../../source/chat/client/shared-search.ts';
+import {readAll, readParts, readPositions} from '../../source/chat/client/log-reads.ts';
+import {inLogOrder, latestMatches} from '../../source/chat/client/shared-search.ts';
 import {isAmendment} from '../../source/chat/model/state/amendments.ts';
-import {mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
+import {isPrivate, loadRoom, mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {countOf} from '../../source/common/count-of.ts';
+import {safeLine} from '../../source/common/safe-text.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
-import {topicText} from '../../source/screen/conversations.ts';
+import {labelFrom, topicText} from '../../source/screen/conversations.ts';
 import type {Listing} from '../../source/screen/line-mode/differences.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
 import {readLatestMentions} from '../../source/screen/line-mode/latest-mentions.ts';
+import {joinedRooms} from '../../source/screen/state.ts';
+import {ReadPositions} from '../../source/screen/unread-searches.ts';
+import {markNameOf} from '../../source/screen/update/unread.ts';
+import type {UnreadMessage} from '../../source/screen/line-mode/backlog.ts';
 import {log} from '../output.ts';
 import type {MentionsFile} from './mentions-file.ts';
 
@@ -24,45 +29,93 @@ const maxResults = 20;
 /** What line mode reads earlier messages with. */
 export type Reader = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
 
-/** Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already. */
+/**
+ * Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already, and says how
+ * much else is unread.
+ */
 export async function printLatest(reader: Reader, isPrinted: (message: ChatMessage) => boolean): Promise<void> {
 	const {client, screen} = reader;
-	const inPrivate = latestMatches(
-		{room: privately, after: 0},
-		latestMessages + 1,
-		each => !isAmendment(each) && screen.conversationOf(each) !== null && !isIgnored(each, screen.state),
-	);
 	try {
 		const {end, messages: inMain} = await readAll(client.store.read, {room: mainRoom, after: 0, by: -1, limit: latestMessages});
 		// The read marks, which name the user's rooms, have arrived by now.
-		const mentions = await readAllMentions(reader, end, [inPrivate]);
+		const {mentions, inPrivate, unread, unmarked} = await readMissed(reader, end);
 		const elsewhere = mentions.filter(each => roomOf(each) !== mainRoom);
-		const latest = inLogOrder(inMain.slice(-latestMessages), inPrivate.found.slice(0, latestMessages), elsewhere);
-		screen.show(latest.filter(each => !isPrinted(each)));
-		if (inPrivate.found.length > latestMessages) logOmission(latestMessages);
+		const latest = inLogOrder(inMain.slice(-latestMessages), inPrivate.slice(0, latestMessages), elsewhere);
+		const shown = screen.show(latest.filter(each => !isPrinted(each)));
+		if (inPrivate.length > latestMessages) logOmission(latestMessages);
+		const missed = unread.filter(each => !isPrinted(each)).flatMap(each => toUnreadMessage(each, screen) ?? []);
+		const counts = screen.backlog.begin(missed, new Set(shown.map(({position}) => position)));
+		if (counts) log(counts);
+		// A room's messages count as unread only from the user's first visit on.
+		if (end > 0) for (const room of unmarked) screen.backlog.onPrinted(room, end);
 	} catch (error) {
 		if (!(error instanceof ClientError && error.code === 'unanswered')) throw error;
 		log(`cannot read the latest messages; /history ${latestMessages} tries the private ones again`);
 	}
 }
 
-/** Reads the user's latest mentions up to position `through`, in one pass with the `others`. */
-async function readAllMentions(
-	{client, screen, mentions: file}: Reader,
-	through: number,
-	others: readonly Search[] = [],
-): Promise<readonly ChatMessage[]> {
+type Missed = {
+	readonly mentions: readonly ChatMessage[];
+	/** The latest private messages, newest first. */
+	readonly inPrivate: readonly ChatMessage[];
+	readonly unread: readonly ChatMessage[];
+	/** The user's rooms that have no read mark yet. */
+	readonly unmarked: readonly string[];
+};
+
+/** Reads what the start needs up to position `through`, in one pass over the log. */
+async function readMissed({client, screen, mentions: file}: Reader, through: number): Promise<Missed> {
 	const {clusterId, store} = client;
 	const {state, input} = screen;
 	const known = file.read(clusterId);
+	const isKnown = known && known.through <= through && known.ignored.every(person => state.ignored.has(person));
+	const positions = new ReadPositions(state, input);
+	const rooms = joinedRooms(state).filter(room => room !== loadRoom);
+	const unmarked = rooms.filter(room => positions.markOf(room) === undefined);
+	const inPrivate = latestMatches(
+		{room: privately, after: 0},
+		latestMessages + 1,
+		each => !isAmendment(each) && screen.conversationOf(each) !== null && !isIgnored(each, state),
+	);
+	const searches = [
+		positions.searchPrivate(isKnown ? known.privateAfter : 0),
+		...rooms.filter(room => !unmarked.includes(room)).map(room => positions.searchRoom(room)),
+	];
+	const others = [inPrivate, ...searches];
 	const found = await readLatestMentions({read: store.read, state, input, through, known, others});
-	if (client.clusterId === clusterId) file.write(clusterId, found.known);
-	return found.mentions;
+	const unread = positions.unreadIn(...searches.map(({found}) => found)).filter(each => screen.conversationOf(each) !== null && each.text !== '');
+	const privateAfter = (unread.find(isPrivate)?.position ?? through + 1) - 1;
+	if (client.clusterId === clusterId) file.write(clusterId, {...found.known, privateAfter});
+	return {mentions: found.mentions, inPrivate: inPrivate.found, unread, unmarked};
+}
+
+function toUnreadMessage(message: ChatMessage, screen: LineScreen): UnreadMessage | undefined {
+	if (message.target?.isTopic) return undefined;
+	const conversation = screen.conversationOf(message)!;
+	const label = labelFrom(message, conversation, screen.input.client);
+	return {position: message.position, name: markNameOf(message, screen.state)!, label: safeLine(label)};
+}
+
+async function readAllMentions({client, screen, mentions: file}: Reader): Promise<readonly ChatMessage[]> {
+	const {state, input} = screen;
+	const {read, lastPosition: through} = client.store;
+	return (await readLatestMentions({read, state, input, through, known: file.read(client.clusterId)})).mentions;
+}
+
+async function printUnread({client, screen}: Reader, isClearing: boolean): Promise<void> {
+	const positions = isClearing ? [] : screen.backlog.next;
+	const messages = await readPositions(client.store.read, positions);
+	screen.show(
+		messages.filter(each => !isIgnored(each, screen.state)),
+		{isRequested: true},
+	);
+	log(screen.backlog.advance(positions.at(-1) ?? Number.POSITIVE_INFINITY));
 }
 
 /** Prints the messages that a command has asked for, oldest first. */
 export async function printListing(reader: Reader, listing: Listing): Promise<void> {
 	const {client, screen} = reader;
+	if (listing.type === 'unread') return printUnread(reader, listing.isClearing);
 	if (listing.type === 'private') return printHistory(client, screen, listing.count);
 	const show = (messages: readonly ChatMessage[]) => screen.show(messages, {isRequested: true});
 	if (listing.type === 'room') {
@@ -75,12 +128,13 @@ export async function printListing(reader: Reader, listing: Listing): Promise<vo
 		const snapshot = client.store.getSnapshot();
 		if (snapshot.rooms.some(({name, topic}) => name === room && topic)) log(topicText(room, snapshot));
 		show(messages.filter(each => !isIgnored(each, screen.state)));
+		if (messages.length > 0) screen.backlog.onPrinted(room, messages.at(-1)!.position);
 		return;
 	}
 
 	const found = await (listing.type === 'search'
 		? search(client, screen, listing.query)
-		: readAllMentions(reader, client.store.lastPosition));
+		: readAllMentions(reader));
 	show(found);
 	log(found.length === 0 ? 'no message matches' : `${countOf(found.length, 'message')} found`);
 }

@@ -14,7 +14,11 @@ const whole = v.object({
 	positions: v.array(v.pipe(count, v.minValue(1))),
 	after: count,
 	through: count,
+	privateAfter: count,
 });
+
+/** `privateAfter` is a position up to which no private message is unread, unless its author was ignored. */
+export type Searched = KnownMentions & {readonly privateAfter: number};
 
 /** Persists where line mode has found the user's mentions. It holds no texts, and its loss costs only time. */
 export class MentionsFile {
@@ -25,12 +29,12 @@ export class MentionsFile {
 	}
 
 	/** Returns nothing for another cluster, because a restore gives the positions to other messages. */
-	read(cluster: string | undefined): KnownMentions | undefined {
+	read(cluster: string | undefined): Searched | undefined {
 		const content = this.#file.read();
 		return content?.cluster === cluster ? content : undefined;
 	}
 
-	write(cluster: string | undefined, known: KnownMentions): void {
+	write(cluster: string | undefined, known: Searched): void {
 		if (cluster !== undefined) this.#file.write({cluster, ...known});
 	}
 }

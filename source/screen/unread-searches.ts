@@ -49,10 +49,10 @@ export class ReadPositions {
 	}
 
 	/**
-	 * Returns the search for the unread messages of all private conversations. Once it has nothing more to find in one,
+	 * Returns the search for the unread private messages behind a position. Once it has nothing more to find in a conversation,
 	 * the replica is asked to leave that out, so a bot's many messages neither hide others nor have to travel.
 	 */
-	searchPrivate(): Collecting {
+	searchPrivate(after = 0): Collecting {
 		const found: ChatMessage[] = [];
 		const counts = new Map<string, number>();
 		/** How many needless messages have come from each place. */
@@ -67,7 +67,7 @@ export class ReadPositions {
 		};
 		const wanted = () => {
 			const busiest = [...surplus].sort(([, one], [, other]) => other - one).slice(0, maxExcepted);
-			return {room: privately, after: 0, except: busiest.map(([place]) => place)};
+			return {room: privately, after, except: busiest.map(([place]) => place)};
 		};
 		return {found, add, wanted};
 	}

@@ -224,6 +224,12 @@ export async function readMatching(...request: Parameters<typeof readAll>): Prom
 	return by < 0 ? messages.slice(-limit) : messages.slice(0, limit);
 }
 
+/** Reads the messages at these positions that the user may see. */
+export async function readPositions(read: ReadPart, positions: readonly number[]): Promise<readonly ChatMessage[]> {
+	const pages = await Promise.all(positions.map(each => read({after: each - 1, before: each + 1, by: 1, limit: 1})));
+	return pages.flatMap(({messages}) => messages);
+}
+
 /** Binary-searches the log for the first position at which the monotonic `hasReached` holds, or `last + 1`. */
 export async function findFirst(
 	read: ReadPart,

@@ -39,6 +39,8 @@ export type ParsedLine =
 	/** One of `ownCommands` with a wrong argument. */
 	| {readonly type: 'misused'; readonly reason: string}
 	/** `isForced` is set by a trailing `!`. */
+	/** Prints the next unread messages, or with `isClearing`, counts all as read. */
+	| {readonly type: 'unread'; readonly isClearing: boolean}
 	| {readonly type: 'own'; readonly name: OwnName; readonly number: number; readonly isForced: boolean};
 
 /** Resolves a word without its slash. A single letter, as in `/h`, is left to the shared commands. */
@@ -52,19 +54,25 @@ const parseShared = (text: string, idLimit: number): ParsedInput =>
 const usageOfOwn = (name: OwnName): string => `/${name} <${ownCommands[name].argument}>`;
 const describeOwn = (name: OwnName): string => `${usageOfOwn(name)}: ${ownCommands[name].description}`;
 
+/** `/un` is left to /unignore. */
+const isUnread = (word: string): boolean => word.length > 2 && 'unread'.startsWith(word.toLowerCase());
+const unreadHelp = '/unread [clear]: print the next messages that you have missed, or count them all as read';
+
 /** The other settings concern only the TUI. */
-export const settingHelp = `/set notify [${notifyLevels.join('|')}]: which messages of this conversation ring the bell, until you quit`;
+export const settingHelp = `/set notify [${notifyLevels.join('|')}]: which messages of this conversation ring the bell`;
 
 /** Returns the answer to /help, or undefined if `topic` is a command of the table, which the reducer describes. */
 export function helpLines(topic = ''): readonly string[] | undefined {
 	const own = ownNameOf(topic.replace(/^\//, ''));
 	if (own !== undefined) return [describeOwn(own)];
+	if (isUnread(topic.replace(/^\//, ''))) return [unreadHelp];
 	if (nameOf(topic) === 'set') return [settingHelp];
 	if (nameOf(topic) !== undefined) return undefined;
 	return [
 		...sharedCommands.map(name =>
 			name === 'set' ? settingHelp : `${usageOf(name)}: ${commandOf(name).description}`,
 		),
+		unreadHelp,
 		...ownNames.map(describeOwn),
 		'// begins a message that starts with a slash',
 	];
@@ -78,6 +86,10 @@ export function parseTypedLine(
 	if (hasStrayKey) return {type: 'garbled'};
 	if (isPasted) return {type: 'text', text};
 	const [, word = '', rest = ''] = /^\/(\S+)(.*)/s.exec(text) ?? [];
+	if (isUnread(word))
+		return /^(?:clear)?$/i.test(rest.trim())
+			? {type: 'unread', isClearing: rest.trim() !== ''}
+			: {type: 'misused', reason: unreadHelp};
 	const own = ownNameOf(word);
 	if (own !== undefined) return parseOwn(own, rest.trim());
 	const parsed = parseShared(text, idLimitOf(monitor));

@@ -62,6 +62,7 @@ export type Listing =
 	| {readonly type: 'private'; readonly count: number}
 	| {readonly type: 'room'; readonly room: string}
 	| {readonly type: 'mentions'}
+	| {readonly type: 'unread'; readonly isClearing: boolean}
 	| {readonly type: 'search'; readonly query: string};
 
 /** A line to hold back. */
@@ -85,12 +86,17 @@ export type LineInput = ScreenInput & {
 
 type Command = Extract<ParsedInput, {type: 'command'}>;
 
-/** Line mode has no unread counts, so no message was missed, and the very first one can ring the bell. */
-export const initialLineState = (nick: string, rooms: readonly string[] = []): UiState => ({
+/** The reducer counts no missed messages, which is left to `Backlog`, so the very first new one can ring the bell. */
+export const initialLineState = (
+	nick: string,
+	rooms: readonly string[] = [],
+	notifyLevels: UiState['notifyLevels'] = new Map(),
+): UiState => ({
 	...initialUiState({
 		nick,
 		view: 'chat',
 		theme: 'mono',
+		notifyLevels,
 		conversations: [...new Set([mainRoom, ...rooms])].map(newConversation),
 	}),
 	missedThrough: 0,
@@ -150,6 +156,7 @@ export function onLine(
 	input: LineInput,
 ): LineResult {
 	if (parsed.type === 'misused') return answer(state, parsed.reason);
+	if (parsed.type === 'unread') return {...answer(state), listing: parsed};
 	if (state.unsure !== null && needsPlace(line, parsed, input)) {
 		const held = {
 			line: {...line, hasStrayKey: false},

@@ -1,5 +1,5 @@
 /** Finds the latest messages that mention the user. A device remembers their positions, and then searches only what is new. */
-import type {ReadPart} from '../../chat/client/log-reads.ts';
+import {type ReadPart, readPositions} from '../../chat/client/log-reads.ts';
 import {maxMentions, mentionsAfter, mentionTexts, roomMentionText} from '../../chat/client/mentions.ts';
 import {inLogOrder, type Search, searchTogether} from '../../chat/client/shared-search.ts';
 import {isAmendment} from '../../chat/model/state/amendments.ts';
@@ -61,8 +61,7 @@ export async function readLatestMentions({read, state, input, through, known: st
 	if (!finder.hasEnough) {
 		const earlier = [...finder.edited].filter(position => position > known.after && position <= known.through);
 		const positions = [...new Set([...known.positions, ...earlier])];
-		const pages = await Promise.all(positions.map(each => read({after: each - 1, before: each + 1, by: 1, limit: 1})));
-		for (const message of pages.flatMap(({messages}) => messages)) finder.add(message);
+		for (const message of await readPositions(read, positions)) finder.add(message);
 		await searchTogether(read, finder.searches(0), known.after);
 	}
 

@@ -12,13 +12,14 @@ import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {countOf} from '../../common/count-of.ts';
 import {safeLine} from '../../common/safe-text.ts';
 import {type ScreenInput, type SessionInfo, undecidedMessages} from '../cluster-view.ts';
-import {conversationOf} from '../conversations.ts';
+import {conversationOf, isByUser} from '../conversations.ts';
 import {keptTextOf} from '../input-history.ts';
 import {adviceOnDeparted} from '../presence.ts';
 import type {Effect, IgnoredPeople, UiEvent, UiState} from '../state.ts';
 import {withRoomChanges} from '../update/read-marks.ts';
 import {markNameOf} from '../update/unread.ts';
 import {performChatAction} from '../user-actions.ts';
+import {Backlog} from './backlog.ts';
 import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from './commands.ts';
 import {
 	describeDestination,
@@ -59,6 +60,9 @@ export type LineScreenOptions = {
 	readonly printMessages: (messages: readonly ShownMessage[]) => void;
 	/** The rooms that the device's window had open. */
 	readonly rooms?: readonly string[];
+	readonly notifyLevels?: UiState['notifyLevels'] | undefined;
+	/** Called when `state` has other notification levels than `before`. */
+	readonly onLevels?: (before: UiState['notifyLevels'], state: UiState) => void;
 	/** Rejects with a ClientError if the messages cannot be read. */
 	readonly printListing: (listing: Listing) => Promise<void>;
 	/** Is told of every effect before it is performed, and performs `bell`, `presence` and `quit` itself. */
@@ -78,6 +82,7 @@ const retryDelayMs = 1000;
  * puts a message into the outbox. The first two are stored through `kept`.
  */
 export class LineScreen {
+	readonly backlog = new Backlog();
 	readonly #options: LineScreenOptions;
 	readonly #held: HeldLines;
 	readonly #waiting: TypedLine[] = [];
@@ -86,8 +91,6 @@ export class LineScreen {
 	readonly #tasks = new Set<{readonly type: Task}>();
 	/** The reason that was last printed for each failed message, by its key. */
 	readonly #failures = new Map<number, string | undefined>();
-	/** The last new message that was printed in each conversation; see `markNameOf`. */
-	readonly #lastPrinted = new Map<string, number>();
 	readonly #printedGroups = new Set<string | null>();
 	/** Messages that are printed with the next snapshot, so that the bell and the next line know of them. */
 	#arrivals: ChatMessage[] = [];
@@ -109,7 +112,7 @@ export class LineScreen {
 
 	constructor(options: LineScreenOptions) {
 		this.#options = options;
-		this.#state = initialLineState(options.session.nick, options.rooms);
+		this.#state = initialLineState(options.session.nick, options.rooms, options.notifyLevels);
 		this.#held = new HeldLines(options.kept.lines);
 		this.#saved = JSON.stringify(this.#held.toKept(null));
 		this.#unsubscribe = options.store.subscribe(() => this.#onStoreUpdate());
@@ -126,7 +129,7 @@ export class LineScreen {
 
 	/** The user's rooms, and what they have read if they have read everything that was printed. */
 	get readMarks(): ReadMarks {
-		return withRoomChanges(this.#lastPrinted, this.#state);
+		return withRoomChanges(this.backlog.positions, this.#state);
 	}
 
 	/** Lets all lines run. Call it once the user's names and latest private messages have been read. */
@@ -206,7 +209,11 @@ export class LineScreen {
 		const result = onEvent(this.#state, {type: 'storeUpdate'}, this.input);
 		this.#state = result.state;
 		for (const message of this.show(this.#arrivals.splice(0)))
-			this.#lastPrinted.set(markNameOf(message, this.#state)!, message.position);
+			this.backlog.onPrinted(
+markNameOf(message, this.#state)!,
+message.position,
+!isAmendment(message) && isByUser(message, this.#state, this.input),
+);
 		this.#apply(result);
 		if (this.#phase === 'open' || this.#isOffline) {
 			this.#showKept();
@@ -224,6 +231,7 @@ export class LineScreen {
 		const {store, session, print, onEffect} = this.#options;
 		const dispatch = (event: UiEvent) => this.dispatch(event);
 		if (state.ignored !== this.#state.ignored) this.#options.onIgnored?.(state.ignored);
+		if (state.notifyLevels !== this.#state.notifyLevels) this.#options.onLevels?.(this.#state.notifyLevels, state);
 		this.#state = state;
 		for (const line of output) print(line);
 		for (const effect of effects) {
@@ -271,6 +279,7 @@ export class LineScreen {
 		if (this.#phase === 'starting') return this.#isOffline && (parsed.type === 'text' || name === 'join');
 		if (name === 'quit') return this.#hasAllOwnMessages && this.#tasks.size === 0;
 		if (name === 'ignore' || name === 'unignore') return !this.#isBusyWith('ignore');
+		if (parsed.type === 'unread') return !this.#isBusyWith('history');
 		if (name === 'me') return !this.#isBusyWith('rename');
 		if (parsed.type !== 'command' || !refersToMessage(name)) return true;
 		const {client} = this.input;
