@@ -335,6 +335,7 @@ describe('the screen', () => {
 		'source/chat/client/describe-devices.ts',
 		'source/chat/client/message-history.ts',
 		'source/chat/admin/monitor/cluster-health.ts',
+		'source/chat/model/people/conversation-filter.ts',
 		'source/chat/model/people/names.ts',
 		'source/chat/admin/monitor/monitor-store.ts',
 		'source/chat/admin/monitor/needed-voters.ts',

@@ -10,15 +10,15 @@ import {countOf} from '../../source/common/count-of.ts';
 import {safeLine} from '../../source/common/safe-text.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import {labelFrom, topicText} from '../../source/screen/conversations.ts';
+import type {UnreadMessage} from '../../source/screen/line-mode/backlog.ts';
 import type {Listing} from '../../source/screen/line-mode/differences.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
-import {readLatestMentions} from '../../source/screen/line-mode/latest-mentions.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
-import {ReadPositions} from '../../source/screen/unread-searches.ts';
 import {markNameOf} from '../../source/screen/update/unread.ts';
-import type {UnreadMessage} from '../../source/screen/line-mode/backlog.ts';
 import {log} from '../output.ts';
+import {ReadPositions} from '../tui/unread-searches.ts';
+import {readLatestMentions} from './latest-mentions.ts';
 import type {MentionsFile} from './mentions-file.ts';
 
 /** How many recent #main messages, and how many recent private messages, a person sees at startup. */
@@ -27,23 +27,33 @@ const messagesOnJoining = 5;
 const maxResults = 20;
 
 /** What line mode reads earlier messages with. */
-export type Reader = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
+export type Sources = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
 
 /**
  * Prints the latest #main messages, private messages and mentions, except those that `isPrinted` already, and says how
  * much else is unread.
  */
-export async function printLatest(reader: Reader, isPrinted: (message: ChatMessage) => boolean): Promise<void> {
-	const {client, screen} = reader;
+export async function printLatest(
+	sources: Sources,
+	isPrinted: (message: ChatMessage) => boolean,
+): Promise<void> {
+	const {client, screen} = sources;
 	try {
-		const {end, messages: inMain} = await readAll(client.store.read, {room: mainRoom, after: 0, by: -1, limit: latestMessages});
+		const {end, messages: inMain} = await readAll(client.store.read, {
+			room: mainRoom,
+			after: 0,
+			by: -1,
+			limit: latestMessages,
+		});
 		// The read marks, which name the user's rooms, have arrived by now.
-		const {mentions, inPrivate, unread, unmarked} = await readMissed(reader, end);
+		const {mentions, inPrivate, unread, unmarked} = await readMissed(sources, end);
 		const elsewhere = mentions.filter(each => roomOf(each) !== mainRoom);
 		const latest = inLogOrder(inMain.slice(-latestMessages), inPrivate.slice(0, latestMessages), elsewhere);
 		const shown = screen.show(latest.filter(each => !isPrinted(each)));
 		if (inPrivate.length > latestMessages) logOmission(latestMessages);
-		const missed = unread.filter(each => !isPrinted(each)).flatMap(each => toUnreadMessage(each, screen) ?? []);
+		const missed = unread
+			.filter(each => !isPrinted(each))
+			.flatMap(each => toUnreadMessage(each, screen) ?? []);
 		const counts = screen.backlog.begin(missed, new Set(shown.map(({position}) => position)));
 		if (counts) log(counts);
 		// A room's messages count as unread only from the user's first visit on.
@@ -64,11 +74,12 @@ type Missed = {
 };
 
 /** Reads what the start needs up to position `through`, in one pass over the log. */
-async function readMissed({client, screen, mentions: file}: Reader, through: number): Promise<Missed> {
+async function readMissed({client, screen, mentions: file}: Sources, through: number): Promise<Missed> {
 	const {clusterId, store} = client;
 	const {state, input} = screen;
 	const known = file.read(clusterId);
-	const isKnown = known && known.through <= through && known.ignored.every(person => state.ignored.has(person));
+	const isKnown =
+		known && known.through <= through && known.ignored.every(person => state.ignored.has(person));
 	const positions = new ReadPositions(state, input);
 	const rooms = joinedRooms(state).filter(room => room !== loadRoom);
 	const unmarked = rooms.filter(room => positions.markOf(room) === undefined);
@@ -83,7 +94,9 @@ async function readMissed({client, screen, mentions: file}: Reader, through: num
 	];
 	const others = [inPrivate, ...searches];
 	const found = await readLatestMentions({read: store.read, state, input, through, known, others});
-	const unread = positions.unreadIn(...searches.map(({found}) => found)).filter(each => screen.conversationOf(each) !== null && each.text !== '');
+	const unread = positions
+		.unreadIn(...searches.map(({found}) => found))
+		.filter(each => screen.conversationOf(each) !== null && each.text !== '');
 	const privateAfter = (unread.find(isPrivate)?.position ?? through + 1) - 1;
 	if (client.clusterId === clusterId) file.write(clusterId, {...found.known, privateAfter});
 	return {mentions: found.mentions, inPrivate: inPrivate.found, unread, unmarked};
@@ -96,13 +109,14 @@ function toUnreadMessage(message: ChatMessage, screen: LineScreen): UnreadMessag
 	return {position: message.position, name: markNameOf(message, screen.state)!, label: safeLine(label)};
 }
 
-async function readAllMentions({client, screen, mentions: file}: Reader): Promise<readonly ChatMessage[]> {
+async function readAllMentions({client, screen, mentions: file}: Sources): Promise<readonly ChatMessage[]> {
 	const {state, input} = screen;
 	const {read, lastPosition: through} = client.store;
-	return (await readLatestMentions({read, state, input, through, known: file.read(client.clusterId)})).mentions;
+	return (await readLatestMentions({read, state, input, through, known: file.read(client.clusterId)}))
+		.mentions;
 }
 
-async function printUnread({client, screen}: Reader, isClearing: boolean): Promise<void> {
+async function printUnread({client, screen}: Sources, isClearing: boolean): Promise<void> {
 	const positions = isClearing ? [] : screen.backlog.next;
 	const messages = await readPositions(client.store.read, positions);
 	screen.show(
@@ -113,9 +127,9 @@ async function printUnread({client, screen}: Reader, isClearing: boolean): Promi
 }
 
 /** Prints the messages that a command has asked for, oldest first. */
-export async function printListing(reader: Reader, listing: Listing): Promise<void> {
-	const {client, screen} = reader;
-	if (listing.type === 'unread') return printUnread(reader, listing.isClearing);
+export async function printListing(sources: Sources, listing: Listing): Promise<void> {
+	const {client, screen} = sources;
+	if (listing.type === 'unread') return printUnread(sources, listing.isClearing);
 	if (listing.type === 'private') return printHistory(client, screen, listing.count);
 	const show = (messages: readonly ChatMessage[]) => screen.show(messages, {isRequested: true});
 	if (listing.type === 'room') {
@@ -134,7 +148,7 @@ export async function printListing(reader: Reader, listing: Listing): Promise<vo
 
 	const found = await (listing.type === 'search'
 		? search(client, screen, listing.query)
-		: readAllMentions(reader));
+		: readAllMentions(sources));
 	show(found);
 	log(found.length === 0 ? 'no message matches' : `${countOf(found.length, 'message')} found`);
 }
@@ -158,9 +172,9 @@ async function search(client: Client, screen: LineScreen, query: string): Promis
 
 async function printHistory(client: Client, screen: LineScreen, count: number): Promise<void> {
 	const messages = await client.readMatching(
-{room: privately, after: 0, by: -1, limit: count + 1},
-message => screen.conversationOf(message) !== null,
-);
+		{room: privately, after: 0, by: -1, limit: count + 1},
+		message => screen.conversationOf(message) !== null,
+	);
 	if (messages.length === 0) log('you have no private messages');
 	screen.show(messages.slice(-count), {isRequested: true});
 	if (messages.length > count) logOmission(count);

@@ -1,8 +1,8 @@
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {isCount} from '../../source/common/checks.ts';
-import type {KnownMentions} from '../../source/screen/line-mode/latest-mentions.ts';
 import {StateFile} from '../tui/state-file.ts';
+import type {KnownMentions} from './latest-mentions.ts';
 
 const count = v.custom<number>(isCount);
 const names = v.array(v.string());

@@ -1,6 +1,12 @@
 import type {ClientStore} from '../../source/chat/client/client-store.ts';
 import {readMatching} from '../../source/chat/client/log-reads.ts';
-import {latestMentionsOf, maxMentions, mentionSearches, mentionsAfter, roomMentionText} from '../../source/chat/client/mentions.ts';
+import {
+	latestMentionsOf,
+	maxMentions,
+	mentionSearches,
+	mentionsAfter,
+	roomMentionText,
+} from '../../source/chat/client/mentions.ts';
 import {latestMatches, searchTogether} from '../../source/chat/client/shared-search.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {mainRoom, privately} from '../../source/chat/model/state/rooms.ts';
@@ -9,7 +15,7 @@ import {addressesRoom} from '../../source/chat/model/text/addressing.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
-import {ReadPositions} from '../../source/screen/unread-searches.ts';
+import {ReadPositions} from './unread-searches.ts';
 
 /**
  * Reads the messages up to position `through` that a new device shows as unread, oldest first: mentions,

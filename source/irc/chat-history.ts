@@ -1,5 +1,5 @@
-import type {ConversationFilter} from '../chat/client/conversation-filter.ts';
 import {type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
+import type {ConversationFilter} from '../chat/model/people/conversation-filter.ts';
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 import {foldName, privately} from '../chat/model/state/rooms.ts';

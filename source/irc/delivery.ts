@@ -1,5 +1,5 @@
-import {type ConversationFilter, filterOfConversation} from '../chat/client/conversation-filter.ts';
 import type {Session} from '../chat/client/session.ts';
+import {type ConversationFilter, filterOfConversation} from '../chat/model/people/conversation-filter.ts';
 import type {Renames} from '../chat/model/people/names.ts';
 import {groupKey, isGroup} from '../chat/model/state/group-names.ts';
 import {foldName, isPrivate, privately, roomOf} from '../chat/model/state/rooms.ts';

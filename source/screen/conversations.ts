@@ -1,4 +1,3 @@
-import {filterOfConversation} from '../chat/client/conversation-filter.ts';
 import type {ClientSnapshot} from '../chat/client/client-store.ts';
 import {
 	type ChatPart,
@@ -7,6 +6,7 @@ import {
 	isOmittedFrom,
 	isUnloaded,
 } from '../chat/client/message-history.ts';
+import {filterOfConversation} from '../chat/model/people/conversation-filter.ts';
 import {
 	type Addressed,
 	addresseesOf,

@@ -1,5 +1,5 @@
-import {filterOfConversation} from '../chat/client/conversation-filter.ts';
 import {localDate} from '../chat/model/argument-types.ts';
+import {filterOfConversation} from '../chat/model/people/conversation-filter.ts';
 import type {ReadRequest} from '../chat/model/protocol/events.ts';
 import {maxSearchLength, roomPattern} from '../chat/model/protocol/limits.ts';
 import {repliedPosition} from '../chat/model/state/amendments.ts';

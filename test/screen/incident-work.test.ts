@@ -49,21 +49,28 @@ test.each([
 	expect(notices.map(each => each.text)).toEqual(warning ? [expect.stringContaining(warning)] : []);
 });
 
-test.each([2, 5, 6])('/thread %d lists the whole thread from its root, even behind a deleted answer', number => {
-	const reply = (position: number, to: number, text = 'answer') =>
-		chatMessageOf(position, {text, target: {reference: {kind: 'reply', position: to, nick: 'bob'}}});
-	const input = inputOf([
-		chatMessageOf(1),
-		chatMessageOf(2),
-		reply(3, 2, ''),
-		reply(4, 1),
-		reply(5, 3),
-		reply(6, 2),
-	]);
-	const {state, effects} = press(aliceIn('#main'), `'/thread ${number}' enter`, input);
-	expect(effects).toContainEqual(expect.objectContaining({request: expect.objectContaining({thread: number})}));
-	expect(resultsOf(state.mode as SearchState, state, input).map(({position}) => position)).toEqual([2, 5, 6]);
-});
+test.each([2, 5, 6])(
+	'/thread %d lists the whole thread from its root, even behind a deleted answer',
+	number => {
+		const reply = (position: number, to: number, text = 'answer') =>
+			chatMessageOf(position, {text, target: {reference: {kind: 'reply', position: to, nick: 'bob'}}});
+		const input = inputOf([
+			chatMessageOf(1),
+			chatMessageOf(2),
+			reply(3, 2, ''),
+			reply(4, 1),
+			reply(5, 3),
+			reply(6, 2),
+		]);
+		const {state, effects} = press(aliceIn('#main'), `'/thread ${number}' enter`, input);
+		expect(effects).toContainEqual(
+			expect.objectContaining({request: expect.objectContaining({thread: number})}),
+		);
+		expect(resultsOf(state.mode as SearchState, state, input).map(({position}) => position)).toEqual([
+			2, 5, 6,
+		]);
+	},
+);
 
 test('a group says who has left, but only if the replicas list everybody', () => {
 	const message = chatMessageOf(1, {nick: 'bob', target: {room: '@alice,dee', readers: ['a', 'b', 'd']}});

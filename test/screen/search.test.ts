@@ -148,7 +148,10 @@ describe('a message that is listed without being loaded', () => {
 	const old = chatMessageOf(3, {text: 'an old review'});
 	const amendment = (position: number, kind: 'edit' | 'delete', text = '', of = 3) =>
 		chatMessageOf(position, {text, target: {reference: {kind, position: of}}});
-	const after = (amendments: readonly ChatMessage[]) => ({...input, client: {...input.client, amendments}});
+	const amendedBy = (amendments: readonly ChatMessage[]) => ({
+		...input,
+		client: {...input.client, amendments},
+	});
 
 	describe.each(['review', 'thread:3'])('by /search %s', query => {
 		const asked = search(query);
@@ -162,8 +165,8 @@ describe('a message that is listed without being loaded', () => {
 			expect(pictureOf(listed, input)).toContain('an old review');
 			const range = {after: 0, end: 15, messages: [old]};
 			for (const {state} of [
-				update(listed, {type: 'storeUpdate'}, after([change])),
-				update(asked.state, {...read!, type: 'matches', range}, after([change])),
+				update(listed, {type: 'storeUpdate'}, amendedBy([change])),
+				update(asked.state, {...read!, type: 'matches', range}, amendedBy([change])),
 			]) {
 				expect(pictureOf(state, input)).not.toContain('an old review');
 				expect(pictureOf(state, input).includes('a new review')).toBe(isListed);
@@ -172,7 +175,7 @@ describe('a message that is listed without being loaded', () => {
 
 		test('is read again after more amendments than the client keeps', () => {
 			const many = Array.from({length: 1000}, (_, index) => amendment(100 + index, 'delete', '', 50));
-			const result = update(answer(asked, read!, [old]).state, {type: 'storeUpdate'}, after(many));
+			const result = update(answer(asked, read!, [old]).state, {type: 'storeUpdate'}, amendedBy(many));
 			expect(pictureOf(result.state, input)).not.toContain('an old review');
 			expect(readsOf(result)).toEqual([read]);
 		});
@@ -180,7 +183,7 @@ describe('a message that is listed without being loaded', () => {
 
 	test('in the log view loses its text when it is deleted', () => {
 		const lookup = {slot: 4, found: {after: 2, end: 3, messages: [old]}};
-		const {state} = update({...start, lookup}, {type: 'storeUpdate'}, after([amendment(16, 'delete')]));
+		const {state} = update({...start, lookup}, {type: 'storeUpdate'}, amendedBy([amendment(16, 'delete')]));
 		expect(state.lookup!.found!.messages).toMatchObject([{text: '', isDeleted: true}]);
 	});
 });

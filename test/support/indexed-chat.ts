@@ -39,7 +39,13 @@ export class IndexedChat {
 		this.#apply(createVersionRequest());
 		for (const nick of nicks) {
 			const client = idOf(nick);
-			const opener = {claimsName: true, device: client, nameKey: nameKeyOf(nick), standing: 'open', invitation: null};
+			const opener = {
+				claimsName: true,
+				device: client,
+				nameKey: nameKeyOf(nick),
+				standing: 'open',
+				invitation: null,
+			};
 			this.#apply({type: 'openSession', client, nick, nonce: client, opener});
 			this.#sessions.set(nick, {session: this.state.appliedSlot, sequence: 0});
 		}
@@ -50,7 +56,13 @@ export class IndexedChat {
 		const names = room.slice(1).split(',');
 		const target = room.startsWith('#')
 			? targetOf(room)
-			: {room, nameKey: names.map(nameKeyOf).join(), readers: [nick, ...names].map(idOf), salt, withGroups: true};
+			: {
+					room,
+					nameKey: names.length > 1 ? names.map(nameKeyOf) : nameKeyOf(names[0]!),
+					readers: [nick, ...names].map(idOf),
+					salt,
+					withGroups: true,
+				};
 		const position = this.#post(nick, {text, ...(target && {target})});
 		if (position === undefined) throw new Error(`${nick} cannot write to ${room}`);
 		return position;
@@ -91,11 +103,16 @@ export class IndexedChat {
 	currentFor(nick: string): ChatMessage[] {
 		const {references} = this.state;
 		return this.written
-			.filter(({position, target}) => position > this.#dropped && target?.readers?.includes(idOf(nick)) !== false)
+			.filter(
+				({position, target}) => position > this.#dropped && target?.readers?.includes(idOf(nick)) !== false,
+			)
 			.filter(message => !isAmendment(message))
 			.map(message => {
 				const last = references.editsOf(message.position)?.at(-1) ?? message.position;
-				return {...message, text: references.erased.has(message.position) ? '' : this.written[last - 1]!.text};
+				return {
+					...message,
+					text: references.erased.has(message.position) ? '' : this.written[last - 1]!.text,
+				};
 			});
 	}
 

@@ -225,8 +225,13 @@ export async function readMatching(...request: Parameters<typeof readAll>): Prom
 }
 
 /** Reads the messages at these positions that the user may see. */
-export async function readPositions(read: ReadPart, positions: readonly number[]): Promise<readonly ChatMessage[]> {
-	const pages = await Promise.all(positions.map(each => read({after: each - 1, before: each + 1, by: 1, limit: 1})));
+export async function readPositions(
+	read: ReadPart,
+	positions: readonly number[],
+): Promise<readonly ChatMessage[]> {
+	const pages = await Promise.all(
+		positions.map(each => read({after: each - 1, before: each + 1, by: 1, limit: 1})),
+	);
 	return pages.flatMap(({messages}) => messages);
 }
 

@@ -10,7 +10,8 @@ export const maxMentions = 20;
 const maxSearched = 1_000_000;
 
 /** The position behind which the range (`after`, `through`] is searched for mentions. */
-export const mentionsAfter = (after: number, through: number): number => Math.max(after, through - maxSearched);
+export const mentionsAfter = (after: number, through: number): number =>
+	Math.max(after, through - maxSearched);
 
 /** Returns the texts of which a mention contains one. The bare nick would also fetch every word that contains it. */
 export const mentionTexts = (nicks: readonly string[]): readonly string[] =>

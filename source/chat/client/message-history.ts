@@ -7,7 +7,7 @@ import {
 	withoutAmendments,
 	withoutContent,
 } from '../model/state/amendments.ts';
-import type {Partners} from '../model/state/places.ts';
+import type {Partners} from '../model/state/audiences.ts';
 import {loadRoom} from '../model/state/rooms.ts';
 import type {ChatMessage} from '../model/state/types.ts';
 

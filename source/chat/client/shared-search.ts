@@ -28,8 +28,8 @@ export function latestMatches(
 		found,
 		wanted: () => (found.length < limit ? wanted : undefined),
 		add: message => {
-if (found.length < limit && passes(message)) found.push(message);
-},
+			if (found.length < limit && passes(message)) found.push(message);
+		},
 	};
 }
 
@@ -60,8 +60,7 @@ export async function searchTogether(
 		if (!page) return;
 		const tests = any.map(wanted => createTest({any: [wanted], withEdits}));
 		for (const message of page.messages.toReversed())
-			for (const [index, {search}] of open.entries())
-				if (tests[index]!(message)) search.add(message);
+			for (const [index, {search}] of open.entries()) if (tests[index]!(message)) search.add(message);
 		before = page.after + 1;
 	}
 }

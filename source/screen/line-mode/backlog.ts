@@ -1,5 +1,5 @@
 import {countOf} from '../../common/count-of.ts';
-import {maxUnread} from '../unread-searches.ts';
+import {maxUnread} from '../update/unread.ts';
 
 /** How many messages /unread prints. */
 const pageMessages = 20;
@@ -59,7 +59,7 @@ export class Backlog {
 
 	/** The read position of each conversation. A new message does not move it past older ones that are still unread. */
 	get positions(): ReadonlyMap<string, number> {
-		const behind = new Set(this.#waiting.map(({name}) => name)).difference(this.#answered);
+		const behind = new Set(this.#waiting.map(({name}) => name).filter(name => !this.#answered.has(name)));
 		return new Map([...this.#caughtUp, ...[...this.#lastPrinted].filter(([name]) => !behind.has(name))]);
 	}
 }

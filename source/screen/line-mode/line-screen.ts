@@ -210,10 +210,10 @@ export class LineScreen {
 		this.#state = result.state;
 		for (const message of this.show(this.#arrivals.splice(0)))
 			this.backlog.onPrinted(
-markNameOf(message, this.#state)!,
-message.position,
-!isAmendment(message) && isByUser(message, this.#state, this.input),
-);
+				markNameOf(message, this.#state)!,
+				message.position,
+				!isAmendment(message) && isByUser(message, this.#state, this.input),
+			);
 		this.#apply(result);
 		if (this.#phase === 'open' || this.#isOffline) {
 			this.#showKept();
@@ -231,7 +231,8 @@ message.position,
 		const {store, session, print, onEffect} = this.#options;
 		const dispatch = (event: UiEvent) => this.dispatch(event);
 		if (state.ignored !== this.#state.ignored) this.#options.onIgnored?.(state.ignored);
-		if (state.notifyLevels !== this.#state.notifyLevels) this.#options.onLevels?.(this.#state.notifyLevels, state);
+		if (state.notifyLevels !== this.#state.notifyLevels)
+			this.#options.onLevels?.(this.#state.notifyLevels, state);
 		this.#state = state;
 		for (const line of output) print(line);
 		for (const effect of effects) {

@@ -26,6 +26,8 @@ export function withReadMessagesAmended(state: UiState, seen: number, {client}: 
 	return {
 		...state,
 		...(mode.type === 'search' && {mode: {...mode, found: amended(mode.found)}}),
-		...(lookup?.found && {lookup: {...lookup, found: {...lookup.found, messages: amended(lookup.found.messages)}}}),
+		...(lookup?.found && {
+			lookup: {...lookup, found: {...lookup.found, messages: amended(lookup.found.messages)}},
+		}),
 	};
 }

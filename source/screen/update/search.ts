@@ -53,7 +53,8 @@ export function readMoreResults(state: UiState, input: ScreenInput): UpdateResul
 	// Loaded messages from before the searched range do not count, because matches may be missing among them.
 	const results = resultsOf(mode, state, input);
 	const lastVisible = results[selectedIndex(mode, results) + input.rows];
-	if (before !== null && lastVisible !== undefined && lastVisible.position >= before) return withEffects(state);
+	if (before !== null && lastVisible !== undefined && lastVisible.position >= before)
+		return withEffects(state);
 	const request = {...wanted, after, ...(before !== null && {before})};
 	return withEffects({...state, mode: {...mode, isReading: true}}, {type: 'readMatches', query, request});
 }

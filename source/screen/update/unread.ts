@@ -10,6 +10,9 @@ import {conversationOf, isByUser, labelFrom, notifyLevelOf} from '../conversatio
 import {type Conversation, maxUnreadMentions, newConversation, type UiState} from '../state.ts';
 import {withoutSurplus} from './conversation-limit.ts';
 
+/** The maximum number of unread messages that a start fetches for each conversation. */
+export const maxUnread = 500;
+
 /** Whether a message is private or mentions the user, going by its current text. */
 export const isForUser = (message: ChatMessage, state: UiState): boolean =>
 	message.text !== '' && (isPrivate(message) || mentionsUser(message, state));

@@ -12,8 +12,10 @@ import {uiStateOf} from '../../screen/fixtures.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {startChat} from './person.ts';
 
-const numbersIn = (output: string) => Array.from(output.matchAll(/ann: missed (\d+)/g), match => Number(match[1]));
-const range = (first: number, last: number) => Array.from({length: last - first + 1}, (_, index) => first + index);
+const numbersIn = (output: string) =>
+	Array.from(output.matchAll(/ann: missed (\d+)/g), match => Number(match[1]));
+const range = (first: number, last: number) =>
+	Array.from({length: last - first + 1}, (_, index) => first + index);
 
 test.concurrent('says what is unread, reads it in order, and keeps the rest for the next start', async () => {
 	const {ann, open, openAndWrite} = await startChat();
@@ -21,7 +23,8 @@ test.concurrent('says what is unread, reads it in order, and keeps the rest for 
 	await first.ask('/join ops', /writing in #ops/);
 	await first.ask('/set notify all', /notify.*all/);
 	await first.ask('/quit', /\[exit 0\]/);
-	for (const number of range(1, 44)) await ann.submit(`missed ${number}`, targetOf(number % 4 ? '#ops' : '#main'));
+	for (const number of range(1, 44))
+		await ann.submit(`missed ${number}`, targetOf(number % 4 ? '#ops' : '#main'));
 	await ann.submit('a private word', targetOf('@bob'));
 	await ann.submit('not his room', targetOf('#other'));
 
@@ -61,14 +64,17 @@ test.concurrent('/unread clear counts everything as read, and a first visit has 
 
 test("a level that line mode saves reaches the TUI, and changes nothing else of that one's state", () => {
 	const directory = temporaryDirectory();
-	const tui = () => new ConversationFile(join(directory, 'state.json'), new Correspondents(() => new Renames()));
+	const tui = () =>
+		new ConversationFile(join(directory, 'state.json'), new Correspondents(() => new Renames()));
 	const save = (room: string) =>
 		new SavedLevels(directory).save(new Map(), uiStateOf({notifyLevels: new Map([[room, 'never']])}));
 	save('#ops');
 	const window = tui();
 	expect(window.read()).toMatchObject({countedPosition: null, notifyLevels: new Map([['#ops', 'never']])});
 
-	window.write(uiStateOf({lastPosition: 7, conversations: [newConversation('#main'), newConversation('#ci')]}));
+	window.write(
+		uiStateOf({lastPosition: 7, conversations: [newConversation('#main'), newConversation('#ci')]}),
+	);
 	const {notifyLevels: _, ...rest} = JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8'));
 	save('#ci');
 	expect(JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8'))).toMatchObject(rest);

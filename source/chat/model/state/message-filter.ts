@@ -1,9 +1,9 @@
 import {rememberLast} from '../../../common/remember-last.ts';
 import {foldCase, searchable, searchWords} from '../text/searchable.ts';
 import {isAmendment} from './amendments.ts';
+import {audienceOf, isPrivateAudience, isWith, type Partners, readersIn} from './audiences.ts';
 import {decodeLogLines} from './log-lines.ts';
 import {isInPeriod, isUnbounded, type Period, reachesInto, type TimeSpan} from './period.ts';
-import {isPrivatePlace, isWith, type Partners, placeOf, readersAt} from './places.ts';
 import {isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
 import {WordScanner} from './word-scanner.ts';
@@ -19,7 +19,7 @@ type Selection = {
 	readonly text?: string;
 	/** Selects among the private messages those of one conversation; see `isWith`. */
 	readonly with?: Partners;
-	/** Leaves out the messages at these places; see `placeOf`. */
+	/** Leaves out the messages for these audiences; see `audienceOf`. */
 	readonly except?: readonly string[];
 };
 
@@ -27,17 +27,18 @@ type Selection = {
 export type Alternative = Selection & {readonly after: number};
 
 /** Selects the messages to read. An empty filter matches all of them. */
-export type MessageFilter = Period & Selection & {
-	/** If set, a message must also pass one of these. */
-	readonly any?: readonly Alternative[];
-	/** Also selects the edits whose room and text pass, since they may change messages outside the range. */
-	readonly withEdits?: boolean;
-	/**
-	 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the messages
-	 * that were posted under it.
-	 */
-	readonly from?: string;
-};
+export type MessageFilter = Period &
+	Selection & {
+		/** If set, a message must also pass one of these. */
+		readonly any?: readonly Alternative[];
+		/** Also selects the edits whose room and text pass, since they may change messages outside the range. */
+		readonly withEdits?: boolean;
+		/**
+		 * A nick. Selects everything that its owner has written under any nick or, if nobody owns it, the messages
+		 * that were posted under it.
+		 */
+		readonly from?: string;
+	};
 
 /** A filter with the id of the person who owns the nick `from`, if anybody does. */
 export type ResolvedFilter = MessageFilter & {
@@ -53,10 +54,10 @@ const searchableText = rememberLast(searchable);
 const coversRoom = ({room, text}: Selection, name: string): boolean =>
 	room === undefined ? text === undefined || name !== loadRoom : room === name;
 
-const coversPlace = (selection: Selection, place: string): boolean =>
-	coversRoom(selection, isPrivatePlace(place) ? privately : place) &&
-	!selection.except?.includes(place) &&
-	(!selection.with || (isPrivatePlace(place) && isWith(place, selection.with)));
+const coversAudience = (selection: Selection, audience: string): boolean =>
+	coversRoom(selection, isPrivateAudience(audience) ? privately : audience) &&
+	!selection.except?.includes(audience) &&
+	(!selection.with || (isPrivateAudience(audience) && isWith(audience, selection.with)));
 
 /** Tests only the room and the text, which an edit shares with the edited message. */
 function createTextTest(selection: Selection): MessageTest {
@@ -69,7 +70,7 @@ function createTextTest(selection: Selection): MessageTest {
 function createSelectionTest(selection: Selection): MessageTest {
 	const passes = createTextTest(selection);
 	if (!selection.with && !selection.except) return passes;
-	return message => passes(message) && coversPlace(selection, placeOf(message));
+	return message => passes(message) && coversAudience(selection, audienceOf(message));
 }
 
 /** Returns the test of a filter, which no amendment passes unless it asks for edits. */
@@ -104,15 +105,15 @@ export function createEditTest(filter: ResolvedFilter): MessageTest {
 export type SectionContents = {
 	/** A span that covers their times. */
 	readonly times: TimeSpan;
-	/** A list that covers their places, unless a stored index lacks it; see `placeOf`. */
-	readonly places: readonly string[] | undefined;
+	/** A list that covers their audiences, unless a stored index lacks it; see `audienceOf`. */
+	readonly audiences: readonly string[] | undefined;
 };
 
 /** Whether a section, whose last position is `end`, may have a wanted message. */
 export type SectionTest = (contents: SectionContents, end: number) => boolean;
 
 /**
- * Returns a test that a section passes if one of its messages may pass the filter. A private place counts only if
+ * Returns a test that a section passes if one of its messages may pass the filter. A private audience counts only if
  * `mayRead` accepts its readers, so that the time of a read does not tell with whom other people talk.
  */
 export function createSectionTest(
@@ -120,18 +121,19 @@ export function createSectionTest(
 	mayRead: (readers: readonly string[]) => boolean,
 ): SectionTest {
 	const {any = [{after: 0}]} = filter;
-	/** For each place seen, the position behind which its messages are wanted. */
+	/** For each audience seen, the position behind which its messages are wanted. */
 	const starts = new Map<string, number>();
-	const startAt = (place: string): number => {
-		const isCovered = (!isPrivatePlace(place) || mayRead(readersAt(place))) && coversPlace(filter, place);
-		const covering = isCovered ? any.filter(each => coversPlace(each, place)) : [];
+	const startFor = (audience: string): number => {
+		const isCovered =
+			(!isPrivateAudience(audience) || mayRead(readersIn(audience))) && coversAudience(filter, audience);
+		const covering = isCovered ? any.filter(each => coversAudience(each, audience)) : [];
 		const start = Math.min(...covering.map(({after}) => after));
-		starts.set(place, start);
+		starts.set(audience, start);
 		return start;
 	};
-	return ({times, places}, end) =>
+	return ({times, audiences}, end) =>
 		(isUnbounded(filter) || reachesInto(times, filter)) &&
-		(places?.some(place => (starts.get(place) ?? startAt(place)) < end) ?? true);
+		(audiences?.some(audience => (starts.get(audience) ?? startFor(audience)) < end) ?? true);
 }
 
 /** Selects lines of chat.jsonl by their bytes. One of its parts selects each line that may pass a filter. */

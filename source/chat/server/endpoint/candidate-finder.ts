@@ -9,7 +9,13 @@ import {
 } from '../../model/state/message-filter.ts';
 import {isUnbounded, type Period, reachesInto, timeSpanOf} from '../../model/state/period.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
-import {type InTurn, messageIn, type Positions, type ReadableSection, type SectionBuffer} from './section-buffer.ts';
+import {
+	type InTurn,
+	messageIn,
+	type Positions,
+	type ReadableSection,
+	type SectionBuffer,
+} from './section-buffer.ts';
 
 /** A lower bound on the length of a message's line. */
 const minLineBytes = 64;
@@ -32,12 +38,7 @@ export class CandidateFinder {
 	readonly #inTurn: InTurn;
 
 	/** `edits` reads the later sections in which messages were edited. */
-	constructor(
-		filter: ResolvedFilter,
-		edits: SectionBuffer,
-		lastEditOf: LastEditOf,
-		inTurn: InTurn,
-	) {
+	constructor(filter: ResolvedFilter, edits: SectionBuffer, lastEditOf: LastEditOf, inTurn: InTurn) {
 		this.#period = filter;
 		this.#prefilter = createPrefilter(filter);
 		this.#passes = createTest(filter);

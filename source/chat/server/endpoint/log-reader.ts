@@ -7,14 +7,26 @@ import {
 	type SlotReport,
 } from '../../model/protocol/events.ts';
 import {estimateBytes} from '../../model/protocol/slow-links.ts';
-import {createSectionTest, createTest, type ResolvedFilter, type SectionTest} from '../../model/state/message-filter.ts';
+import {
+	createSectionTest,
+	createTest,
+	type ResolvedFilter,
+	type SectionTest,
+} from '../../model/state/message-filter.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import {CandidateFinder, type LastEditOf} from './candidate-finder.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {isNewcomerShare} from './fair-share.ts';
 import type {EndpointLimits} from './limits.ts';
 import type {MessageGate} from './message-gate.ts';
-import {type InTurn, type Positions, type ReadableSection, type ReadSection, type Section, SectionBuffer} from './section-buffer.ts';
+import {
+	type InTurn,
+	type Positions,
+	type ReadableSection,
+	type ReadSection,
+	type Section,
+	SectionBuffer,
+} from './section-buffer.ts';
 import type {ReadMessages} from './subscriptions.ts';
 import {ThreadWalk} from './thread-walk.ts';
 import type {WorkScheduler} from './work-scheduler.ts';
@@ -130,7 +142,7 @@ export class LogReader {
 		const scanned = new SectionBuffer(readSection, mayRead);
 		const others = new SectionBuffer(readSection, mayRead);
 		const finder =
-			thread === undefined
+			thread === undefined || after >= end
 				? this.#filterFinder(connection, filter, others)
 				: await this.#threadFinder(connection, thread, others);
 		const page = new Page({limit, maxBytes, pageBytes: limits.pageBytes});
@@ -189,8 +201,8 @@ export class LogReader {
 		const known = this.#threads.get(connection);
 		const walk = known?.asked === asked ? known : await ThreadWalk.begin(asked, others, inTurn);
 		this.#threads.set(connection, walk);
-		const isInPlace = createSectionTest(walk.place, readers => connection.isAmong(readers));
-		const isWanted: SectionTest = (summary, end) => end >= walk.root && isInPlace(summary, end);
+		const mayHaveThread = createSectionTest(walk.filter, readers => connection.isAmong(readers));
+		const isWanted: SectionTest = (summary, end) => end >= walk.root && mayHaveThread(summary, end);
 		const find: Finder['find'] = async (section, range) => {
 			while (walk.through < section.after && !connection.isClosed) {
 				const next = this.#options.skipTo(isWanted, walk.through + 1, 1);
@@ -209,7 +221,11 @@ export class LogReader {
 	 * Reads the messages at these positions of a section that the connection may see, verified, with their current texts and
 	 * in log order. It takes several turns if their edits are far apart.
 	 */
-	async #readCurrent(connection: ClientConnection, section: Section, positions: readonly number[]): Promise<ChatMessage[]> {
+	async #readCurrent(
+		connection: ClientConnection,
+		section: Section,
+		positions: readonly number[],
+	): Promise<ChatMessage[]> {
 		const wanted = new Set(positions);
 		const isWanted = (message: ChatMessage) => connection.mayRead(message) && wanted.has(message.position);
 		const messages: ChatMessage[] = [];
@@ -220,7 +236,10 @@ export class LogReader {
 			if (connection.isClosed) break;
 			const count = sorted.at(-1)! - first + 1;
 			const range = await this.#inTurn(connection, () =>
-				this.#options.readMessages(first - 1, count, Number.POSITIVE_INFINITY, isWanted, {section, positions: sorted.slice(index)}),
+				this.#options.readMessages(first - 1, count, Number.POSITIVE_INFINITY, isWanted, {
+					section,
+					positions: sorted.slice(index),
+				}),
 			);
 			messages.push(...range.messages.filter(isWanted));
 			end = range.end;
@@ -262,7 +281,11 @@ class Page {
 	/** How much is used of the nearest limit. */
 	get #share(): number {
 		const {limit, maxBytes, pageBytes} = this.#limits;
-		return Math.max(this.messages.length / limit, this.#bytes / maxBytes, (this.#bytes + this.#escapeBytes) / pageBytes);
+		return Math.max(
+			this.messages.length / limit,
+			this.#bytes / maxBytes,
+			(this.#bytes + this.#escapeBytes) / pageBytes,
+		);
 	}
 
 	/** Adds messages until the page is full. */

@@ -1,7 +1,13 @@
 import {repliedPosition} from '../../model/state/amendments.ts';
 import type {MessageFilter} from '../../model/state/message-filter.ts';
 import {privately, roomOf} from '../../model/state/rooms.ts';
-import {type InTurn, messageIn, type Positions, type ReadableSection, type SectionBuffer} from './section-buffer.ts';
+import {
+	type InTurn,
+	messageIn,
+	type Positions,
+	type ReadableSection,
+	type SectionBuffer,
+} from './section-buffer.ts';
 
 /** No text can imitate this, because its quotes are escaped. */
 const replyField = /"reference":\{"kind":"reply","position":(\d+)/g;
@@ -15,7 +21,7 @@ export class ThreadWalk {
 	/** The message that the thread was asked for. */
 	readonly asked: number;
 	/** Selects the thread's room or private conversation, unless the connection cannot read that message. */
-	readonly place: MessageFilter;
+	readonly filter: MessageFilter;
 	/** The root, which may have been dropped from the log, and the replies up to `through`, in ascending order. */
 	readonly #positions: number[];
 	/** The position up to which the log has been searched. */
@@ -23,14 +29,14 @@ export class ThreadWalk {
 
 	/** Follows the message at `asked` back to the root of its thread. Each section on the way is read once. */
 	static async begin(asked: number, sections: SectionBuffer, inTurn: InTurn): Promise<ThreadWalk> {
-		let place: MessageFilter = {};
+		let filter: MessageFilter = {};
 		let root = asked;
 		const climb = (section: ReadableSection): boolean => {
 			while (root > section.after) {
 				const message = messageIn(section.lines(), root);
 				if (!message) return false;
 				const readers = message.target?.readers;
-				place = readers ? {room: privately, with: readers.map(id => [id])} : {room: roomOf(message)};
+				filter = readers ? {room: privately, with: readers.map(id => [id])} : {room: roomOf(message)};
 				const parent = repliedPosition(message) ?? root;
 				if (parent >= root) return false;
 				root = parent;
@@ -44,12 +50,12 @@ export class ThreadWalk {
 			isEarlier = root > section.after && (await inTurn(() => climb(section)));
 		}
 
-		return new ThreadWalk(asked, root, place);
+		return new ThreadWalk(asked, root, filter);
 	}
 
-	private constructor(asked: number, root: number, place: MessageFilter) {
+	private constructor(asked: number, root: number, filter: MessageFilter) {
 		this.asked = asked;
-		this.place = place;
+		this.filter = filter;
 		this.#positions = [root];
 		this.through = root;
 	}

@@ -253,7 +253,7 @@ export class ChatLog {
 		}
 
 		// The last section may have grown during the read.
-		if (!(isUnchanged && from!.summary?.places) && to === (this.#marks[mark + 1] ?? this.#end))
+		if (!(isUnchanged && from!.summary?.audiences) && to === (this.#marks[mark + 1] ?? this.#end))
 			this.#marks[mark] = {...from!, summary: summarize(bytes)};
 		return {after: from!.position, end: to.position, bytes};
 	}

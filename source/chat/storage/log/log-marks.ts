@@ -1,9 +1,9 @@
 /** The chat log's sparse index. Reads and checks always cover whole sections, from one mark to the next. */
 import {crc32} from 'node:zlib';
 import type {LogPoint} from '../../../replication/index.ts';
+import {audiencesIn} from '../../model/state/audiences.ts';
 import type {SectionContents} from '../../model/state/message-filter.ts';
 import {timeSpanOf} from '../../model/state/period.ts';
-import {placesIn} from '../../model/state/places.ts';
 
 /** The facts about a section's lines that let a reader skip them, or trust them without hashing. */
 type SectionSummary = SectionContents & {
@@ -14,12 +14,12 @@ type SectionSummary = SectionContents & {
 /** The start of a section. It has no summary while the section is empty, or if a stored index lacks one. */
 export type LogMark = LogPoint & {readonly summary?: SectionSummary};
 
-const noLines: SectionSummary = {times: [], places: [], checksum: 0};
+const noLines: SectionSummary = {times: [], audiences: [], checksum: 0};
 
 /** Returns the summary of the lines that `before` summarizes, followed by `lines`. */
 export const summarize = (lines: Buffer, before = noLines): SectionSummary => ({
 	times: timeSpanOf(lines, before.times),
-	places: before.places && placesIn(lines, before.places),
+	audiences: before.audiences && audiencesIn(lines, before.audiences),
 	checksum: crc32(lines, before.checksum),
 });
 
@@ -35,9 +35,7 @@ export function addMark(marks: LogMark[], lines: Buffer, end: LogPoint, start = 
 	if (isSkippable && start.bytes > marks.at(-1)!.bytes) marks.push(start);
 	const last = marks.at(-1)!;
 	const before = last.bytes + lines.length === end.bytes ? noLines : last.summary;
-	const summary = isSkippable
-		? {...noLines, checksum: crc32(lines)}
-		: before && summarize(lines, before);
+	const summary = isSkippable ? {...noLines, checksum: crc32(lines)} : before && summarize(lines, before);
 	if (summary) marks[marks.length - 1] = {...last, summary};
 	if (end.bytes >= last.bytes + markBytes) marks.push(end);
 }

@@ -2,8 +2,8 @@ import {crc32} from 'node:zlib';
 import {UserError} from '../../../common/errors.ts';
 import type {Logger} from '../../../common/logger.ts';
 import {type Disk, type LogPoint, logStart, type ReadableFile, readAt} from '../../../replication/index.ts';
+import {audiencesIn} from '../../model/state/audiences.ts';
 import type {RedactedSlots} from '../../model/state/redaction.ts';
-import {placesIn} from '../../model/state/places.ts';
 import {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ReplicaPaths} from '../directory/paths.ts';
 import {ChatLog} from './chat-log.ts';
@@ -46,8 +46,8 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 	try {
 		// Finish erasing redacted texts, in case a crash interrupted that.
 		await overwriteTexts(file, redacted, start.bytes);
-		const lacksPlaces = cache?.marks.some(({summary}) => summary && !summary.places);
-		if (cache && lacksPlaces) cache = {...cache, marks: await withPlaces(options, file, cache)};
+		const lacksAudiences = cache?.marks.some(({summary}) => summary && !summary.audiences);
+		if (cache && lacksAudiences) cache = {...cache, marks: await withAudiences(options, file, cache)};
 		const {chat, marks} = await replayLog(options, file, redacted, cache).catch((error: Error) => {
 			if (!cache) throw error;
 			const problem = error instanceof UserError ? error.problem : error.message;
@@ -56,7 +56,7 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 			return replayLog(options, file, redacted);
 		});
 		// Update the cache, so that the next start does not have to replay the same part again.
-		if (lacksPlaces || start.bytes > (cache?.state.end.bytes ?? 0))
+		if (lacksAudiences || start.bytes > (cache?.state.end.bytes ?? 0))
 			await writeStateCache(paths.snapshot, {state: chat.state(), marks}, disk);
 		// Read on to the next known hash, so that a damaged first slot is not mistaken for another cluster's.
 		let founding: string | undefined;
@@ -69,10 +69,10 @@ async function recoverState(options: RecoverOptions, redacted: RedactedSlots) {
 }
 
 /**
- * Adds the places to the summaries that lack them. A section that has changed since loses its summary, and gets a new
+ * Adds the audiences to the summaries that lack them. A section that has changed since loses its summary, and gets a new
  * one when it is next read and verified.
  */
-async function withPlaces(
+async function withAudiences(
 	{paths, log}: RecoverOptions,
 	file: ReadableFile,
 	{marks, state: {end}}: StateCache,
@@ -82,7 +82,7 @@ async function withPlaces(
 	for (const [index, {summary, ...start}] of marks.entries()) {
 		const bytes = await readAt(file, start.bytes, (marks[index + 1] ?? end).bytes - start.bytes);
 		const isUnchanged = summary?.checksum === crc32(bytes);
-		indexed.push(isUnchanged ? {...start, summary: {...summary, places: placesIn(bytes)}} : start);
+		indexed.push(isUnchanged ? {...start, summary: {...summary, audiences: audiencesIn(bytes)}} : start);
 		onProgress(start.bytes / end.bytes);
 	}
 

@@ -1,12 +1,12 @@
 import {statSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {filterOfConversation} from '../../../../source/chat/client/conversation-filter.ts';
 import {readAll} from '../../../../source/chat/client/log-reads.ts';
+import {filterOfConversation} from '../../../../source/chat/model/people/conversation-filter.ts';
 import {Renames} from '../../../../source/chat/model/people/names.ts';
 import {repliedPosition} from '../../../../source/chat/model/state/amendments.ts';
+import {audienceOf} from '../../../../source/chat/model/state/audiences.ts';
 import {createTest} from '../../../../source/chat/model/state/message-filter.ts';
-import {placeOf} from '../../../../source/chat/model/state/places.ts';
 import {replicaPaths} from '../../../../source/chat/storage/directory/paths.ts';
 import {recoverChat} from '../../../../source/chat/storage/log/recover-chat.ts';
 import {readStateCache, writeStateCache} from '../../../../source/chat/storage/log/state-cache.ts';
@@ -19,11 +19,12 @@ const padding = '.'.repeat(2000);
 const everything = {after: 0, by: 1, limit: 100_000} as const;
 const positionsOf = (messages: ReadonlyArray<{position: number}>) => messages.map(({position}) => position);
 
-/** Builds about 20 sections, in which the busy places change, so that each is missing from many. */
+/** Builds about 20 sections, in which the busy audiences change, so that each is missing from many. */
 async function randomChat(random: Random): Promise<IndexedChat> {
 	const chat = new IndexedChat(nicks);
 	const trimmedAt = random.pick([-1, 100]);
-	const text = () => `${random.pick(['tea', 'Café', '@ann', 'bob: hi'])} ${random.chance(0.5) ? padding : ''}`;
+	const text = () =>
+		`${random.pick(['tea', 'Café', '@ann', 'bob: hi'])} ${random.chance(0.5) ? padding : ''}`;
 	let [nick, room] = ['ann', '#main'];
 	for (let step = 0; step < 1200; step++) {
 		if (step === trimmedAt) chat.trim();
@@ -31,7 +32,14 @@ async function randomChat(random: Random): Promise<IndexedChat> {
 		if (random.chance(0.08)) {
 			nick = random.pick(nicks);
 			const others = nicks.filter(each => each !== nick);
-			room = random.pick(['#main', '#ops', '#żółw', '#load', `@${random.pick(others)}`, `@${others.slice(1)}`]);
+			room = random.pick([
+				'#main',
+				'#ops',
+				'#żółw',
+				'#load',
+				`@${random.pick(others)}`,
+				`@${others.slice(1)}`,
+			]);
 		}
 
 		if (step === 0 || random.chance(0.85)) chat.say(nick, room, text());
@@ -57,7 +65,7 @@ test.each([1, 2, 3, 4, 5])(
 			...(random.chance(0.3)
 				? {room: '@', with: [[random.pick([...nicks, 'ZOË', idOf('bob')])]]}
 				: {...maybe({room: random.pick(['#main', '#ops', '#żółw', '#load', '@'])})}),
-			...maybe({except: [placeOf(random.pick(chat.written))]}),
+			...maybe({except: [audienceOf(random.pick(chat.written))]}),
 		});
 		const bytes = {with: 0, without: 0};
 		for (let count = 0; count < 40; count++) {
@@ -78,7 +86,10 @@ test.each([1, 2, 3, 4, 5])(
 			for (const key of ['with', 'without'] as const) {
 				const read = chat.connect(nick, {hasIndex: key === 'with', limits});
 				const {result, share} = await chat.measure(() => readAll(read, request));
-				expect([request, result.messages.map(({position, text}) => [position, text])]).toEqual([request, expected]);
+				expect([request, result.messages.map(({position, text}) => [position, text])]).toEqual([
+					request,
+					expected,
+				]);
 				bytes[key] += share;
 			}
 		}
@@ -89,27 +100,32 @@ test.each([1, 2, 3, 4, 5])(
 );
 
 describe('a thread', () => {
-	test.each([6, 7, 8])('is found whole from any of its messages, in pages and either direction (seed %d)', async seed => {
-		const random = new Random(seed);
-		const chat = await randomChat(random);
-		const replies = chat.written.filter(message => repliedPosition(message));
-		for (let count = 0; count < 30; count++) {
-			const [nick, {position: thread}] = [random.pick(nicks), random.pick(replies)];
-			const readable = new Map(chat.currentFor(nick).map(message => [message.position, message]));
-			const rootOf = (position: number): number => {
-				const parent = repliedPosition(readable.get(position) ?? {});
-				return parent ? rootOf(parent) : position;
-			};
-			const read = chat.connect(nick, {limits: {searchedBytes: random.pick([1, 16_777_216])}});
-			// A page may also come from another replica.
-			const readPage = request => (random.chance(0.8) ? read : chat.connect(nick))({...request, limit: 2});
-			const by = random.pick([-1, 1] as const);
-			const {messages} = await readAll(readPage, {...everything, by, before: chat.position + 1, thread});
-			expect(positionsOf(messages)).toEqual([...readable.keys()].filter(each => rootOf(each) === rootOf(thread)));
-		}
+	test.each([6, 7, 8])(
+		'is found whole from any of its messages, in pages and either direction (seed %d)',
+		async seed => {
+			const random = new Random(seed);
+			const chat = await randomChat(random);
+			const replies = chat.written.filter(message => repliedPosition(message));
+			for (let count = 0; count < 30; count++) {
+				const [nick, {position: thread}] = [random.pick(nicks), random.pick(replies)];
+				const readable = new Map(chat.currentFor(nick).map(message => [message.position, message]));
+				const rootOf = (position: number): number => {
+					const parent = repliedPosition(readable.get(position) ?? {});
+					return parent ? rootOf(parent) : position;
+				};
+				const read = chat.connect(nick, {limits: {searchedBytes: random.pick([1, 16_777_216])}});
+				// A page may also come from another replica.
+				const readPage = request => (random.chance(0.8) ? read : chat.connect(nick))({...request, limit: 2});
+				const by = random.pick([-1, 1] as const);
+				const {messages} = await readAll(readPage, {...everything, by, before: chat.position + 1, thread});
+				expect(positionsOf(messages)).toEqual(
+					[...readable.keys()].filter(each => rootOf(each) === rootOf(thread)),
+				);
+			}
 
-		await chat.log.close();
-	});
+			await chat.log.close();
+		},
+	);
 
 	test('of 5,000 replies, 2,000 deep, travels alone, and is read at most twice', async () => {
 		const chat = new IndexedChat(nicks);
@@ -148,7 +164,11 @@ describe('in a long chat', () => {
 		const chat = await longChat();
 		const open = (nick: string, conversation: string) =>
 			chat.measure(() =>
-				readAll(chat.connect(nick), {...everything, by: -1, ...filterOfConversation(conversation, new Renames())}),
+				readAll(chat.connect(nick), {
+					...everything,
+					by: -1,
+					...filterOfConversation(conversation, new Renames()),
+				}),
 			);
 		for (const conversation of ['#quiet', '@bob']) {
 			const {sent, share} = await open('ann', conversation);
@@ -158,20 +178,26 @@ describe('in a long chat', () => {
 
 		// The time of a read must not tell that two other people talk.
 		const {share} = await open('ann', '@nobody');
-		for (const conversation of ['@zoë', '@bob,zoë']) expect(await open('ann', conversation)).toMatchObject({share});
+		for (const conversation of ['@zoë', '@bob,zoë'])
+			expect(await open('ann', conversation)).toMatchObject({share});
 		await chat.log.close();
 	});
 
-	test('an index without places gains them at the next start, although its checksums are valid', async () => {
+	test('an index without audiences gains them at the next start, although its checksums are valid', async () => {
 		const chat = await longChat();
 		await chat.log.close();
 		const paths = {...replicaPaths(dirname(chat.path)), chatLog: chat.path};
-		const marks = chat.log.marks.map(mark => ({...mark, summary: mark.summary && {...mark.summary, places: undefined}}));
+		const marks = chat.log.marks.map(mark => ({
+			...mark,
+			summary: mark.summary && {...mark.summary, audiences: undefined},
+		}));
 		await writeStateCache(paths.snapshot, {state: chat.state.state(), marks}, systemDisk);
 		const options = {disk: systemDisk, paths, start: chat.state.end, sessions: 10, onError() {}, log() {}};
 		await (await recoverChat(options)).chatLog.close();
-		const placesOf = all => all.map(({summary}) => summary?.places?.toSorted());
-		expect(placesOf((await readStateCache(paths.snapshot, systemDisk))!.marks)).toEqual(placesOf(chat.log.marks));
+		const audiencesOf = all => all.map(({summary}) => summary?.audiences?.toSorted());
+		expect(audiencesOf((await readStateCache(paths.snapshot, systemDisk))!.marks)).toEqual(
+			audiencesOf(chat.log.marks),
+		);
 	});
 });
 

@@ -71,7 +71,10 @@ test('opens the file with mode 0600, truncates it to the end of the state, and a
 	const log = await open({marks: [logStart], end});
 	expect([statSync(path).size, statSync(path).mode & 0o777]).toEqual([end.bytes, 0o600]);
 	expect((await log.read(0, 10)).messages.map(({text}) => text)).toEqual(['one', 'two']);
-	expect(log.decodeSome(await log.readSection(1), [1, 2]).messages.map(({text}) => text)).toEqual(['one', 'two']);
+	expect(log.decodeSome(await log.readSection(1), [1, 2]).messages.map(({text}) => text)).toEqual([
+		'one',
+		'two',
+	]);
 	await append(log, slots[3]!);
 	await log.close();
 	expect(readFileSync(path, 'utf8')).toBe(textOf(slots));
@@ -500,7 +503,11 @@ describe('a search by time', () => {
 	async function sectionsRead(log: ChatLog, since: number, by: -1 | 1) {
 		const ends: number[] = [];
 		for (let position = by > 0 ? 1 : 610; position <= 610; ) {
-			position = log.skipTo(createSectionTest({since, until: since + 1}, () => true), position, by);
+			position = log.skipTo(
+				createSectionTest({since, until: since + 1}, () => true),
+				position,
+				by,
+			);
 			if (position < 1) break;
 			const {after, end} = await log.readSection(position);
 			ends.push(end);

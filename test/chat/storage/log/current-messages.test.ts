@@ -14,7 +14,9 @@ function createScatteredEdits() {
 	const read = jest.fn(async (after: number, limit: number) =>
 		rangeOf(messages.slice(after, after + limit), after),
 	);
-	const readMessages = readCurrentMessages.bind(undefined, {read, written: async () => {}}, chat);
+	const decodeSome = (_section: unknown, [first]: readonly number[]) =>
+		rangeOf(messages.slice(first! - 1, 100), first! - 1);
+	const readMessages = readCurrentMessages.bind(undefined, {read, decodeSome, written: async () => {}}, chat);
 	return {read, readMessages};
 }
 
@@ -69,7 +71,7 @@ describe('reading messages whose edits are far apart', () => {
 		const client = await connectClient(port);
 		client.socket.emit('read', {id: 0, after: 0, by, limit: 1});
 		expect(await client.next('read')).toMatchObject({messages: [{text: by < 0 ? '10000' : '500'}]});
-		expect(read).toHaveBeenCalledTimes(2);
+		expect(read).toHaveBeenCalledTimes(1);
 		client.socket.emit('read', {id: 1, after: 0, by, limit: 20});
 		const {messages} = await client.next('read');
 		expect(messages.map(({text}) => text)).toEqual(log.messages.map(({position}) => `${500 * position}`));

@@ -1,24 +1,26 @@
-/** The stored form of the index's places, in which a room costs about one byte for each section that has it. */
-import {joinPlace, splitPlace} from '../../model/state/places.ts';
+/** The stored form of the index's audiences, in which a room costs about one byte for each section that has it. */
+import {joinAudience, splitAudience} from '../../model/state/audiences.ts';
 
-type Places = readonly string[] | undefined;
+type Audiences = readonly string[] | undefined;
 
-/** Each of the `places` is a set of `parts`, and each of the `sections` is a set of `places`, or null if that is unknown. */
-export type PackedPlaces = {
+/** Each of the `audiences` is a set of `parts`, and each of the `sections` is a set of `audiences`, or null if that is unknown. */
+export type PackedAudiences = {
 	readonly parts: readonly string[];
-	readonly places: readonly string[];
+	readonly audiences: readonly string[];
 	readonly sections: ReadonlyArray<string | null>;
 };
 
-export function packPlaces(all: readonly Places[]): PackedPlaces {
-	const [placeNumbers, partNumbers] = [new Map<string, number>(), new Map<string, number>()];
-	const sections = all.map(places => (places ? packSet(places, placeNumbers) : null));
-	const places = Array.from(placeNumbers.keys(), place => packSet(splitPlace(place), partNumbers));
-	return {parts: [...partNumbers.keys()], places, sections};
+export function packAudiences(all: readonly Audiences[]): PackedAudiences {
+	const [audienceNumbers, partNumbers] = [new Map<string, number>(), new Map<string, number>()];
+	const sections = all.map(audiences => (audiences ? packSet(audiences, audienceNumbers) : null));
+	const audiences = Array.from(audienceNumbers.keys(), audience =>
+		packSet(splitAudience(audience), partNumbers),
+	);
+	return {parts: [...partNumbers.keys()], audiences, sections};
 }
 
-export function unpackPlaces({parts, places, sections}: PackedPlaces): readonly Places[] {
-	const names = places.map(place => joinPlace(unpackSet(place, parts)));
+export function unpackAudiences({parts, audiences, sections}: PackedAudiences): readonly Audiences[] {
+	const names = audiences.map(audience => joinAudience(unpackSet(audience, parts)));
 	return sections.map(section => (section === null ? undefined : unpackSet(section, names)));
 }
 

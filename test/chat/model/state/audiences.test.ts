@@ -1,15 +1,17 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {filterOfConversation} from '../../../../source/chat/client/conversation-filter.ts';
+import {filterOfConversation} from '../../../../source/chat/model/people/conversation-filter.ts';
 import {Renames} from '../../../../source/chat/model/people/names.ts';
+import {audienceOf, audiencesIn} from '../../../../source/chat/model/state/audiences.ts';
 import {encodeChatMessage} from '../../../../source/chat/model/state/message-codec.ts';
 import {createTest} from '../../../../source/chat/model/state/message-filter.ts';
-import {placeOf, placesIn} from '../../../../source/chat/model/state/places.ts';
 import {conversationOf} from '../../../../source/screen/conversations.ts';
 import {messageAt} from '../../client/fixtures.ts';
 
-test('placesIn finds exactly the places of the messages, whatever their texts imitate', () => {
-	const text = fc.string({unit: fc.constantFrom('"', '\\', 'ж', ']', '"author":"a","nick":"b","room":"#fake"')});
+test('audiencesIn finds exactly the audiences of the messages, whatever their texts imitate', () => {
+	const text = fc.string({
+		unit: fc.constantFrom('"', '\\', 'ж', ']', '"author":"a","nick":"b","room":"#fake"'),
+	});
 	const target = fc.constantFrom(
 		undefined,
 		{isTopic: true},
@@ -23,21 +25,24 @@ test('placesIn finds exactly the places of the messages, whatever their texts im
 		fc.property(fc.array(fc.record({text, nick: text, target})), all => {
 			const messages = all.map((content, index) => messageAt(index + 1, content));
 			const lines = Buffer.from(messages.map(encodeChatMessage).join(''));
-			expect(placesIn(lines)).toEqual([...new Set(messages.map(placeOf))]);
+			expect(audiencesIn(lines)).toEqual([...new Set(messages.map(audienceOf))]);
 		}),
 	);
 });
 
-test('placesIn leaves it to others to report a damaged line', () => {
-	expect(() => placesIn(Buffer.from('"author":"a","nick":"b","room":"#\\x"'))).not.toThrow();
+test('audiencesIn leaves it to others to report a damaged line', () => {
+	expect(() => audiencesIn(Buffer.from('"author":"a","nick":"b","room":"#\\x"'))).not.toThrow();
 });
 
 test("a conversation's filter covers its messages, however names have changed hands", () => {
 	const names = ['ann', 'Bob', 'bob', 'Robert', 'İpek', 'cy'];
 	const [name, person] = [fc.constantFrom(...names), fc.constantFrom('1', '2', '3', '4')];
-	const people = fc.uniqueArray(fc.record({person, nick: name, formerNicks: fc.subarray(names, {maxLength: 2})}), {
-		selector: each => each.person,
-	});
+	const people = fc.uniqueArray(
+		fc.record({person, nick: name, formerNicks: fc.subarray(names, {maxLength: 2})}),
+		{
+			selector: each => each.person,
+		},
+	);
 	const known = fc.dictionary(fc.constantFrom('bob', 'robert', 'cy'), person);
 	const readers = fc.uniqueArray(fc.tuple(person, name), {minLength: 2, selector: ([id]) => id});
 	fc.assert(

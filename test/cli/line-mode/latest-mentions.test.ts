@@ -1,12 +1,12 @@
 import {expect, test} from '@jest/globals';
+import {readLatestMentions} from '../../../cli/line-mode/latest-mentions.ts';
 import {roomOf} from '../../../source/chat/model/state/rooms.ts';
 import {addressesRoom, isMentionOf} from '../../../source/chat/model/text/addressing.ts';
 import {mentionsUser} from '../../../source/screen/attention.ts';
-import {readLatestMentions} from '../../../source/screen/line-mode/latest-mentions.ts';
 import {newConversation} from '../../../source/screen/state.ts';
 import {Random} from '../../../source/simulation/random.ts';
+import {screenInputOf, uiStateOf} from '../../screen/fixtures.ts';
 import {IndexedChat, idOf} from '../../support/indexed-chat.ts';
-import {screenInputOf, uiStateOf} from '../fixtures.ts';
 
 const stateIn = (rooms: readonly string[], change = {}) =>
 	uiStateOf({conversations: ['#main', ...rooms].map(name => newConversation(name)), ...change});
@@ -41,7 +41,12 @@ function chatter(chat: IndexedChat, random: Random, count: number, rooms: number
 		const text = `${chat.position} ${'.'.repeat(200)}`;
 		if (!random.chance(rate)) chat.say('bob', room, text);
 		else if (random.chance(0.2)) chat.refer('bob', 'reply', chat.say('alice', room, 'a question'), text);
-		else chat.say('bob', room, `${random.pick(['@alice', 'Alice:', 'alice', '@all', '@alicia', '`@alice`'])} ${text}`);
+		else
+			chat.say(
+				'bob',
+				room,
+				`${random.pick(['@alice', 'Alice:', 'alice', '@all', '@alicia', '`@alice`'])} ${text}`,
+			);
 	}
 }
 
@@ -50,21 +55,27 @@ test.each([
 	[1, 0.05, false],
 	[100, 0.002, false],
 	[5, 0.004, true],
-])('a first start in %d rooms finds every mention in one pass (rate %d, old replica: %s)', async (count, rate, isOld) => {
-	const chat = new IndexedChat(['alice', 'bob']);
-	chatter(chat, new Random(count), 8000, count + 2, rate);
-	const state = stateIn(Array.from({length: count}, (_, index) => `#r${index}`));
-	const {texts, share} = await start(chat, state, undefined, {isOld});
-	expect(texts).toEqual(expectedIn(chat, state));
-	expect(texts.length).toBeGreaterThan(3);
-	if (!isOld) expect(share).toBeLessThan(1.05);
-	await chat.log.close();
-});
+])(
+	'a first start in %d rooms finds every mention in one pass (rate %d, old replica: %s)',
+	async (count, rate, isOld) => {
+		const chat = new IndexedChat(['alice', 'bob']);
+		chatter(chat, new Random(count), 8000, count + 2, rate);
+		const state = stateIn(Array.from({length: count}, (_, index) => `#r${index}`));
+		const {texts, share} = await start(chat, state, undefined, {isOld});
+		expect(texts).toEqual(expectedIn(chat, state));
+		expect(texts.length).toBeGreaterThan(3);
+		if (!isOld) expect(share).toBeLessThan(1.05);
+		await chat.log.close();
+	},
+);
 
 test('a returning device searches only what is new, and notices what has become of older messages', async () => {
 	const random = new Random(1);
 	const chat = new IndexedChat(['alice', 'bob']);
-	const [plain, oldest] = [chat.say('bob', '#other', 'nothing yet'), chat.say('bob', '#other', '@alice oldest')];
+	const [plain, oldest] = [
+		chat.say('bob', '#other', 'nothing yet'),
+		chat.say('bob', '#other', '@alice oldest'),
+	];
 	chatter(chat, random, 6000, 2, 0);
 	const later = Array.from({length: 19}, (_, index) => chat.say('bob', '#other', `@alice ${index}`));
 	const state = stateIn(['#r0']);
@@ -97,7 +108,9 @@ test('what a device remembers does not hide the mentions of a new nick, a new ro
 	const ignored = new Map([[idOf('eve'), 'eve']]);
 	const {known, texts} = await start(chat, stateIn([], {ignored}));
 	expect(texts).toEqual([]);
-	expect((await start(chat, stateIn([], {ignored, ownNicks: ['alice', 'ally']}), known)).texts).toEqual(['@ally']);
+	expect((await start(chat, stateIn([], {ignored, ownNicks: ['alice', 'ally']}), known)).texts).toEqual([
+		'@ally',
+	]);
 	expect((await start(chat, stateIn(['#ops'], {ignored}), known)).texts).toEqual(['@all']);
 	expect((await start(chat, stateIn([]), known)).texts).toEqual(['@alice']);
 	await chat.log.close();

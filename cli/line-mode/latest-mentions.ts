@@ -1,15 +1,20 @@
 /** Finds the latest messages that mention the user. A device remembers their positions, and then searches only what is new. */
-import {type ReadPart, readPositions} from '../../chat/client/log-reads.ts';
-import {maxMentions, mentionsAfter, mentionTexts, roomMentionText} from '../../chat/client/mentions.ts';
-import {inLogOrder, type Search, searchTogether} from '../../chat/client/shared-search.ts';
-import {isAmendment} from '../../chat/model/state/amendments.ts';
-import type {Alternative} from '../../chat/model/state/message-filter.ts';
-import {loadRoom, roomOf} from '../../chat/model/state/rooms.ts';
-import type {ChatMessage} from '../../chat/model/state/types.ts';
-import {addressesRoom, isMentionOf} from '../../chat/model/text/addressing.ts';
-import {isCountable, mentionsUser} from '../attention.ts';
-import type {ScreenInput} from '../cluster-view.ts';
-import {joinedRooms, type UiState} from '../state.ts';
+import {type ReadPart, readPositions} from '../../source/chat/client/log-reads.ts';
+import {
+	maxMentions,
+	mentionsAfter,
+	mentionTexts,
+	roomMentionText,
+} from '../../source/chat/client/mentions.ts';
+import {inLogOrder, type Search, searchTogether} from '../../source/chat/client/shared-search.ts';
+import {isAmendment} from '../../source/chat/model/state/amendments.ts';
+import type {Alternative} from '../../source/chat/model/state/message-filter.ts';
+import {loadRoom, roomOf} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {addressesRoom, isMentionOf} from '../../source/chat/model/text/addressing.ts';
+import {isCountable, mentionsUser} from '../../source/screen/attention.ts';
+import type {ScreenInput} from '../../source/screen/cluster-view.ts';
+import {joinedRooms, type UiState} from '../../source/screen/state.ts';
 
 /** How many of a room's latest messages are searched for replies to the user, and for their bare nick. */
 const searchedForReplies = 200;
@@ -39,7 +44,14 @@ type Options = {
  * Reads the latest mentions of the user, and in their rooms also `@all` and the recent replies to them. Resolves with
  * them, oldest first, and with what the next search can build on.
  */
-export async function readLatestMentions({read, state, input, through, known: stored, others = []}: Options): Promise<{
+export async function readLatestMentions({
+	read,
+	state,
+	input,
+	through,
+	known: stored,
+	others = [],
+}: Options): Promise<{
 	readonly mentions: readonly ChatMessage[];
 	readonly known: KnownMentions;
 }> {
@@ -48,7 +60,8 @@ export async function readLatestMentions({read, state, input, through, known: st
 		rooms: joinedRooms(state).filter(room => room !== loadRoom),
 		ignored: [...state.ignored.keys()],
 	};
-	const isWithin = (part: readonly string[], whole: readonly string[]) => part.every(each => whole.includes(each));
+	const isWithin = (part: readonly string[], whole: readonly string[]) =>
+		part.every(each => whole.includes(each));
 	const holds =
 		stored !== undefined &&
 		stored.through <= through &&
@@ -59,7 +72,9 @@ export async function readLatestMentions({read, state, input, through, known: st
 	const finder = new MentionFinder(state, input, user.rooms, through);
 	await searchTogether(read, [...finder.searches(known.through), ...others], through, {withEdits: holds});
 	if (!finder.hasEnough) {
-		const earlier = [...finder.edited].filter(position => position > known.after && position <= known.through);
+		const earlier = [...finder.edited].filter(
+			position => position > known.after && position <= known.through,
+		);
 		const positions = [...new Set([...known.positions, ...earlier])];
 		for (const message of await readPositions(read, positions)) finder.add(message);
 		await searchTogether(read, finder.searches(0), known.after);
@@ -130,7 +145,8 @@ class MentionFinder {
 
 	#isExplicit(message: ChatMessage): boolean {
 		return (
-			isMentionOf(message, this.#state.ownNicks) || (this.#rooms.includes(roomOf(message)) && addressesRoom(message))
+			isMentionOf(message, this.#state.ownNicks) ||
+			(this.#rooms.includes(roomOf(message)) && addressesRoom(message))
 		);
 	}
 }

@@ -1,8 +1,8 @@
-import type {Renames} from '../model/people/names.ts';
-import {maxAliases, maxSearchLength} from '../model/protocol/limits.ts';
-import {maxPeople, namesOf} from '../model/state/group-names.ts';
-import type {Partners} from '../model/state/places.ts';
-import {privately} from '../model/state/rooms.ts';
+import {maxAliases, maxSearchLength} from '../protocol/limits.ts';
+import type {Partners} from '../state/audiences.ts';
+import {maxPeople, namesOf} from '../state/group-names.ts';
+import {privately} from '../state/rooms.ts';
+import type {Renames} from './names.ts';
 
 export type ConversationFilter = {readonly room: string; readonly with?: Partners};
 

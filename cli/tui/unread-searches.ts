@@ -1,19 +1,17 @@
 /** Finds the unread messages of a user's conversations in the log, for a screen that has not counted them itself. */
-import {maxExcepted} from '../chat/model/protocol/limits.ts';
-import {isAmendment} from '../chat/model/state/amendments.ts';
-import {isGroup} from '../chat/model/state/group-names.ts';
-import {placeOf} from '../chat/model/state/places.ts';
-import {privately} from '../chat/model/state/rooms.ts';
-import type {ChatMessage} from '../chat/model/state/types.ts';
-import {type Collecting, inLogOrder, latestMatches} from '../chat/client/shared-search.ts';
-import {isIgnored} from './attention.ts';
-import type {ScreenInput} from './cluster-view.ts';
-import {isByUser} from './conversations.ts';
-import type {UiState} from './state.ts';
-import {markNameOf, readPositionsOf} from './update/unread.ts';
 
-/** The maximum number of unread messages that are fetched for each conversation. */
-export const maxUnread = 500;
+import {type Collecting, inLogOrder, latestMatches} from '../../source/chat/client/shared-search.ts';
+import {maxExcepted} from '../../source/chat/model/protocol/limits.ts';
+import {isAmendment} from '../../source/chat/model/state/amendments.ts';
+import {audienceOf} from '../../source/chat/model/state/audiences.ts';
+import {isGroup} from '../../source/chat/model/state/group-names.ts';
+import {privately} from '../../source/chat/model/state/rooms.ts';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {isIgnored} from '../../source/screen/attention.ts';
+import type {ScreenInput} from '../../source/screen/cluster-view.ts';
+import {isByUser} from '../../source/screen/conversations.ts';
+import type {UiState} from '../../source/screen/state.ts';
+import {markNameOf, maxUnread, readPositionsOf} from '../../source/screen/update/unread.ts';
 
 /** What the user has read: everything up to a conversation's read mark, or up to their own latest message in it. */
 export class ReadPositions {
@@ -55,19 +53,20 @@ export class ReadPositions {
 	searchPrivate(after = 0): Collecting {
 		const found: ChatMessage[] = [];
 		const counts = new Map<string, number>();
-		/** How many needless messages have come from each place. */
+		/** How many needless messages have come from each audience. */
 		const surplus = new Map<string, number>();
 		const add = (message: ChatMessage): void => {
-			const place = placeOf(message);
-			const count = counts.get(place) ?? 0;
+			const audience = audienceOf(message);
+			const count = counts.get(audience) ?? 0;
 			if (count < maxUnread && this.isUnread(message)) {
 				found.push(message);
-				counts.set(place, count + 1);
-			} else if (count >= maxUnread || this.#endsUnread(message)) surplus.set(place, (surplus.get(place) ?? 0) + 1);
+				counts.set(audience, count + 1);
+			} else if (count >= maxUnread || this.#endsUnread(message))
+				surplus.set(audience, (surplus.get(audience) ?? 0) + 1);
 		};
 		const wanted = () => {
 			const busiest = [...surplus].sort(([, one], [, other]) => other - one).slice(0, maxExcepted);
-			return {room: privately, after, except: busiest.map(([place]) => place)};
+			return {room: privately, after, except: busiest.map(([audience]) => audience)};
 		};
 		return {found, add, wanted};
 	}
