@@ -133,6 +133,7 @@ export class ClientEndpoint {
 	readonly #limits: EndpointLimits;
 	readonly #admission: Admission;
 	readonly #connections = new Set<ClientConnection>();
+	readonly #scheduler: WorkScheduler;
 	readonly #sessionRouter: SessionRouter;
 	readonly #subscriptions: SubscriberGroups;
 	readonly #logReader: LogReader;
@@ -237,6 +238,7 @@ export class ClientEndpoint {
 		this.#handlers = handlers;
 		this.#limits = limits;
 		const scheduler = new WorkScheduler(host.clock, () => network.dispatched());
+		this.#scheduler = scheduler;
 		this.#admission = new Admission({
 			id,
 			identity,
@@ -320,6 +322,7 @@ export class ClientEndpoint {
 
 	/** Routes results to their clients, batched into one event per connection. */
 	sendResults(results: ReadonlyArray<RequestResult | Rejection>): void {
+		this.#scheduler.onDecided();
 		for (const {client, status} of results) {
 			const connection = status === 'opened' && this.#sessionRouter.connectionOf(client);
 			// This replica may have learned whose key it is only after the session was attached.

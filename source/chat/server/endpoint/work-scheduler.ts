@@ -11,6 +11,8 @@ const maxWorkMs = 50;
  * but not a sustained attack.
  */
 const defaultBurstMs = 1000;
+/** How long after a decision the cluster counts as busy, since more are likely to follow. */
+const busyMs = 200;
 
 type Work = {
 	readonly run: () => unknown;
@@ -18,11 +20,14 @@ type Work = {
 	readonly deferredMs: number;
 	/** Whether the work is charged to a network, and so may be anybody's. */
 	readonly isThrottled: boolean;
+	/** The narrowest part of its fair-share path: a device or a network. A broadcast has none. */
+	readonly sender?: string | undefined;
 };
 
 /**
  * Schedules CPU-bound work for clients through a fair queue. Consensus and storage run between its time slices.
- * Sustained work for people who are neither members nor operators gets at most half of the CPU time.
+ * Sustained work for people who are neither members nor operators gets at most half of the CPU time while it
+ * competes with decisions or with another sender's work. An otherwise idle replica does not pause.
  */
 export class WorkScheduler {
 	readonly #clock: Clock;
@@ -40,6 +45,8 @@ export class WorkScheduler {
 	#changedAt = 0;
 	/** Since when the next slice has been due. */
 	#dueAt = 0;
+	#busyUntil = 0;
+	#lastSender: Work['sender'];
 
 	/** For `dispatched`, see `ClientNetwork`. */
 	constructor(clock: Clock, dispatched: () => Promise<void>, burstMs = defaultBurstMs) {
@@ -59,6 +66,7 @@ export class WorkScheduler {
 			run,
 			deferredMs,
 			isThrottled: isNetwork(path[0] ?? ''),
+			sender: path.at(-1),
 		});
 		this.#schedule();
 	}
@@ -71,6 +79,11 @@ export class WorkScheduler {
 	addBroadcast(run: Work['run']): void {
 		this.#broadcasts.push({run, deferredMs: 0, isThrottled: false});
 		this.#schedule();
+	}
+
+	/** Reports that consensus has decided requests, so that throttled work leaves room for the next ones. */
+	onDecided(): void {
+		this.#busyUntil = this.#clock.now() + busyMs;
 	}
 
 	#schedule(): void {
@@ -90,6 +103,7 @@ export class WorkScheduler {
 		let deferredMs = 0;
 		let workedMs = 0;
 		let throttledMs = 0;
+		let competingMs = 0;
 		const sliceMs = Math.min(maxWorkMs, Math.max(workMs, start - this.#dueAt));
 		while (workedMs < sliceMs && throttledMs < workMs) {
 			const broadcast = this.#owedMs <= 0 || this.#waiting.size === 0 ? this.#broadcasts.shift() : undefined;
@@ -102,12 +116,17 @@ export class WorkScheduler {
 			const turnMs = this.#clock.now() - start + deferredMs - workedMs;
 			this.#owedMs = broadcast ? turnMs : this.#owedMs - turnMs;
 			workedMs += turnMs;
+			// Senders take turns, so one who has two in a row has kept nobody waiting.
+			const isAlone = next.sender === this.#lastSender && start >= this.#busyUntil;
+			this.#lastSender = next.sender;
 			if (next.isThrottled) throttledMs += turnMs;
+			if (next.isThrottled && !isAlone) competingMs += turnMs;
 		}
 
 		// Cap the pause at one time slice, since the measured time may include time spent in other processes.
-		const pauseMs = deferredMs + Math.min(throttledMs, workMs);
-		this.#excessMs += pauseMs;
+		const pauseMs = deferredMs + Math.min(competingMs, workMs);
+		// Work without competition uses up the burst too, so that throttling starts as soon as others have work.
+		this.#excessMs = Math.min(this.#excessMs, this.#burstMs) + deferredMs + Math.min(throttledMs, workMs);
 		this.#changedAt = this.#clock.now();
 		this.#pausedUntil = this.#excessMs > this.#burstMs ? this.#changedAt + pauseMs : 0;
 		this.#isScheduled = false;

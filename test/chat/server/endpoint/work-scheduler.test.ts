@@ -1,9 +1,10 @@
 import {setImmediate as nextTurn} from 'node:timers/promises';
-import {afterEach, expect, jest, test} from '@jest/globals';
+import {afterEach, describe, expect, jest, test} from '@jest/globals';
 import {createReplicaHttpServer} from '../../../../source/chat/server/endpoint/sockets/http-server.ts';
 import {SocketClientNetwork} from '../../../../source/chat/server/endpoint/sockets/socket-client-network.ts';
 import {WorkScheduler} from '../../../../source/chat/server/endpoint/work-scheduler.ts';
 import {systemHost} from '../../../../source/replication/index.ts';
+import {EventQueue} from '../../../../source/simulation/event-queue.ts';
 import {pollUntil} from '../../../support/wait.ts';
 
 const {httpServer, quota} = createReplicaHttpServer({untrusted: 1, total: 1});
@@ -41,12 +42,12 @@ test('gives short tasks as much time as a broadcast took', async () => {
 	expect(order).toBe('MssssMssMM');
 });
 
-test('leaves half of the time for other work, in slices of a few milliseconds', async () => {
+test('leaves half of the time for other work while networks compete, in slices of a few milliseconds', async () => {
 	const scheduler = createScheduler(0);
 	const start = performance.now();
 	let done = 0;
 	for (let count = 0; count < 50; count++)
-		scheduler.add(['10.0.0.1'], () => {
+		scheduler.add([`10.0.0.${count % 2}`], () => {
 			spin(2);
 			done++;
 		});
@@ -65,13 +66,61 @@ test('does not throttle a burst after an idle period', async () => {
 	const pause = jest.spyOn(globalThis, 'setTimeout');
 	const scheduler = createScheduler(100);
 	const work = async (count: number) => {
-		for (let left = count; left > 1; left--) scheduler.add(['10.0.0.1'], () => advance(2));
+		for (let left = count; left > 1; left--) scheduler.add([`10.0.0.${left % 2}`], () => advance(2));
 		await new Promise<void>(done => scheduler.add(['10.0.0.1'], done));
 	};
 	await work(40);
 	expect(pause).not.toHaveBeenCalled();
 	await work(100);
 	expect(pause.mock.calls.reduce((sum, [, ms]) => sum + ms!, 0)).toBeGreaterThan(50);
+});
+
+describe.each([
+	['a newcomer', ['10.0.0.1']],
+	['a regular', ['regulars of 10.0.0.1', 'bob', 'laptop']],
+])('a search by %s that needs 4 s', (_, path) => {
+	/** Returns the simulated milliseconds that it sleeps. `beside` is called in each of its turns of 1 ms. */
+	async function sleepOf(beside: (scheduler: WorkScheduler, turn: number) => unknown): Promise<number> {
+		const events = new EventQueue();
+		let turns = 0;
+		const clock = {
+			...systemHost.clock,
+			now: () => events.now + turns,
+			defer: (run: () => void) => void events.schedule(0, run),
+			schedule(run: () => void, ms: number) {
+				events.schedule(ms, run);
+				return () => {};
+			},
+		};
+		const scheduler = new WorkScheduler(clock, async () => {});
+		const search = () => {
+			beside(scheduler, turns++);
+			if (turns < 4000) scheduler.add(path, search);
+		};
+		scheduler.add(path, search);
+		while (events.runNext(Number.POSITIVE_INFINITY)) await nextTurn();
+		expect(turns).toBe(4000);
+		return events.now;
+	}
+
+	test('never sleeps on an idle replica', async () => {
+		expect(await sleepOf(() => {})).toBe(0);
+	});
+
+	test('hardly sleeps for the probes of idle clients', async () => {
+		const slept = await sleepOf((scheduler, turn) => turn % 50 === 0 && scheduler.add(['ada'], () => {}));
+		expect(slept).toBeLessThan(100);
+	});
+
+	test('sleeps half of the time after its burst while somebody else has work', async () => {
+		expect(await sleepOf(scheduler => scheduler.add(['ada'], () => {}))).toBeGreaterThan(2900);
+	});
+
+	test('sleeps half of the time as soon as requests are decided, and only as long', async () => {
+		const slept = await sleepOf((scheduler, turn) => turn >= 2000 && turn < 2500 && scheduler.onDecided());
+		expect(slept).toBeGreaterThanOrEqual(500);
+		expect(slept).toBeLessThan(650);
+	});
 });
 
 test('never pauses for the work of members, or for broadcasts', async () => {
