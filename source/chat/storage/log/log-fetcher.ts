@@ -7,11 +7,6 @@ import type {RedactedSlot} from '../../model/state/redaction.ts';
 
 /** How long to wait for a reply before asking another peer. The silent peer can be retried slightly later. */
 const retryMs = 1000;
-/**
- * While a leader is active, a replica that is catching up pauses after each part for this multiple of the
- * time the part took. Otherwise, replicas on the same CPU would lose a third of their throughput.
- */
-const restShare = 8;
 /** Pauses stop this long after a transfer starts, which bounds the delay they add. */
 const maxRestMs = 5000;
 /** How long a peer is avoided after it sent invalid data. */
@@ -59,6 +54,8 @@ export class LogFetcher {
 	#progressAtMs = Number.NEGATIVE_INFINITY;
 	/** When the fetcher stops pausing between parts. */
 	#restUntilMs = 0;
+	/** The length of the peer's log, according to the previous part. */
+	#peerLogBytes = Number.POSITIVE_INFINITY;
 	/** The earliest time to retry each peer that did not answer or sent invalid data. */
 	readonly #notBeforeMs = new Map<ReplicaId, number>();
 
@@ -108,12 +105,14 @@ export class LogFetcher {
 		} else if (this.#received.length > maxPartBytes) return this.#discard();
 
 		this.#progressAtMs = clock.now();
+		const hasLogGrown = logBytes > this.#peerLogBytes;
+		this.#peerLogBytes = logBytes;
 		if (nextByte >= logBytes) {
 			// Bytes beyond the end of this peer's log cannot be verified, and the peer that sent them may be gone.
 			this.#clearBuffer();
 			this.#retryAtMs = Number.NEGATIVE_INFINITY;
 			transfers.onComplete();
-		} else if (data !== '') this.#continue(from, receivedAtMs);
+		} else if (data !== '') this.#continue(from, hasLogGrown ? clock.now() - receivedAtMs : 0);
 	}
 
 	/** Returns the offset of the next part. Discards buffered bytes if the local log has grown by other means. */
@@ -139,12 +138,15 @@ export class LogFetcher {
 		this.#options.transfers.send(peer, {type: 'logBytesRequest', fromByte: this.#requestedByte});
 	}
 
-	/** Requests the next part, after a pause if a leader is active. */
-	#continue(peer: ReplicaId, receivedAtMs: number) {
+	/**
+	 * Requests the next part. `competingMs` is how long the last one took if the cluster has decided slots
+	 * meanwhile. The fetcher pauses as long, which leaves half of the time to replicas on the same CPU.
+	 */
+	#continue(peer: ReplicaId, competingMs: number) {
 		const {clock, transfers} = this.#options;
 		const now = clock.now();
 		// Cap the pause, since the measured time is inflated if the process was suspended.
-		const restMs = Math.round(Math.min(restShare * (now - receivedAtMs), this.#restUntilMs - now));
+		const restMs = Math.round(Math.min(competingMs, this.#restUntilMs - now));
 		if (transfers.leader() === null || restMs < 1) return this.#request(peer);
 		this.#retryAtMs = now + restMs + retryMs;
 		clock.schedule(() => this.#request(peer), restMs);

@@ -357,21 +357,28 @@ describe('protecting an active leader', () => {
 	});
 
 	/** Returns how long r0 takes to catch up, excluding its own processing time. */
-	const durationOf = (leader: ReplicaId | null, msPerPart: number): number => {
+	const durationOf = (leader: ReplicaId | null, msPerPart: number, {isBusy = true} = {}): number => {
 		const network = new TestNetwork({leader});
+		let growth = 0;
+		network.intercept = (_from, message) =>
+			isBusy && isPart(message) ? {...message, logBytes: message.logBytes + growth++} : message;
 		network.msPerPart = msPerPart;
 		expect(network.run(20_000)).toBe(true);
 		return network.events.now;
 	};
 
-	test('the replica pauses after each part, but for no more than five seconds', () => {
+	test('the replica pauses for as long as a part took while the log grows, but for no more than five seconds', () => {
 		const withoutRests = durationOf(1, 0);
 		const parts = new TestNetwork({leader: 1});
 		parts.run(1000);
-		expect(durationOf(1, 2) - withoutRests).toBe((parts.requests.length - 1) * 8 * 2);
+		expect(durationOf(1, 2) - withoutRests).toBe((parts.requests.length - 2) * 2);
 		expect(durationOf(1, 200)).toBeLessThan(5000 + withoutRests);
 		// Simulate a process that was suspended for an hour while applying a part.
 		expect(durationOf(1, 3_600_000)).toBeLessThan(5000 + withoutRests);
+	});
+
+	test('the replica does not pause while nobody writes', () => {
+		expect(durationOf(1, 2, {isBusy: false})).toBe(durationOf(1, 0));
 	});
 
 	test('the replica does not pause without a leader, because it may become the next one', () => {
