@@ -43,7 +43,7 @@ export const toSafeJson = (value: unknown): string => escapeUnless(emojiOrUnprin
 
 /** Escapes the matches of `pattern`, except those of its first group. */
 const escapeUnless = (pattern: () => RegExp, text: string): string =>
-	printableAscii.test(text)
+	printableAscii.test(text) || !anyUnprintable().test(text)
 		? text
 		: text.replace(pattern(), (match, kept?: string) => kept ?? match.replace(/./gs, escapeCodeUnit));
 
@@ -104,6 +104,8 @@ const emojiOr = (joiners: string) => `${emoji}|${joiners}(?<=${joinable}.)`;
 
 const keptOnScreenOrInvisible = lazy(() => new RegExp(`(${emojiOr('\\u200c')})|${invisible}`, 'gu'));
 const keptOrInvisible = lazy(() => new RegExp(`(${emojiOr(joiner)})|${invisible}`, 'gu'));
+/** Spares most texts the slow search for emoji, which matters only if they have something to escape. */
+const anyUnprintable = lazy(() => new RegExp(unprintable, 'u'));
 const keptOrUnprintable = lazy(() => new RegExp(`(${emojiOr(joiner)})|${unprintable}`, 'gu'));
 const emojiOrUnprintable = lazy(() => new RegExp(`(${emoji})|${unprintable}`, 'gu'));
 /** Stacked combining marks ("Zalgo" text) that would spill over neighbouring lines or the window frame. */
