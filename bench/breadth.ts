@@ -1,12 +1,14 @@
 import {spawnSync} from 'node:child_process';
-import {existsSync, mkdtempSync, rmSync} from 'node:fs';
+import {existsSync, mkdtempSync, rmSync, statSync} from 'node:fs';
 import {tmpdir} from 'node:os';
 import {join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {parseArgs} from 'node:util';
+import {readStoredIdentity} from '../source/chat/device/identity-file.ts';
 import {exitWithUsageError} from '../test/tools/command-line.ts';
 import {measureBaselines} from './breadth/baselines.ts';
 import {type Row, rows} from './breadth/rows.ts';
+import {joinRooms} from './breadth/screens.ts';
 import {type Cost, Stage} from './breadth/stage.ts';
 import {createSentences, sizeOf, writeTeamChat} from './breadth/team-chat.ts';
 import {showProgress} from './progress.ts';
@@ -66,17 +68,21 @@ async function measureSize(factor: number, discardedRuns: number): Promise<reado
 	const log = join(home, `chat-${factor}.jsonl`);
 	const texts = Array.from({length: size.sent}, createSentences());
 	showProgress(`${size.history} messages: starting`);
-	writeTeamChat(log, size);
+	const account = await readStoredIdentity(join(home, '.local/share/paxos-chat'));
+	writeTeamChat(log, size, account);
 	const baselineMs = await measureBaselines(log, texts);
 	baselineLines.push(
-		`${size.history} messages, CPU ms: ${Object.entries(baselineMs)
+		`${size.history} messages in ${(statSync(log).size / 1e6).toFixed(1)} MB, CPU ms: ${Object.entries(
+			baselineMs,
+		)
 			.map(([name, ms]) => `${name} ${ms.toFixed(1)}`)
 			.join(', ')}\n`,
 	);
 	const stages: Stage[] = [];
 	const results: Result[] = [];
 	try {
-		for (const checkout of checkouts) stages.push(await Stage.launch(checkout, {size, log, texts}));
+		for (const checkout of checkouts) stages.push(await Stage.launch(checkout, {size, log, texts, account}));
+		for (const stage of stages) await joinRooms(stage);
 		for (const row of selected) {
 			const [name, baselines] = row;
 			showProgress(`${size.history} messages: ${name}`);
@@ -107,8 +113,9 @@ function cellsOf(result: Result): readonly string[] {
 		format(own?.replicas.cpuMs),
 		format(own?.program.peakMb),
 		format(own?.replicas.peakMb),
+		format(own?.readMb, 1),
 		format(ratioOf(result), 1),
-		...(checkouts.length > 1 ? [format(cpuMsOf(own) / cpuMsOf(other), 2)] : []),
+		...(checkouts.length > 1 ? [format(cpuMsOf(own) / cpuMsOf(other), 2), format(other?.readMb, 1)] : []),
 	];
 }
 
@@ -117,9 +124,12 @@ function printTable(usual: readonly Result[], large: readonly Result[]): void {
 		const sides = [left, right].map(cells => cells.map(cell => cell.padStart(8)).join(''));
 		process.stdout.write(`${`${name.padEnd(30)}${sides.join(' |')}  ${baseline}`.trimEnd()}\n`);
 	};
-	const columns = checkouts.length > 1 ? 6 : 5;
-	const titles = ['program', 'servers', 'program', 'servers', '÷ base', '÷ other'].slice(0, columns);
-	const units = ['CPU ms', 'CPU ms', 'MB', 'MB', 'CPU', 'CPU'].slice(0, columns);
+	const columns = checkouts.length > 1 ? 8 : 6;
+	const titles = ['program', 'servers', 'program', 'servers', 'servers', '÷ base', '÷ other', 'other'].slice(
+		0,
+		columns,
+	);
+	const units = ['CPU ms', 'CPU ms', 'MB', 'MB', 'read MB', 'CPU', 'CPU', 'read MB'].slice(0, columns);
 	print('usual size | ten times', titles, titles, 'base');
 	print('', units, units);
 	const worstFirst = [...selected.entries()].sort(

@@ -24,19 +24,22 @@ export class LogWriter {
 	constructor(path: string, people: number, version?: number) {
 		this.#path = path;
 		this.#apply(createVersionRequest(version));
-		this.authors = Array.from({length: people}, (_, index) => {
-			const client = index.toString(16).padStart(32, '0');
-			const nick = `person${index}`;
-			const opener = {
-				claimsName: true,
-				device: client,
-				nameKey: nameKeyOf(nick),
-				standing: 'open' as const,
-				invitation: null,
-			};
-			this.#apply({type: 'openSession', client, nick, nonce: client, opener});
-			return {client, nick, session: this.#chat.appliedSlot, sequence: 0};
-		});
+		this.authors = Array.from({length: people}, (_, index) =>
+			this.open(`person${index}`, index.toString(16).padStart(32, '0')),
+		);
+	}
+
+	/** Opens a session for a new person, whose id and device are `client`. */
+	open(nick: string, client: string): Author {
+		const opener = {
+			claimsName: true,
+			device: client,
+			nameKey: nameKeyOf(nick),
+			standing: 'open' as const,
+			invitation: null,
+		};
+		this.#apply({type: 'openSession', client, nick, nonce: client, opener});
+		return {client, nick, session: this.#chat.appliedSlot, sequence: 0};
 	}
 
 	/** The position of the last message. */

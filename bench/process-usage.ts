@@ -8,6 +8,10 @@ export function cpuMsOf(pid: number): number {
 	return nanoseconds / 1e6;
 }
 
+/** Returns the bytes that a process has read so far, from files, whether cached or not, and from sockets. */
+export const bytesReadBy = (pid: number): number =>
+	Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+
 /** Returns the peak resident memory of a process, in MB. */
 export function peakMemoryOf(pid: number): number {
 	const status = readFileSync(`/proc/${pid}/status`, 'utf8');

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import {readFileSync} from 'node:fs';
 import {homedir} from 'node:os';
 import {join} from 'node:path';
-import {setTimeout as sleep} from 'node:timers/promises';
-import type {TestTerminal} from '../../test/support/terminal.ts';
 import type {Baseline} from './baselines.ts';
+import {measureScreen, measureStart, openScreen} from './screens.ts';
 import type {Cost, Dialogue, Stage} from './stage.ts';
-import {languages} from './team-chat.ts';
-import {usageDuring, usageOf} from './usage.ts';
+import {asUser, languages, quietCount, threadRoot} from './team-chat.ts';
 
 /** One feature through one interface. Its CPU time is compared with the sum of its baselines. */
 export type Row = readonly [
@@ -16,7 +14,6 @@ export type Row = readonly [
 	measure: (stage: Stage) => Promise<Cost>,
 ];
 
-const asUser = ['--nick', 'bench'];
 const {rareWord} = languages.Polish;
 const linesPerConnection = 480;
 
@@ -88,30 +85,6 @@ async function measureIrcMessages(stage: Stage): Promise<Cost> {
 	});
 }
 
-/** Opens the TUI, and waits for the end of its search for mentions, which shows only in the replicas' CPU use. */
-async function openScreen(stage: Stage): Promise<TestTerminal> {
-	const screen = stage.openScreen(asUser);
-	await screen.waitUntil(/up 3\/3/);
-	const pids = await stage.cluster.pids();
-	while ((await usageDuring(pids, () => sleep(300))).cpuMs > 45);
-	return screen;
-}
-
-/** Measures inputs to the TUI, each until the screen matches its pattern, or without one, until it changes. */
-async function measureScreen(
-	stage: Stage,
-	steps: ReadonlyArray<readonly [input: string, shown?: RegExp]>,
-): Promise<Cost> {
-	const screen = await openScreen(stage);
-	return stage.measureDuring(screen, async () => {
-		for (const [input, shown] of steps) {
-			const before = screen.text;
-			screen.write(input);
-			await screen.waitUntil(shown ?? (text => text !== before));
-		}
-	});
-}
-
 /** Measures a program that receives the workload's texts, and then `last`. The replicas' work belongs to the rows that send. */
 async function measureReceiving(
 	stage: Stage,
@@ -119,11 +92,11 @@ async function measureReceiving(
 	last: string,
 	untilReceived: () => Promise<unknown>,
 ): Promise<Cost> {
-	const {program, replicas} = await stage.measureDuring(receiver, async () => {
+	const cost = await stage.measureDuring(receiver, async () => {
 		await stage.measureCommand(asUser, [...stage.workload.texts, last]);
 		await untilReceived();
 	});
-	return {program, replicas: {...replicas, cpuMs: 0}};
+	return {...cost, replicas: {...cost.replicas, cpuMs: 0}};
 }
 
 /** Returns the rows for a private conversation with `others` people, or with everybody in a smaller chat. */
@@ -183,7 +156,22 @@ export const rows: readonly Row[] = [
 		['grep'],
 		stage => measureJson(stage, [{read: {room: '#room0', limit: 200}}], /"room":"#room0"/),
 	],
-	['tui open', ['ink', 'grep'], stage => stage.measure(async () => usageOf([(await openScreen(stage)).pid]))],
+	['json read a quiet room', ['grep'], stage => measureJson(stage, [{read: {room: '#quiet'}}], /quiet 1\./)],
+	[
+		'json read a quiet @NICK',
+		['grep'],
+		stage => measureJson(stage, [{read: {room: '@person0'}}], /private 1\./),
+	],
+	['line start', ['start', 'grep'], stage => measureStart(stage, 'line', 'first')],
+	['line start, returning', ['start'], stage => measureStart(stage, 'line', 'again')],
+	['tui open', ['ink', 'grep'], stage => measureStart(stage, 'tui', 'first')],
+	['tui open, returning', ['ink'], stage => measureStart(stage, 'tui', 'again')],
+	[
+		'tui /join a quiet room',
+		['grep'],
+		stage =>
+			measureScreen(stage, [['/join quiet'], ['\r', /quiet 1\./]], [['/part'], ['\r', /^(?!.*quiet 1\.)/s]]),
+	],
 	[
 		'tui search',
 		['start', 'grep'],
@@ -192,7 +180,11 @@ export const rows: readonly Row[] = [
 	[
 		'tui /thread',
 		['start', 'grep'],
-		stage => measureScreen(stage, [['/thread 1'], ['\r', /\b\d+ messages?\b/]]),
+		stage =>
+			measureScreen(stage, [
+				[`/thread ${threadRoot}`],
+				['\r', new RegExp(`\\b${quietCount + 1} messages\\b`)],
+			]),
 	],
 	['tui 20 pages up', ['start'], stage => measureScreen(stage, Array(20).fill(['\u001b[5~']))],
 	[
@@ -303,7 +295,7 @@ export const rows: readonly Row[] = [
 		'tui receive',
 		['append'],
 		async stage => {
-			const screen = await openScreen(stage);
+			const screen = await openScreen(stage, 'tui');
 			const last = `the end, for ${screen.pid}`;
 			return measureReceiving(stage, screen, last, () => screen.waitUntil(text => text.includes(last)));
 		},

@@ -4,13 +4,21 @@ import {connect} from 'node:net';
 import {join, resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import type {Readable, Writable} from 'node:stream';
+import {replaceIdentity} from '../../source/chat/device/identity-file.ts';
+import type {Identity} from '../../source/chat/model/protocol/identity.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';
 import {BenchCluster} from '../cluster.ts';
+import {bytesReadBy} from '../process-usage.ts';
 import type {Size} from './team-chat.ts';
 import {type Usage, usageDuring, usageOfCommand} from './usage.ts';
 
 /** The cost of a feature to the program that the user runs, and to the chat's three replicas. */
-export type Cost = {readonly program: Usage; readonly replicas: Usage};
+export type Cost = {
+	readonly program: Usage;
+	readonly replicas: Usage;
+	/** What the replicas have read together. */
+	readonly readMb: number;
+};
 
 /** A running program that reads and writes lines. */
 export type Dialogue = {
@@ -20,8 +28,13 @@ export type Dialogue = {
 	expect(pattern: RegExp, count?: number): Promise<string>;
 };
 
-/** The input that all checkouts are given at one size: a chat.jsonl, and the texts of new messages. */
-export type Workload = {readonly size: Size; readonly log: string; readonly texts: readonly string[]};
+/** The input that all checkouts are given at one size: a chat.jsonl, the texts of new messages, and the user's key. */
+export type Workload = {
+	readonly size: Size;
+	readonly log: string;
+	readonly texts: readonly string[];
+	readonly account: Identity;
+};
 
 /** One checkout's running chat, with the means to use each of its interfaces and to measure the cost. */
 export class Stage {
@@ -49,13 +62,23 @@ export class Stage {
 		return mkdtempSync(join(this.cluster.path, 'row-'));
 	}
 
+	/** Returns the XDG_DATA_HOME of a device that has the user's key and nothing else. */
+	newDevice(): string {
+		const directory = this.newDirectory();
+		replaceIdentity(join(directory, 'paxos-chat'), this.workload.account);
+		return directory;
+	}
+
 	/** Adds the replicas' share to what `work` reports for the program. */
 	async measure(work: () => Promise<Usage>): Promise<Cost> {
 		let program!: Usage;
-		const replicas = await usageDuring(await this.cluster.pids(), async () => {
+		const pids = await this.cluster.pids();
+		const bytesRead = () => pids.reduce((sum, pid) => sum + bytesReadBy(pid), 0);
+		const before = bytesRead();
+		const replicas = await usageDuring(pids, async () => {
 			program = await work();
 		});
-		return {program, replicas};
+		return {program, replicas, readMb: (bytesRead() - before) / 1e6};
 	}
 
 	/** Measures a command from its start to its exit. */
@@ -97,12 +120,12 @@ export class Stage {
 		};
 	}
 
-	/** Opens the TUI until `endPrograms`, without any state from an earlier run. */
-	openScreen(args: readonly string[]): TestTerminal {
+	/** Runs the command line in a terminal until `endPrograms`. `device` comes from `newDevice`. */
+	openTerminal(args: readonly string[], device: string): TestTerminal {
 		const screen = new TestTerminal(args, {
 			cwd: this.cluster.path,
 			program: [process.execPath, this.#program],
-			environment: {XDG_STATE_HOME: this.newDirectory(), NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE!},
+			environment: {XDG_DATA_HOME: device, NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE!},
 		});
 		this.#cleanups.push(() => screen.dispose());
 		return screen;
