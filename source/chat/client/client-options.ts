@@ -53,6 +53,8 @@ export type ClientOptions = LogReadsOptions & {
 	 * because a program may assume that only the author reads its answer to a private message.
 	 */
 	readonly withGroups?: boolean;
+	/** Keeps the nicks of all guests in the store, which costs a packet for each new guest. Default: false. */
+	readonly withGuests?: boolean;
 	/** Called with redacted messages, including some that were redacted before this client connected. */
 	readonly onRedacted?: (redactions: Redactions) => void;
 	/** Called when the connection's state or description changes. */

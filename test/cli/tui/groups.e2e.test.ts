@@ -38,6 +38,12 @@ test('three people talk in a group that a fourth cannot find, and a draft outlas
 	await eve.waitUntil(/no (?:messages? )?match/i);
 	expect(eve.text).not.toMatch(/secret|answer/);
 
+	// Only a screen that has the list of guests can tell.
+	for (const terminal of [bob, carl]) {
+		terminal.write('/invite zed\r');
+		await terminal.waitUntil(/nobody named zed/);
+	}
+
 	ann.write('unfinished');
 	await ann.waitUntil(/unfinished/);
 	ann.kill('SIGHUP');

@@ -217,6 +217,8 @@ export const clientEvents = {
 			withGroups: v.exactOptional(v.literal(true)),
 			/** Says that pages may have the short form of message-runs.ts. */
 			takesRuns: v.exactOptional(v.literal(true)),
+			/** Declines the `guests` of the roster, which change with every newcomer. A replica may ignore it. */
+			withoutGuests: v.exactOptional(v.literal(true)),
 		}),
 		v.object({role: v.literal('administrator'), version: count, nonce: hexId, proof: digest}),
 	]),

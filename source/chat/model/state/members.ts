@@ -112,8 +112,10 @@ export class Members {
 	readonly #devices: DeviceTable;
 	/** Incremented whenever a person's names, devices or membership change. Not replicated. */
 	version = 0;
-	/** Incremented whenever `renamedPeople`, `memberNicks` or `guestNicks` may have changed. Not replicated. */
+	/** Incremented whenever `renamedPeople` or `memberNicks` may have changed. Not replicated. */
 	rosterVersion = 0;
+	/** Incremented whenever `guestNicks` alone may have changed. Not replicated. */
+	guestsVersion = 0;
 	/** Incremented whenever a member is revoked or a device is removed. Not replicated. */
 	removalCount = 0;
 
@@ -528,7 +530,7 @@ export class Members {
 
 		this.#names.setNick(person, name);
 		this.version++;
-		this.rosterVersion++;
+		this.#onNamesChanged(person);
 		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
 	}
 
@@ -547,8 +549,13 @@ export class Members {
 		return quietest;
 	}
 
+	#onNamesChanged(person: string): void {
+		if (this.#members.has(person) || this.#renamed.has(person)) this.rosterVersion++;
+		else this.guestsVersion++;
+	}
+
 	#forget(person: string): void {
-		this.rosterVersion++;
+		this.#onNamesChanged(person);
 		this.#names.release(person);
 		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#members.delete(person);

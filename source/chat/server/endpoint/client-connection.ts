@@ -34,6 +34,8 @@ export class ClientConnection implements ConnectionUsage {
 	hasSentHello = false;
 	/** Whether the client can decode the short form of a page. */
 	takesRuns = false;
+	/** Whether the client's roster lists the guests. */
+	takesGuests = true;
 	protocolErrors = 0;
 	sharePath: readonly string[];
 	isGateway = false;

@@ -414,6 +414,7 @@ export class ClientEndpoint {
 		const visitor = connection.hasSentHello ? 'a second hello' : identify();
 		connection.hasSentHello = true;
 		connection.takesRuns = 'takesRuns' in hello;
+		connection.takesGuests = !('withoutGuests' in hello);
 		// A denial stops the client, and even a replica that reaches the leader may lack the slot that admits it.
 		// A skipped slot would hold up the read, and nothing behind it has been acknowledged.
 		if (isUnknownDevice(visitor) && !this.#handlers.serviceState().isHoleSkipped)

@@ -25,7 +25,8 @@ export class ProfilePublisher {
 	readonly #sent = new WeakMap<Visitor, {readonly text: string; readonly renameToken: object | undefined}>();
 	/** The oldest roster that a client may have; undefined until the first client is greeted. */
 	#rosterVersion: MembersVersion | undefined;
-	#latest: (MembersVersion & {readonly roster: Roster}) | undefined;
+	/** The latest roster with the guests, and the latest without them. */
+	readonly #latest = new Map<boolean, MembersVersion & {readonly roster: Roster}>();
 	readonly #rosterSender: ChangeSender<'roster'>;
 	#profilesVersion: MembersVersion | undefined;
 	#pausedUntil = 0;
@@ -64,8 +65,8 @@ export class ProfilePublisher {
 	/** Sends the roster to a client that has just completed the handshake. */
 	greet(connection: ClientConnection): void {
 		const {members} = this.#options.chat();
-		this.#rosterVersion ??= {members, version: members.rosterVersion};
-		this.#rosterSender.greet(connection, this.#roster());
+		this.#rosterVersion ??= rosterVersionOf(members, true);
+		this.#rosterSender.greet(connection, this.#roster(connection.takesGuests));
 	}
 
 	/**
@@ -76,31 +77,39 @@ export class ProfilePublisher {
 		const {chat, limits} = this.#options;
 		const {members} = chat();
 		// Compare versions rather than contents: a client may have been greeted between a change and its reversal.
-		const current = {members, version: members.rosterVersion};
+		const current = rosterVersionOf(members, true);
 		if (!this.#rosterVersion || isSame(this.#rosterVersion, current)) return true;
 		if (now < this.#pausedUntil) return false;
-		const roster = this.#roster();
 		const clients = [...connections].filter(({role}) => role === 'client');
-		const sendMs = this.#rosterSender.send(clients, roster) / limits.listCharactersPerMs;
-		const rebuildMs = (JSON.stringify(roster).length * clients.length) / limits.listCharactersPerMs;
+		let sendMs = 0;
+		let rebuildMs = 0;
+		for (const [withGuests, group] of Map.groupBy(clients, ({takesGuests}) => takesGuests)) {
+			const roster = this.#roster(withGuests);
+			const characters = this.#rosterSender.send(group, roster);
+			if (characters === 0) continue;
+			sendMs += characters / limits.listCharactersPerMs;
+			rebuildMs += (JSON.stringify(roster).length * group.length) / limits.listCharactersPerMs;
+		}
+
 		this.#pausedUntil = now + Math.max(sendMs, Math.min(rebuildMs, maxRebuildPauseMs));
 		this.#rosterVersion = current;
 		return true;
 	}
 
 	/** Returns the same roster until it changes, so that all clients can be sent the same changes. */
-	#roster(): Roster {
+	#roster(withGuests: boolean): Roster {
 		const {appliedSlot, chat} = this.#options;
 		const {members} = chat();
-		const current = {members, version: members.rosterVersion};
-		if (this.#latest && isSame(this.#latest, current)) return this.#latest.roster;
+		const current = rosterVersionOf(members, withGuests);
+		const latest = this.#latest.get(withGuests);
+		if (latest && isSame(latest, current)) return latest.roster;
 		const roster = {
 			people: members.renamedPeople(),
 			members: members.memberNicks(),
-			guests: members.guestNicks(),
+			...(withGuests && {guests: members.guestNicks()}),
 			slot: appliedSlot(),
 		};
-		this.#latest = {...current, roster};
+		this.#latest.set(withGuests, {...current, roster});
 		return roster;
 	}
 
@@ -119,6 +128,11 @@ export class ProfilePublisher {
 }
 
 type MembersVersion = {readonly members: Members; readonly version: number};
+
+const rosterVersionOf = (members: Members, withGuests: boolean): MembersVersion => ({
+	members,
+	version: members.rosterVersion + (withGuests ? members.guestsVersion : 0),
+});
 
 const isSame = (known: MembersVersion | undefined, {members, version}: MembersVersion): boolean =>
 	known?.members === members && known.version === version;

@@ -11,7 +11,12 @@ import {personOf} from '../../../support/person-of.ts';
 const opener = {claimsName: true, device: personOf('bob'), standing: 'open' as const, invitation: null};
 
 const clientOf = (emit: (event: string, data: unknown) => void) =>
-	({role: 'client', version: protocolVersion, socket: {id: 'id', emit}}) as unknown as ClientConnection;
+	({
+		role: 'client',
+		takesGuests: true,
+		version: protocolVersion,
+		socket: {id: 'id', emit},
+	}) as unknown as ClientConnection;
 
 /** Creates a publisher that has greeted one client. `lists` collects the renamed people of each broadcast. */
 function startPublisher() {
