@@ -170,7 +170,11 @@ export const rows: readonly Row[] = [
 		'tui /join a quiet room',
 		['grep'],
 		stage =>
-			measureScreen(stage, [['/join quiet'], ['\r', /quiet 1\./]], [['/part'], ['\r', /^(?!.*quiet 1\.)/s]]),
+			measureScreen(
+				stage,
+				[['/join quiet'], ['\r', /quiet 20\./]],
+				[['/part'], ['\r', /^(?!.*quiet 20\.)/s]],
+			),
 	],
 	[
 		'tui search',
