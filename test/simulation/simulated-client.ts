@@ -194,6 +194,7 @@ export class SimulatedClient {
 			environment: this.host.environment,
 			via: random.pick(this.#replicas),
 			readsCorrespondents: this.#readsCorrespondents,
+			withGuests: true,
 		});
 	}
 

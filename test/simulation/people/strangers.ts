@@ -17,6 +17,7 @@ const monitorUnits = 200;
 export function connectStranger(simulation: Simulation, invitation?: string, from = address) {
 	const host = simulation.clientNetwork.addHost(from);
 	const client = new Client({
+		withGuests: true,
 		cluster: simulation.cluster,
 		environment: host.environment,
 		credentials: {identity: host.newIdentity(), invitation},

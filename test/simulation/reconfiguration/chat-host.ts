@@ -198,6 +198,7 @@ export class ChatHost extends ReplicaHost {
 		if (simulation.isHealed) this.#clientHost.restrictTo([id]);
 		const {f, replicas} = withReplicas(this.#configuredCluster, this.#known.list);
 		this.#client ??= new Client({
+			withGuests: true,
 			cluster: {...this.#configuredCluster, f, replicas},
 			credentials: this.#credentials,
 			environment: this.#clientHost.environment,
