@@ -3,7 +3,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import type {TestTerminal} from '../../test/support/terminal.ts';
 import type {Cost, Stage} from './stage.ts';
 import {asUser, joinedRooms} from './team-chat.ts';
-import {usageDuring, usageOf} from './usage.ts';
+import {usageOf} from './usage.ts';
 
 /** The flags of each screen, and what it shows once it has started. */
 const screens = {
@@ -12,7 +12,7 @@ const screens = {
 } as const;
 type Screen = keyof typeof screens;
 
-/** Opens a screen, and waits for the end of its search for mentions, which shows only in the replicas' CPU use. */
+/** Opens a screen, and waits for the end of its search for mentions, which shows only in the replicas' work. */
 export async function openScreen(
 	stage: Stage,
 	name: Screen,
@@ -20,9 +20,11 @@ export async function openScreen(
 ): Promise<TestTerminal> {
 	const screen = stage.openTerminal([...screens[name].flags, ...asUser], device);
 	await screen.waitUntil(screens[name].shown);
-	const pids = await stage.cluster.pids();
-	while ((await usageDuring(pids, () => sleep(300))).cpuMs > 45);
-	return screen;
+	for (;;) {
+		const {replicas, readMb} = await stage.measureDuring(screen, () => sleep(300));
+		// On a busy machine, a search gets little CPU time.
+		if (replicas.cpuMs <= 45 && readMb < 0.05) return screen;
+	}
 }
 
 /** Ends a screen as a person would, so that it stores its state and sends its read marks. */
