@@ -96,6 +96,10 @@ export function decodeLogLines(text: string): readonly LogLine[] | undefined {
 	return lines;
 }
 
+/** Returns the position in the line that begins at `start`, without decoding the line. */
+export const positionOfLine = (lines: string, start: number): number =>
+	Number(lines.slice(start + '{"position":'.length, lines.indexOf(',', start)));
+
 /**
  * Returns the log version mentioned in these lines, or 0 if there is none. It does not decode them, so it
  * also works on lines written by a newer release.

@@ -2,7 +2,7 @@ import {rememberLast} from '../../../common/remember-last.ts';
 import {foldCase, searchable, searchWords} from '../text/searchable.ts';
 import {isAmendment} from './amendments.ts';
 import {audienceOf, isPrivateAudience, isWith, type Partners, readersIn} from './audiences.ts';
-import {decodeLogLines} from './log-lines.ts';
+import {decodeLogLines, positionOfLine} from './log-lines.ts';
 import {isInPeriod, isUnbounded, type Period, reachesInto, type TimeSpan} from './period.ts';
 import {isPrivate, loadRoom, mainRoom, privately, roomOf} from './rooms.ts';
 import type {ChatMessage} from './types.ts';
@@ -185,26 +185,35 @@ const bytesPattern = (text: string): string =>
 		.toString('latin1')
 		.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
-/**
- * Decodes the messages in `bytes` that the prefilter selects, once each. Returns undefined if one of their lines is
- * damaged.
- */
-export function decodeCandidates(bytes: Buffer, prefilter: Prefilter): readonly ChatMessage[] | undefined {
+/** Returns the start and the end of each line in `bytes` that the prefilter selects, by the position in that line. */
+export function findCandidates(
+	bytes: Buffer,
+	prefilter: Prefilter,
+): ReadonlyMap<number, readonly [number, number]> {
 	// Decoding UTF-8 would take longer than the search, and offsets in Latin-1 are those of the bytes.
 	const lines = bytes.toString('latin1');
-	const messages = new Map<number, ChatMessage>();
+	const found = new Map<number, readonly [number, number]>();
 	for (const {head, words} of prefilter) {
 		head.lastIndex = 0;
 		while (head.test(lines)) {
 			if (!words.mayMatch(bytes, head.lastIndex)) continue;
 			const start = lines.lastIndexOf('\n', head.lastIndex - 1) + 1;
-			const end = lines.indexOf('\n', head.lastIndex) + 1;
-			const [line] = decodeLogLines(bytes.toString('utf8', start, end)) ?? [];
-			if (!line) return undefined;
-			if ('text' in line) messages.set(line.position, line);
-			head.lastIndex = end;
+			head.lastIndex = lines.indexOf('\n', head.lastIndex) + 1 || lines.length;
+			found.set(positionOfLine(lines, start), [start, head.lastIndex]);
 		}
 	}
 
-	return [...messages.values()];
+	return found;
+}
+
+/** Decodes the messages that `findCandidates` selects. Returns undefined if one of their lines is damaged. */
+export function decodeCandidates(bytes: Buffer, prefilter: Prefilter): readonly ChatMessage[] | undefined {
+	const messages: ChatMessage[] = [];
+	for (const [start, end] of findCandidates(bytes, prefilter).values()) {
+		const [line] = decodeLogLines(bytes.toString('utf8', start, end)) ?? [];
+		if (!line) return undefined;
+		if ('text' in line) messages.push(line);
+	}
+
+	return messages;
 }

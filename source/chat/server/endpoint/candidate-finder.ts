@@ -3,6 +3,7 @@ import {
 	createPrefilter,
 	createTest,
 	decodeCandidates,
+	findCandidates,
 	type MessageTest,
 	type Prefilter,
 	type ResolvedFilter,
@@ -71,6 +72,13 @@ export class CandidateFinder {
 		// The first section of a trimmed log may span millions of positions that it does not hold.
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);
 		const first = Math.max(after + 1, section.end - maxMessages);
+		const isInRange = (position: number) => position > after && position <= end;
+		// Without words to look for, the prefilter is nearly exact, and decoding its lines here would only repeat later work.
+		if (this.#prefilter && !this.#searchesText)
+			return {
+				candidates: [...findCandidates(bytes, this.#prefilter).keys()].filter(isInRange),
+				distantEdits: [],
+			};
 		const lines = this.#prefilter && decodeCandidates(bytes, this.#prefilter);
 		// Without a prefilter, or with a damaged line, no message can be ruled out.
 		if (!lines)
@@ -80,13 +88,13 @@ export class CandidateFinder {
 			};
 
 		const distantEdits: DistantEdit[] = [];
-		for (let position = first; this.#searchesText && position <= end; position++) {
+		for (let position = first; position <= end; position++) {
 			const edit = hidden.has(position) ? undefined : this.#lastEditOf(position);
 			if (edit !== undefined && edit > section.end) distantEdits.push({position, edit});
 		}
 
 		const matches = lines.flatMap(line => this.#matchesOf(line));
-		return {candidates: matches.filter(position => position > after && position <= end), distantEdits};
+		return {candidates: matches.filter(isInRange), distantEdits};
 	}
 
 	/** Returns the line's position if it passes the filter, and that of the message that it edits if that may pass. */

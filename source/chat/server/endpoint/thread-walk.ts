@@ -1,4 +1,5 @@
 import {repliedPosition} from '../../model/state/amendments.ts';
+import {positionOfLine} from '../../model/state/log-lines.ts';
 import type {MessageFilter} from '../../model/state/message-filter.ts';
 import {privately, roomOf} from '../../model/state/rooms.ts';
 import {
@@ -11,7 +12,6 @@ import {
 
 /** No text can imitate this, because its quotes are escaped. */
 const replyField = /"reference":\{"kind":"reply","position":(\d+)/g;
-const lineStart = '{"position":';
 
 /**
  * Collects the positions of a thread in one pass from its root, since a reply always follows what it answers. A
@@ -70,8 +70,7 @@ export class ThreadWalk {
 		const lines = section.lines().bytes.toString('latin1');
 		for (const {1: parent, index} of lines.matchAll(replyField)) {
 			if (this.#positions[this.#countUpTo(Number(parent)) - 1] !== Number(parent)) continue;
-			const start = lines.lastIndexOf('\n', index) + 1 + lineStart.length;
-			const position = Number(lines.slice(start, lines.indexOf(',', start)));
+			const position = positionOfLine(lines, lines.lastIndexOf('\n', index) + 1);
 			if (position > this.through) this.#positions.push(position);
 		}
 
