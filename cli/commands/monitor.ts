@@ -1,7 +1,13 @@
 import {setTimeout as sleep} from 'node:timers/promises';
 import {isDeepStrictEqual} from 'node:util';
 import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
-import type {MonitorReport, ReplicaReport} from '../../source/chat/admin/monitor/monitor-report.ts';
+import {
+	caveatIn,
+	comparedReplicas,
+	type MonitorReport,
+	type ReplicaReport,
+} from '../../source/chat/admin/monitor/monitor-report.ts';
+import {listOf} from '../../source/chat/model/protocol/event-text.ts';
 import {isCutOff} from '../../source/chat/model/protocol/events.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {toSafeJson} from '../../source/common/safe-text.ts';
@@ -60,10 +66,9 @@ async function printRepeatedly(client: Monitor, {flags}: Context): Promise<numbe
 /** The report's columns, apart from the hash. For a local cluster, the table fits in 80 columns. */
 const tableHeader = ['id', 'address', 'state', 'view', 'role', 'decided', 'applied', 'msgs'];
 
-function formatReport(
-	{replicas, agreement, comparedAt, freshThrough, leftOut, why}: MonitorReport,
-	flags: Flags,
-): readonly string[] {
+function formatReport(report: MonitorReport, flags: Flags): readonly string[] {
+	const {replicas, agreement, comparedAt, freshThrough, why} = report;
+	const compared = comparedReplicas(report);
 	const text = (value: unknown) => String(value ?? '-');
 	const newest = replicas.reduce((one, other) => (compareViews(other, one) > 0 ? other : one));
 	const currentVoters = newest.voters ?? [];
@@ -79,7 +84,7 @@ function formatReport(
 		text(replica.decided),
 		text(replica.executed),
 		text(replica.messages),
-		replica.hashSlot === comparedAt ? text(replica.hash?.slice(0, 8)) : '-',
+		compared.includes(replica) ? text(replica.hash?.slice(0, 8)) : '-',
 	]);
 	const remarks = replicas.flatMap(({id, why, epoch, role, faults}) =>
 		[
@@ -95,11 +100,14 @@ function formatReport(
 			faults?.loss && `drops ${Math.round(faults.loss * 100)}% of the messages from its peers`,
 		].flatMap(remark => (remark ? [`r${id}: ${remark}`] : [])),
 	);
-	const where = comparedAt === null ? '' : ` at slot ${comparedAt}`;
-	const missing = leftOut.length === 0 ? '' : `, without ${leftOut.map(id => `r${id}`).join(' ')}`;
+	const where = comparedAt === null ? '' : ` at slot ${comparedAt} on ${listOf(compared.map(({id}) => id))}`;
+	const caveats = replicas.flatMap(replica => {
+		const caveat = caveatIn(report, replica);
+		return caveat ? [`; r${replica.id} is ${caveat}`] : [];
+	});
 	const summary = [
 		currentVoters.length > 0 && `epoch ${newest.epoch}: ${currentVoters.map(id => `r${id}`).join(' ')} vote`,
-		`agreement ${agreement}${where}${missing}`,
+		`agreement ${agreement}${where}${caveats.join('')}`,
 		freshThrough === null && 'possibly stale: not confirmed by a majority',
 		why,
 	].flatMap(line => line || []);

@@ -110,7 +110,7 @@ describe('paxos-chat cluster', () => {
 		expect(stdout).toMatch(/^id +address +state +view +role/);
 		for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
 		expect(stdout).toMatch(/^r2 +127\.0\.0\.1:\d+ +up/m);
-		expect(stdout).toMatch(/^agreement identical at slot \d+$/m);
+		expect(stdout).toMatch(/^agreement identical at slot \d+ on r0 r1 r2$/m);
 		const {state, agreement, replicas} = await readMonitor();
 		expect([state, agreement]).toEqual(['ok', 'identical']);
 		expect(replicas.map(({messages}) => messages)).toEqual([1, 1, 1]);

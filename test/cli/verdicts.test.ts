@@ -26,17 +26,17 @@ test('--batch fails if its last message is missing from the log', async () => {
 	expect(code).toBe(exitCodes.unavailable);
 });
 
-test('--batch names a compared replica whose file lacks the batch', async () => {
+test('--batch names a replica whose file lacks the batch, and compares the others to its end', async () => {
 	const cluster = await InProcessCluster.create(1);
 	await Promise.all([cluster.start(0), cluster.start(1), cluster.start(2, {loss: 1})]);
 	const lastSlot = () => cluster.messages(0).at(-1)!.slot;
 	const plain = await run(cluster.config, '--batch', '3', '--plain', '--via', '0');
-	expect(plain.stdout).toContain(`; r2 is electing; the longest log reaches slot ${lastSlot()}\n`);
+	expect(plain.stdout).toMatch(new RegExp(` on r0 r1 up to slot ${lastSlot()}, hash \\w+; r2 is behind\n`));
 	const json = await run(cluster.config, '--batch', '3', '--json', '--via', '0');
 	expect(JSON.parse(json.stdout)).toMatchObject({
 		agreement: 'identical',
-		comparedAt: 1,
-		compared: [0, 1, 2],
+		comparedAt: lastSlot(),
+		compared: [0, 1],
 		notUp: [{id: 2, state: 'electing'}],
 		highestSlot: lastSlot(),
 	});

@@ -132,7 +132,7 @@ export class SimulatedCluster {
 		const statuses = this.alive.map(id => this.replica(id)!.status.status());
 		for (const status of statuses) this.monitor.onStatus(status, Date.now());
 		const hashAt = async (id: ReplicaId, slot: Slot) => this.replica(id)?.status.hashAt(slot) ?? null;
-		this.monitor.setAgreement(await compareLogs(statuses, hashAt));
+		this.monitor.setAgreement(await compareLogs(statuses, hashAt, this.monitor.expectedSlot(Date.now())));
 	}
 
 	/** Creates the secret and the storage of all replicas, and copies them to each machine. */

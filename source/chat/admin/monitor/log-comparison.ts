@@ -1,83 +1,95 @@
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
 import {listOf} from '../../model/protocol/event-text.ts';
 import type {HashResponse} from '../../model/protocol/events.ts';
-import type {Agreement} from './monitor-store.ts';
+import type {Agreement, MonitoredReplica} from './monitor-store.ts';
 
 export type ComparableReplica = {readonly id: ReplicaId; readonly appliedSlot: Slot};
 /** Requests a replica's log hash after a slot. Resolves with null on timeout. */
 export type RequestHash = (id: ReplicaId, slot: Slot) => Promise<HashResponse | null>;
 
+/** The hashes that replicas have returned for one slot. */
+type Sample = {readonly slot: Slot; readonly hashes: Agreement['hashes']};
+
 const emptyLogHash = '0'.repeat(64);
-/** Limits the comparison rounds in case of bogus responses. Each round excludes a replica or moves to a lower slot. */
-const maxRounds = 20;
 
 /**
- * Compares the log hashes of live replicas at the highest slot that all of them have applied. Replicas keep
- * only recent hashes, so one that lags too far behind the others is excluded.
+ * Compares the logs of live replicas, each pair at the end of the shorter one. Any difference is a divergence.
+ * Otherwise the result names one slot, and the replicas that have returned a hash for it. A replica that has not
+ * reached `expectedSlot` is left out instead of lowering that slot, unless no two others can be compared.
  */
 export async function compareLogs(
 	replicas: readonly ComparableReplica[],
 	requestHash: RequestHash,
+	expectedSlot: Slot,
 ): Promise<Agreement> {
-	let included = replicas;
-	const leftOut: ReplicaId[] = [];
-	for (let round = 0; round < maxRounds; round++) {
-		const slowest = included.toSorted((a, b) => a.appliedSlot - b.appliedSlot || a.id - b.id)[0];
-		if (slowest === undefined || included.length < 2)
-			return unknownAgreement(
-				leftOut,
-				leftOut.length > 0 ? 'the replicas are too far apart' : 'fewer than two replicas answered',
-			);
-		const slot = slowest.appliedSlot;
-		if (slot === 0)
-			return createAgreement(
-				slot,
-				included.map(({id}) => ({id, hash: emptyLogHash})),
-				leftOut,
-			);
-		const answers = await Promise.all(
-			included.map(async ({id}) => ({id, answer: await requestHash(id, slot)})),
-		);
-		const hashes = answers.flatMap(({id, answer}) => (answer?.hash ? [{id, hash: answer.hash}] : []));
-		if (hashes.length === included.length) return createAgreement(slot, hashes, leftOut);
-		// A replica that did not respond is down. One that no longer reports the slot as applied has restarted.
-		const stillUp = answers.flatMap(({id, answer}) => {
-			if (answer === null) return [];
-			return [
-				{id, appliedSlot: answer.hash === null && answer.appliedSlot < slot ? answer.appliedSlot : slot},
-			];
-		});
-		const isHashDropped = answers.every(
-			({answer}) => answer !== null && (answer.hash || answer.appliedSlot >= slot),
-		);
-		if (isHashDropped) {
-			leftOut.push(slowest.id);
-			included = included.filter(({id}) => id !== slowest.id);
-		} else included = stillUp;
-	}
-
-	return unknownAgreement(leftOut, 'replicas keep starting and stopping');
+	const ends = replicas.map(({appliedSlot}) => appliedSlot).sort((one, other) => other - one);
+	// Nobody shares the end of the longest log, unless another is just as long.
+	const all = await Promise.all(
+		[...new Set(ends.slice(1))].map(slot => sampleAt(slot, replicas, requestHash)),
+	);
+	const samples = all.filter(({hashes}) => hashes.length > 1);
+	const [fullest] = samples
+		.filter(({slot}) => slot >= expectedSlot)
+		.sort((one, other) => other.hashes.length - one.hashes.length);
+	const shown = samples.findLast(dissenterOf) ?? fullest ?? samples[0];
+	if (shown !== undefined) return agreementOf(shown, replicas);
+	return {
+		state: 'unknown',
+		comparedAt: null,
+		hashes: [],
+		leftOut: replicas.flatMap(({id, appliedSlot}) => (appliedSlot < expectedSlot ? [id] : [])),
+		description: `not compared: ${replicas.length < 2 ? 'fewer than two replicas answered' : 'no two hashes of the same slot'}`,
+	};
 }
 
-function createAgreement(slot: Slot, hashes: Agreement['hashes'], leftOut: readonly ReplicaId[]): Agreement {
-	const [first] = hashes;
-	const other = hashes.find(({hash}) => hash !== first?.hash);
-	const rest = leftOut.length === 0 ? '' : `; left out, too far behind: ${listOf(leftOut)}`;
+/** Collects the hashes of a slot. A replica has none if it is silent, has restarted, or no longer keeps that one. */
+async function sampleAt(
+	slot: Slot,
+	replicas: readonly ComparableReplica[],
+	requestHash: RequestHash,
+): Promise<Sample> {
+	const answers = await Promise.all(
+		replicas
+			.filter(({appliedSlot}) => appliedSlot >= slot)
+			.map(async ({id}) => ({id, hash: slot === 0 ? emptyLogHash : (await requestHash(id, slot))?.hash})),
+	);
+	return {slot, hashes: answers.flatMap(({id, hash}) => (hash ? [{id, hash}] : []))};
+}
+
+/** Returns the first replica whose hash differs from that of the first one. */
+const dissenterOf = ({hashes}: Sample) => hashes.find(({hash}) => hash !== hashes[0]!.hash);
+
+function agreementOf(sample: Sample, replicas: readonly ComparableReplica[]): Agreement {
+	const {slot, hashes} = sample;
+	const compared = hashes.map(({id}) => id);
+	const leftOut = replicas.map(({id}) => id).filter(id => !compared.includes(id));
 	const facts = {comparedAt: slot, hashes, leftOut};
-	if (other !== undefined)
-		return {
-			...facts,
-			state: 'diverged',
-			description: `DIVERGENCE r${first!.id} != r${other.id} at slot <= ${slot}${rest}`,
-		};
-	const compared = listOf(hashes.map(({id}) => id).toSorted((a, b) => a - b));
-	return {...facts, state: 'identical', description: `identical up to slot ${slot} on ${compared}${rest}`};
+	const other = dissenterOf(sample);
+	return other === undefined
+		? {...facts, state: 'identical', description: `identical up to slot ${slot} on ${listOf(compared)}`}
+		: {
+				...facts,
+				state: 'diverged',
+				description: `DIVERGENCE r${compared[0]} != r${other.id} at slot <= ${slot}`,
+			};
 }
 
-const unknownAgreement = (leftOut: readonly ReplicaId[], reason: string): Agreement => ({
-	state: 'unknown',
-	comparedAt: null,
-	hashes: [],
-	leftOut,
-	description: `not compared: ${reason}`,
-});
+type ComparedReplica = Pick<MonitoredReplica, 'state'> & {
+	/** Null if the replica has reported nothing. */
+	readonly appliedSlot: Slot | null;
+	readonly isCompared: boolean;
+};
+
+/**
+ * Returns why a comparison says less about a replica than about the others: it is `behind`, or it is `unchecked`,
+ * because it has returned no hash or has only just connected. Undefined if neither holds, or if the replica is down.
+ */
+export function caveatOf(
+	{state, appliedSlot, isCompared}: ComparedReplica,
+	comparedAt: Slot | null,
+): 'behind' | 'unchecked' | undefined {
+	if (state === 'down' || appliedSlot === null || comparedAt === null) return undefined;
+	if (state === 'behind') return 'behind';
+	if (isCompared) return undefined;
+	return appliedSlot < comparedAt ? 'behind' : 'unchecked';
+}

@@ -6,8 +6,10 @@ import {
 	type Slot,
 	viewInEpoch,
 } from '../../../consensus/index.ts';
+import {listOf} from '../../model/protocol/event-text.ts';
 import type {Status} from '../../model/protocol/events.ts';
 import type {ClusterHealth} from './cluster-health.ts';
+import {caveatOf} from './log-comparison.ts';
 import type {Agreement, MonitoredReplica} from './monitor-store.ts';
 
 /** Output of `monitor --once --json`. Unknown values are null. */
@@ -19,7 +21,7 @@ export type MonitorReport = ClusterHealth & {
 	readonly freshThrough: Slot | null;
 	readonly agreement: Agreement['state'];
 	readonly comparedAt: Slot | null;
-	/** Live replicas that are too far behind to be compared. */
+	/** The live replicas that `agreement` does not cover, because they are behind or unchecked. */
 	readonly leftOut: readonly ReplicaId[];
 	readonly replicas: readonly ReplicaReport[];
 };
@@ -53,19 +55,22 @@ type FromStatus<Key extends keyof Status> = {readonly [Each in Key]: Status[Each
 export const confirmedLength = ({freshThrough, replicas}: MonitorReport): number | null =>
 	freshThrough === null ? null : Math.max(...replicas.map(({messages}) => messages ?? 0));
 
-export const createReport = (replicas: readonly MonitoredReplica[], agreement: Agreement) => ({
-	agreement: agreement.state,
-	comparedAt: agreement.comparedAt,
-	leftOut: agreement.leftOut,
-	replicas: replicas.map(replica => createReplicaReport(replica, agreement)),
-});
+export function createReport(replicas: readonly MonitoredReplica[], agreement: Agreement) {
+	const {state, comparedAt, hashes} = agreement;
+	const reports = replicas.map(replica => createReplicaReport(replica, agreement));
+	// This includes a replica that has connected during the comparison.
+	const uncompared = reports.filter(
+		({id, executed}) => executed !== null && !hashes.some(each => each.id === id),
+	);
+	const leftOut = comparedAt === null ? agreement.leftOut : uncompared.map(({id}) => id);
+	return {agreement: state, comparedAt, leftOut, replicas: reports};
+}
 
 function createReplicaReport(
 	{id, address, state, description, ...replica}: MonitoredReplica,
-	{hashes, comparedAt, leftOut}: Agreement,
+	{hashes, comparedAt}: Agreement,
 ): ReplicaReport {
 	const compared = hashes.find(each => each.id === id);
-	const leftOutReason = leftOut.includes(id) ? 'too far behind to be compared' : '';
 	// Ignore the last status of a replica that is down, since it is stale.
 	const status = state === 'down' ? null : replica.status;
 	const view = status?.view ?? noView;
@@ -73,7 +78,7 @@ function createReplicaReport(
 		id,
 		address,
 		state,
-		why: [description, leftOutReason].filter(each => each !== '').join('; ') || null,
+		why: description || null,
 		epoch: view === noView ? null : epochOf(view),
 		view: view === noView ? null : viewInEpoch(view),
 		leader: status?.leader ?? null,
@@ -104,10 +109,15 @@ type LogVerdict = Pick<MonitorReport, 'agreement' | 'comparedAt'> & {
 	readonly highestSlot: Slot | null;
 };
 
-type Comparison = Pick<MonitorReport, 'agreement' | 'comparedAt' | 'replicas'>;
+type Comparison = Pick<MonitorReport, 'agreement' | 'comparedAt' | 'leftOut' | 'replicas'>;
 
-const comparedReplicas = ({comparedAt, replicas}: Comparison) =>
-	replicas.filter(({hashSlot}) => hashSlot !== null && hashSlot === comparedAt);
+/** Returns the replicas whose hashes were compared. */
+export const comparedReplicas = ({comparedAt, leftOut, replicas}: Comparison): readonly ReplicaReport[] =>
+	replicas.filter(({id, hashSlot}) => hashSlot !== null && hashSlot === comparedAt && !leftOut.includes(id));
+
+/** Returns a word for a replica that is behind or unchecked; see `caveatOf`. */
+export const caveatIn = ({comparedAt, leftOut}: Comparison, {id, state, executed}: ReplicaReport) =>
+	caveatOf({state, appliedSlot: executed, isCompared: !leftOut.includes(id)}, comparedAt);
 
 /** Returns the facts that `formatAgreement` puts into words. */
 export function logVerdictOf(report: Comparison): LogVerdict {
@@ -123,8 +133,8 @@ export function logVerdictOf(report: Comparison): LogVerdict {
 }
 
 /**
- * One line that says whether the logs agree, and which replicas were compared. Logs are compared only as far as
- * the shortest, so if one of those replicas is not up, the line also says how far the longest goes.
+ * One line that says whether the logs agree, and which replicas were compared. If one of those replicas is not
+ * up, it may have lowered the slot, so the line also says how far the longest log goes.
  */
 export function formatAgreement(report: Comparison): string {
 	const {agreement, comparedAt, highestSlot} = logVerdictOf(report);
@@ -132,11 +142,12 @@ export function formatAgreement(report: Comparison): string {
 	const compared = comparedReplicas(report);
 	if (agreement === 'diverged')
 		return `logs DIVERGED by slot ${comparedAt}: ${compared.map(({id, hash}) => `r${id} ${hash!.slice(0, 8)}`).join(', ')}`;
-	const names = compared.map(({id}) => `r${id}`).join(' ');
-	const caveats = report.replicas
-		.filter(replica => replica.state !== 'up' || !compared.includes(replica))
-		.map(({id, state}) => `; r${id} ${state === 'up' ? 'was not compared' : `is ${state}`}`);
-	if (highestSlot !== null && compared.some(({state}) => state !== 'up'))
+	const names = listOf(compared.map(({id}) => id));
+	const caveats = report.replicas.flatMap(replica => {
+		const state = caveatIn(report, replica) ?? replica.state;
+		return state === 'up' ? [] : [`; r${replica.id} is ${state}`];
+	});
+	if (highestSlot !== comparedAt && compared.some(({state}) => state !== 'up'))
 		caveats.push(`; the longest log reaches slot ${highestSlot}`);
 	return `logs identical on ${names} up to slot ${comparedAt}, hash ${compared[0]!.hash!.slice(0, 8)}${caveats.join('')}`;
 }

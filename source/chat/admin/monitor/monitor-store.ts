@@ -58,7 +58,7 @@ export type Agreement = {
 	/** The slot after which the hashes were compared. */
 	readonly comparedAt: Slot | null;
 	readonly hashes: ReadonlyArray<{readonly id: ReplicaId; readonly hash: string}>;
-	/** Live replicas that are too far behind to be compared. */
+	/** The replicas that were live, but have no hash for that slot. */
 	readonly leftOut: readonly ReplicaId[];
 	readonly description: string;
 };
@@ -158,6 +158,17 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 	/** The highest slot that any replica has reported as applied. */
 	get appliedSlot(): Slot {
 		return this.#appliedMarks.at(-1)?.appliedSlot ?? 0;
+	}
+
+	/** Returns the slot that a replica has applied if it keeps up. It covers what was last found to be identical. */
+	expectedSlot(now: number): Slot {
+		const compared = this.#agreement.comparedAt ?? 0;
+		return Math.max(compared, this.appliedSlot - behindSlots, this.#overdueSlot(now));
+	}
+
+	/** Returns the highest slot that was reported as applied at least `behindMs` ago. */
+	#overdueSlot(now: number): Slot {
+		return this.#appliedMarks.findLast(({at}) => at <= now - behindMs)?.appliedSlot ?? 0;
 	}
 
 	get agreement(): Agreement {
@@ -348,8 +359,7 @@ export class MonitorStore extends Store<MonitorSnapshot> {
 		const slots = this.appliedSlot - status.appliedSlot;
 		const distance = countOf(slots, 'slot');
 		if (slots > behindSlots) return {state: 'behind', description: `${distance} behind`};
-		const [mark] = this.#appliedMarks;
-		if (mark !== undefined && mark.at <= now - behindMs && status.appliedSlot < mark.appliedSlot)
+		if (status.appliedSlot < this.#overdueSlot(now))
 			return {state: 'behind', description: `${distance} and more than 2 s behind`};
 		return {state: 'up', description: ''};
 	}

@@ -69,7 +69,9 @@ export class Monitor {
 	#isComparing = false;
 	/** The cluster id reported by each replica that has responded. */
 	readonly #clusterIds = new Map<ReplicaId, string>();
-	/** A fingerprint of the replicas, slots and hashes at the last comparison. */
+	/** The replicas that were live at the last comparison. */
+	#comparedIds = '';
+	/** A fingerprint of the slots and hashes at the last comparison, or '' if that needs to be repeated. */
 	#comparedStatuses = '';
 	/** The number of the latest `confirm` request. */
 	#lastRound = 0;
@@ -109,7 +111,7 @@ export class Monitor {
 					(hole === null || hole !== this.leader?.hole),
 			),
 		]);
-		const agreement = await this.#compare();
+		const agreement = await this.#compare(mark);
 		if (this.#isClosed) throw new ClientError('closed', 'the monitor was closed');
 		this.store.setAgreement(agreement);
 		this.store.refresh(steadyTime());
@@ -275,26 +277,37 @@ export class Monitor {
 	}
 
 	#compareWhenDue(nowMs: number): void {
-		if (this.#isComparing || nowMs - this.#comparedAt < this.#compareIntervalMs) return;
+		const live = this.#liveReplicas();
+		const ids = live.map(({id}) => id).join();
+		// A replica that comes or goes does not wait for the interval.
+		const isDue = ids !== this.#comparedIds || nowMs - this.#comparedAt >= this.#compareIntervalMs;
+		if (this.#isComparing || !isDue) return;
 		// Skip the comparison while statuses are unchanged.
-		const statuses = this.#liveReplicas()
-			.map(({id, status}) => `${id} ${status!.appliedSlot} ${status!.hash}`)
+		const expectedSlot = this.store.expectedSlot(nowMs);
+		const statuses = live
+			.map(
+				({id, status}) =>
+					`${id} ${status!.appliedSlot} ${status!.hash} ${status!.appliedSlot < expectedSlot}`,
+			)
 			.join();
 		if (statuses === this.#comparedStatuses && nowMs - this.#comparedAt < maxComparisonAgeMs) return;
 		this.#comparedAt = nowMs;
+		this.#comparedIds = ids;
 		this.#isComparing = true;
-		void this.#compare().then(agreement => {
+		void this.#compare(expectedSlot).then(agreement => {
 			this.#isComparing = false;
-			this.#comparedStatuses = agreement.state === 'identical' ? statuses : '';
+			const isComplete = agreement.state === 'identical' && agreement.leftOut.length === 0;
+			this.#comparedStatuses = isComplete ? statuses : '';
 			this.store.setAgreement(agreement);
 		});
 	}
 
-	#compare(): Promise<Agreement> {
+	#compare(expectedSlot: Slot): Promise<Agreement> {
 		const live = this.#liveReplicas().map(({id, status}) => ({id, appliedSlot: status!.appliedSlot}));
 		return compareLogs(
 			live,
 			(id, slot) => this.#replicaMonitors.get(id)?.requestHash(slot) ?? Promise.resolve(null),
+			expectedSlot,
 		);
 	}
 

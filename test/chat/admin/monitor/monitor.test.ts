@@ -4,7 +4,7 @@ import {type AddressInfo, connect, createServer} from 'node:net';
 import {isDeepStrictEqual} from 'node:util';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {Monitor, type MonitorOptions} from '../../../../source/chat/admin/monitor/monitor.ts';
-import {formatAgreement} from '../../../../source/chat/admin/monitor/monitor-report.ts';
+import {formatAgreement, logVerdictOf} from '../../../../source/chat/admin/monitor/monitor-report.ts';
 import {MonitorStore} from '../../../../source/chat/admin/monitor/monitor-store.ts';
 import {notRunning} from '../../../../source/chat/client/connection-failure.ts';
 import type {Status} from '../../../../source/chat/model/protocol/events.ts';
@@ -275,10 +275,19 @@ describe('Monitor.once', () => {
 			'knows no leader in view 3',
 			null,
 		]);
-		expect(report).toMatchObject({agreement: 'identical', comparedAt: 3999});
+		expect(report).toMatchObject({agreement: 'identical', comparedAt: 5000, leftOut: [1, 2]});
 		expect(formatAgreement(report)).toMatch(
-			/slot 3999, hash \w+; r1 is behind; r2 is behind; r3 is electing; the longest log reaches slot 5000$/,
+			/^logs identical on r0 r3 r4 up to slot 5000, hash \w+; r1 is behind; r2 is behind; r3 is electing$/,
 		);
+	});
+
+	test('does not count a replica as compared if it has returned no hash', async () => {
+		const {cluster} = await startAt(7, 3, [{hash: () => null}]);
+		const report = await createMonitor({cluster}).once();
+		expect(formatAgreement(report)).toMatch(
+			/^logs identical on r1 r2 up to slot 7, hash \w+; r0 is unchecked$/,
+		);
+		expect(logVerdictOf(report).compared).toEqual([1, 2]);
 	});
 
 	test('excludes a replica that is too far behind from the comparison', async () => {
@@ -292,7 +301,7 @@ describe('Monitor.once', () => {
 		expect(report).toMatchObject({agreement: 'identical', comparedAt: 30_000, leftOut: [2]});
 		expect(report.replicas[2]).toMatchObject({
 			state: 'behind',
-			why: '29990 slots behind; too far behind to be compared',
+			why: '29990 slots behind',
 			hash: '0'.repeat(64),
 			hashSlot: 10,
 		});
@@ -312,6 +321,19 @@ describe('Monitor.once', () => {
 });
 
 describe('Monitor', () => {
+	test('compares as soon as a replica returns, and keeps the slot if that one is behind', async () => {
+		const {cluster, r0} = await startAt(4);
+		const {store} = createMonitor({cluster, compareIntervalMs: 3_600_000});
+		const isComparedOn = (names: string) => store.agreement.description.endsWith(` on ${names}`);
+		await until('all are compared', () => isComparedOn('r0 r1 r2'));
+		await r0.stop();
+		await until('the others are compared', () => isComparedOn('r1 r2'));
+		r0.setStatus(progress(3));
+		await r0.start();
+		await until('it is left out', () => store.agreement.leftOut.length > 0);
+		expect(store.agreement).toMatchObject({leftOut: [0], description: 'identical up to slot 4 on r1 r2'});
+	});
+
 	test('follows a replica through a restart, and collects its events', async () => {
 		const {cluster, r0} = await startAt(3);
 		const {store} = createMonitor({cluster, compareIntervalMs: 100});
@@ -439,6 +461,14 @@ describe('MonitorStore', () => {
 		expect(stateAfter(2200, 1500, 1000)).toBe('behind');
 		expect(stateAfter(2300, 1500, 1001)).toBe('up');
 		expect(stateAfter(4100, 1500, 1499)).toBe('behind');
+	});
+
+	test('expects a slot of every replica once it is two seconds old, or has been compared', () => {
+		store.onStatus(statusOf(0, {appliedSlot: 10}), start);
+		store.onStatus(statusOf(0, {appliedSlot: 20}), start + 1000);
+		expect([1999, 2000, 3000].map(ms => store.expectedSlot(start + ms))).toEqual([0, 10, 20]);
+		store.setAgreement({state: 'identical', comparedAt: 15, hashes: [], leftOut: [], description: ''});
+		expect(store.expectedSlot(start + 1000)).toBe(15);
 	});
 
 	test('reports who killed a replica until it answers again', () => {
