@@ -6,10 +6,13 @@ import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
 import type {Paragraph} from '../../source/screen/demo-content.ts';
+import {wrapText} from '../../source/screen/text-rows.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
 import {isTerminal, log, printJson, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';
 import {openDemoScreen} from '../tui/open-tui.ts';
+
+type Verdict = ScenarioResult & Pick<TourStop, 'title'>;
 
 /**
  * `paxos-chat demo [SCENARIO[:ROUNDS]…]`: runs each scenario on its own cluster. The default is the
@@ -29,17 +32,18 @@ export async function demo(args: readonly string[], flags: Flags): Promise<numbe
 	shutdownSignal.addEventListener('abort', onShutdown, {once: true});
 	const onQuit = () => quit.abort(exitCodes.interrupted);
 	const screen = flags.watch ? await openDemoScreen(flags, {signal, onQuit}) : null;
-	const results: ScenarioResult[] = [];
+	const results: Verdict[] = [];
 	try {
 		for (const [index, {title, scenario, repetitions}] of selected.entries()) {
 			const {name, description} = scenario;
 			const logLine = screen?.log ?? log;
 			screen?.begin(selected.length === 1 ? title : `${index + 1} of ${selected.length}: ${title}`);
+			if (title !== name) logLine(title);
 			logLine(`${name}: ${description} (${scenario.repetitions.unit}: ${repetitions})`);
 			const options = {log: logLine, signal, ...(screen !== null && {presenter: screen})};
 			const result = await runScenario(scenario, repetitions, options);
 			if (signal.aborted) break;
-			results.push(result);
+			results.push({...result, title});
 			logLine(`${name}: ${result.outcome} after ${result.durationSeconds} s`);
 			await screen?.present(verdictOf(result, description));
 		}
@@ -86,13 +90,21 @@ function verdictOf(result: ScenarioResult, description: string): readonly Paragr
 	];
 }
 
+const outcomeWidth = 11;
+const lineWidth = 80;
+
+/** Lists the outcomes. A stop of the tour goes by its title, with what was seen below it. */
 export function formatVerdicts(
-	results: ReadonlyArray<Pick<ScenarioResult, 'scenario' | 'outcome' | 'seen' | 'directory'>>,
+	results: ReadonlyArray<Pick<Verdict, 'title' | 'scenario' | 'outcome' | 'seen' | 'directory'>>,
 ): readonly string[] {
 	const kept = results.flatMap(({scenario, directory}) =>
 		directory === null ? [] : [`${scenario}: logs, journals and histories are in ${directory}`],
 	);
-	const verdicts = results.map(({scenario, outcome, seen}) => `${outcome.padEnd(9)}  ${scenario}: ${seen}`);
+	const verdicts = results.flatMap(({title, scenario, outcome, seen}) => {
+		const lines =
+			title === scenario ? [`${scenario}: ${seen}`] : [title, ...wrapText(seen, lineWidth - outcomeWidth)];
+		return lines.map((line, index) => (index === 0 ? outcome : '').padEnd(outcomeWidth) + line);
+	});
 	return [...kept, ...verdicts];
 }
 

@@ -9,6 +9,7 @@ import {type RunPhase, type Scenario, singleClusterScenario} from '../../source/
 import type {TestCluster} from '../../source/demo/harness/test-cluster.ts';
 import {failover} from '../../source/demo/scenarios/failover.ts';
 import {isolatedRejoin} from '../../source/demo/scenarios/isolated-rejoin.ts';
+import {tour} from '../../source/demo/tour.ts';
 import {testWithTools} from '../support/tools.ts';
 
 const options = {log: () => {}, watchProcessors: () => () => false};
@@ -31,15 +32,37 @@ const singleReplicaScenario = (run: (cluster: TestCluster) => Promise<string>): 
 
 test('formatVerdicts prints one line per scenario, after the directories of failed runs', () => {
 	const verdicts = formatVerdicts([
-		{scenario: 'kill-loop', outcome: 'PASS', seen: '8 kills', directory: null},
-		{scenario: 'leader-crash', outcome: 'FAIL', seen: 'a lost message', directory: 'DIRECTORY'},
-		{scenario: 'failover', outcome: 'NOT SHOWN', seen: 'no request was in flight', directory: null},
+		{title: 'kill-loop', scenario: 'kill-loop', outcome: 'PASS', seen: '8 kills', directory: null},
+		{
+			title: 'leader-crash',
+			scenario: 'leader-crash',
+			outcome: 'FAIL',
+			seen: 'a lost message',
+			directory: 'DIRECTORY',
+		},
+		{
+			title: 'failover',
+			scenario: 'failover',
+			outcome: 'NOT SHOWN',
+			seen: 'no request was in flight',
+			directory: null,
+		},
 	]);
 	expect(verdicts).toEqual([
 		'leader-crash: logs, journals and histories are in DIRECTORY',
 		'PASS       kill-loop: 8 kills',
 		'FAIL       leader-crash: a lost message',
 		'NOT SHOWN  failover: no request was in flight',
+	]);
+});
+
+test('formatVerdicts names a stop of the tour by its title, and fits 80 columns', () => {
+	const {title, scenario} = tour[1]!;
+	const seen = 'r1 took over from r0 within 105 ms, and no retried message was duplicated';
+	expect(formatVerdicts([{title, scenario: scenario.name, outcome: 'PASS', seen, directory: null}])).toEqual([
+		'PASS       Case 2: the leader crashes',
+		'           r1 took over from r0 within 105 ms, and no retried message was',
+		'           duplicated',
 	]);
 });
 
