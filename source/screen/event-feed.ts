@@ -38,11 +38,11 @@ export function eventsOf({localEvents, events}: UiState, {monitor, info}: Screen
 export const allReplicaEvents = ({monitor}: ScreenInput): readonly FeedEvent[] =>
 	combineEvents(monitor.events, []);
 
-/** Labels the source of an event as `r0 r2`, `r0 +3`, `all` or `you`, naming at most `maxNamed` replicas. */
+/** Labels the source of an event as `r0 r2`, `4 of 5`, `all` or `you`, naming at most `maxNamed` replicas. */
 export function sourceLabel(ids: readonly ReplicaId[], replicaCount: number, maxNamed = 2): string {
 	if (ids.length === 0) return 'you';
-	if (ids.length === replicaCount && replicaCount > 1) return 'all';
-	return ids.length <= maxNamed ? replicaNames(ids) : `r${ids[0]} +${ids.length - 1}`;
+	if (ids.length >= replicaCount && replicaCount > 1) return 'all';
+	return ids.length <= maxNamed ? replicaNames(ids) : `${ids.length} of ${replicaCount}`;
 }
 
 /** Frames are drawn much more often than events arrive, so merged lists are cached by their source arrays. */

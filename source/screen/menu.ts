@@ -7,6 +7,7 @@ import {
 	commandGroups,
 	commandOf,
 	distanceToName,
+	faultGroup,
 	nameOf,
 	refusalOfCommand,
 	refusalOfRole,
@@ -37,7 +38,7 @@ export type MenuEntry = {
 /**
  * Returns the menu entries that match `filter`, ranking name matches above description matches. An empty
  * filter lists all commands and the current view's keys: in a cluster view, commands with a shortcut come
- * first, and commands disabled by --read-only always come last.
+ * first, and in the chat the faults do, if they are enabled. Commands disabled by --read-only always come last.
  */
 export function entriesOf(filter: string, state: UiState, input: ScreenInput): readonly MenuEntry[] {
 	const scopes = keyScopesOf(leaveMode(state));
@@ -93,10 +94,12 @@ export function entriesOf(filter: string, state: UiState, input: ScreenInput): r
 			.filter(({distance}) => distance < Number.POSITIVE_INFINITY)
 			.sort((one, other) => one.distance - other.distance)
 			.map(({entry}) => ({...entry, group: null}));
+	const hasFaults = input.client.hasFaultInjection && input.info.faultsDisabledReason === null;
 	const rankOf = (entry: MenuEntry) => {
 		if (!('name' in entry.run)) return 1;
 		if (input.info.isReadOnly && commandOf(entry.run.name).isWrite) return 3;
-		return showsChat(state.view) || entry.keys !== '' ? 0 : 2;
+		if (showsChat(state.view)) return hasFaults && entry.group === faultGroup ? -1 : 0;
+		return entry.keys === '' ? 2 : 0;
 	};
 	const groupOf = (entry: MenuEntry) => {
 		if (rankOf(entry) === 3) return 'Not with --read-only';

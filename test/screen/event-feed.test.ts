@@ -112,7 +112,7 @@ describe('eventsOf', () => {
 		const shown = (columns: number, rows: number) =>
 			pictureOf(uiStateOf({view: 'events'}), {...input, columns, rows});
 		expect(shown(120, 36)).toMatch(/12:00:00\.000 r0 r1 r2 +hole +blocked on .* slot 6 is decided/);
-		expect(shown(80, 24)).toMatch(/r0 \+2 +hole/);
+		expect(shown(80, 24)).toMatch(/3 of 5 +hole/);
 		expect(shown(60, 20).replace(/[\s│]+/g, ' ')).toContain(text);
 		expect(shown(40, 12).replace(/[\s│]+/g, ' ')).toContain(text.slice(0, 60));
 	});

@@ -145,9 +145,20 @@ describe('command menu', () => {
 	const chosen = (filter: string) => shown(`ctrl+g '${filter}'`).find(row => row.includes('▸'));
 
 	test('groups the commands, starting with those specific to the current view', () => {
-		const rows = shown("'/help' enter").join('\n');
+		const input = screenInputOf({columns: 80, rows: 24, client: {hasFaultInjection: false}});
+		const rows = pictureOf(press(uiStateOf({view: 'chat'}), "'/help' enter", input).state, input);
 		expect(rows).toMatch(/│ Chat +│\n│▸ \/nick [\s\S]*│ Messages +│\n│ {2}\/reply /);
 		expect(shown('?', 'monitor').join('\n')).toMatch(/On this screen.*\n│▸ \/kill .* K │\n.*\/skip .* S │/);
+	});
+
+	test('starts with the faults and the load where they are enabled, but runs none on a second Enter', () => {
+		expect(shown("'/help' enter").join('\n')).toMatch(
+			/▸ \/kill [\s\S]* \/batch [\s\S]*│ Chat +│\n│ {2}\/nick /,
+		);
+		expect(press(uiStateOf(), "'/help' enter enter", size)).toMatchObject({
+			state: {mode: {type: 'menu'}},
+			effects: [],
+		});
 	});
 
 	test.each([

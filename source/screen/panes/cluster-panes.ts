@@ -5,7 +5,8 @@ import type {UiState} from '../state.ts';
 import {type Row, span} from '../text-rows.ts';
 import {eventRows} from './events.ts';
 import {eventsDuringLoad, loadRows} from './load.ts';
-import {briefLegend, lastSlot, logRows} from './log-grid.ts';
+import {lastSlot, logGrid} from './log-grid.ts';
+import {legendRow} from './log-legend.ts';
 import {createPane, innerSize, labelMargin, type PaneContent, type Size} from './pane.ts';
 import {agreementRow, replicaTable, throughputRow, warningRows} from './replicas.ts';
 
@@ -44,8 +45,10 @@ function monitorPane(state: UiState, input: ScreenInput, size: Size): PaneConten
 }
 
 function logPane(state: UiState, input: ScreenInput, size: Size): PaneContent {
-	const labels = {title: titleOf('Log'), status: logStatus(state, input), footer: briefLegend(input)};
-	return createPane(size, logRows(state, input, innerSize(size)), labels, borderOf(state.view === 'log'));
+	const {rows, states} = logGrid(state, input, innerSize(size));
+	const footer = legendRow(states, size.width - labelMargin);
+	const labels = {title: titleOf('Log'), status: logStatus(state, input), footer};
+	return createPane(size, rows, labels, borderOf(state.view === 'log'));
 }
 
 function logStatus({log, view}: UiState, input: ScreenInput): Row {
@@ -55,7 +58,7 @@ function logStatus({log, view}: UiState, input: ScreenInput): Row {
 	return [
 		...only,
 		span(`slot ${log.slot} of ${last}  `, 'dim'),
-		span(`${view === 'log' ? 'End' : '/log'} follows`, 'accent'),
+		span(`${view === 'log' ? 'End' : '/log'} shows the latest`, 'accent'),
 	];
 }
 

@@ -46,7 +46,7 @@ function rowsOf({at, replicas, kind, text}: FeedEvent, input: ScreenInput, width
 	const isOwn = replicas.length === 0;
 	const {replicaCount} = input.info;
 	const maxNamed = width < 100 ? 2 : 4;
-	const column = isNarrow ? 5 : Math.max(6, Math.min(replicaCount - 1, maxNamed) * 3 - 1);
+	const column = isNarrow ? 6 : Math.max(6, Math.min(replicaCount - 1, maxNamed) * 3 - 1);
 	const names = sourceLabel(replicas, replicaCount, maxNamed).padEnd(column);
 	const kindTone = kindTones[kind] ?? (isOwn ? 'accent' : undefined);
 	const time = span(` ${isNarrow ? formatTime(at) : formatTimeMs(at)} `, 'dim');

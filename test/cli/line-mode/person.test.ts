@@ -222,6 +222,16 @@ test('--read-only leaves the terminal to the shell after Ctrl+D', async () => {
 	expect(hasShellRun()).toBe(true);
 });
 
+test('/status names a replica for as long as it is down', async () => {
+	const {cluster, open} = await startChat(1);
+	const bob = await open();
+	const isNamed = async () => (await bob.ask('/status', /next line/)).includes('; r2 is down or cut off;');
+	await cluster.stop(2);
+	await pollUntil(isNamed, 'the name of r2');
+	await cluster.start(2);
+	await pollUntil(async () => !(await isNamed()), 'the return of r2');
+});
+
 describe('/msg with a text', () => {
 	test('switches to a person, even if the message fails, but not to a room', async () => {
 		const {open, logThrough} = await startChat();
