@@ -94,6 +94,13 @@ test('the program refers to no document or example, because the executable comes
 	expect(code.filter(line => /\b(?:docs|examples)\/|\.md\b|\bREADME\b/.test(line))).toEqual([]);
 });
 
+test('README.md names the demonstration of the assignment on its first screen of 80×24', () => {
+	const rows = textOf('README.md')
+		.split('\n')
+		.flatMap(line => line.match(/.{1,80}/g) ?? ['']);
+	expect(rows.slice(0, 23).join('')).toMatch(/docs\/assignment\.md.*paxos-chat demo --watch/);
+});
+
 test('docs/README.md links to every document', () => {
 	const index = textOf('docs/README.md');
 	const names = filesIn('docs').filter(path => path.endsWith('.md') && path !== 'docs/README.md');
