@@ -103,7 +103,7 @@ export function formatVerdicts(
 	const verdicts = results.flatMap(({title, scenario, outcome, seen}) => {
 		const lines =
 			title === scenario ? [`${scenario}: ${seen}`] : [title, ...wrapText(seen, lineWidth - outcomeWidth)];
-		return lines.map((line, index) => (index === 0 ? outcome : '').padEnd(outcomeWidth) + line);
+		return lines.map((line, index) => (index === 0 ? outcome : '').padEnd(outcomeWidth) + line.trimEnd());
 	});
 	return [...kept, ...verdicts];
 }

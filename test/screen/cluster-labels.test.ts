@@ -116,6 +116,6 @@ test('the monitor says how long the messages of the user took', () => {
 		['split', {columns: 110, rows: 36}],
 	] as const)
 		expect(pictureOf(uiStateOf({view}), screenInputOf({...size, client: {pending}}))).toContain(
-			'your messages took 8ms to 340ms',
+			'yours took 8ms to 340ms',
 		);
 });
