@@ -337,6 +337,7 @@ describe('the screen', () => {
 		'source/chat/admin/monitor/cluster-health.ts',
 		'source/chat/model/people/conversation-filter.ts',
 		'source/chat/model/people/names.ts',
+		'source/chat/admin/monitor/log-comparison.ts',
 		'source/chat/admin/monitor/monitor-store.ts',
 		'source/chat/admin/monitor/needed-voters.ts',
 		'source/common/count-of.ts',
