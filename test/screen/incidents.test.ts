@@ -268,7 +268,7 @@ test('Events names a view or a slot once in each entry', () => {
 			'will skip slot 21, as requested by ta',
 			'slot 21: the hole is filled',
 		]
-			.map(text => ` 12:00:00 r1    ${text}\n`)
+			.map(text => ` 12:00:00 r1     ${text}\n`)
 			.join(''),
 	);
 });
