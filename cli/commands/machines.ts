@@ -1,5 +1,5 @@
 import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
-import {hostAndPort, parseValue} from '../../source/chat/model/argument-types.ts';
+import {anyReplicaId, hostAndPort, parseValue} from '../../source/chat/model/argument-types.ts';
 import {
 	addressOf,
 	type ClusterConfig,
@@ -21,7 +21,7 @@ import type {Flags} from '../arguments/flags.ts';
 import {monitorAdvice} from '../cluster/advice.ts';
 import {administer, pollUntilClear, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';
 import {clusterFlags, enrollmentFlags} from '../cluster/cluster-flags.ts';
-import {type Context, loadContext, nickOf} from '../cluster/context.ts';
+import {type Context, loadContext, nickOf, patientAtTerminal} from '../cluster/context.ts';
 import {requireSecret} from '../cluster/credentials.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {checkNewAddress, isOwnAddress} from '../cluster/new-address.ts';
@@ -43,8 +43,8 @@ export function move(changes: readonly string[], flags: Flags): Promise<void> {
 }
 
 /**
- * Commits the new replica list to the log, and waits until the change has taken effect. Prints a
- * summary. Rejects with a UserError if the change is refused or makes no progress within `--timeout`.
+ * Commits the new replica list to the log, and waits until the change has taken effect. Prints a summary, also if an
+ * earlier command has made the change. Rejects with a UserError if the change is refused or times out.
  */
 function changeMachines(
 	idTexts: readonly string[],
@@ -52,22 +52,30 @@ function changeMachines(
 	flags: Flags,
 ): Promise<void> {
 	return withWorkingCluster(flags, async (monitor, context) => {
-		const leaving = idTexts.map(id => parseReplicaId(monitor.cluster, 'ID', id));
+		const leaving = idTexts.map(text => parseLeavingId(monitor, text));
 		const wanted = newPlaces(monitor.cluster, monitor.known, addresses);
 		const started = findStartedChange(monitor, leaving, wanted);
-		const voters = monitor.leader?.voters ?? [];
-		if (started && leaving.length === 0 && started.every(({id}) => voters.includes(id)))
-			return printLine(`${listOf(started.map(({id}) => id))}: already voting; nothing was changed`);
+		if (started && isComplete(monitor, {added: started, leaving}))
+			return printLine(`${describeChange(started, 'already', leaving)}; nothing was changed`);
 		const {slot} = monitor.known;
 		const added = started ?? (await startChange(monitor, leaving, wanted, context));
 		for (const place of added) await startNew(monitor, place, flags);
-		await untilVoting(monitor, flags, {added, leaving, after: slot});
-		const outcomes = [
-			...(added.length > 0 ? [`${listOf(added.map(({id}) => id))}: now voting`] : []),
-			...(leaving.length > 0 ? [describeReleased(leaving)] : []),
-		];
-		printLine(outcomes.join('; '));
+		// Somebody may first have to set the new machines up.
+		const waiting = added.length > 0 ? patientAtTerminal(flags) : flags;
+		if (waiting.timeout !== flags.timeout)
+			log(`Ctrl+C only stops the waiting; to undo the change, run: ${cancelCommand(flags)}`);
+		await untilVoting(monitor, waiting, {added, leaving, after: slot});
+		printLine(describeChange(added, 'now', leaving));
 	});
+}
+
+const hasLeft = ({cluster, known}: Monitor, id: ReplicaId): boolean =>
+	id < known.nextId && !addressOf(cluster, id);
+
+/** Also accepts the id of a former replica, which a repeated command names. */
+function parseLeavingId(monitor: Monitor, text: string): ReplicaId {
+	const id = anyReplicaId.parse(text);
+	return id !== undefined && hasLeft(monitor, id) ? id : parseReplicaId(monitor.cluster, 'ID', text);
 }
 
 /** `paxos-chat cancel`: resets the replica list to the current voters, which is an ordinary change in the log. */
@@ -138,8 +146,12 @@ function findStartedChange(
 ): readonly ReplicaPlace[] | undefined {
 	const places = placesOf(monitor);
 	const addresses = wanted.map(formatAddress);
-	const added = places.filter(place => !place.isLeaving && addresses.includes(formatAddress(place)));
-	const areLeaving = leaving.every(id => places.some(place => place.id === id && place.isLeaving));
+	// A successor has a higher id than the replica that it replaces.
+	const added = places.filter(
+		place =>
+			!place.isLeaving && addresses.includes(formatAddress(place)) && leaving.every(id => id < place.id),
+	);
+	const areLeaving = leaving.every(id => !places.some(place => place.id === id && !place.isLeaving));
 	return added.length === wanted.length && areLeaving ? added : undefined;
 }
 
@@ -151,6 +163,11 @@ async function startChange(
 	context: Context,
 ): Promise<readonly ReplicaPlace[]> {
 	const {cluster} = monitor;
+	const former = leaving.find(id => hasLeft(monitor, id));
+	if (former !== undefined)
+		throw new UsageError(
+			`r${former} has already left the cluster, whose replicas are ${listOf(cluster.replicas.map(({id}) => id))}`,
+		);
 	const before = placesOf(monitor).map(place =>
 		withLeaving(place, place.isLeaving || leaving.includes(place.id)),
 	);
@@ -226,17 +243,21 @@ function isUndone({added, leaving, after}: LoggedChange, {places, slot}: KnownRe
 	return slot > after && (leaving.some(stays) || !added.every(({id}) => stays(id)));
 }
 
+/** A removed replica stays in the list until the new voters confirm that they have taken over. */
+const isComplete = ({cluster, leader}: Monitor, {added, leaving}: Omit<LoggedChange, 'after'>): boolean =>
+	leader !== undefined &&
+	added.every(({id}) => leader.voters.includes(id)) &&
+	!leaving.some(id => addressOf(cluster, id));
+
 async function untilVoting(monitor: Monitor, flags: Flags, change: LoggedChange): Promise<void> {
-	const {added, leaving} = change;
+	const {added} = change;
 	const findObstacle = () => {
 		if (isUndone(change, monitor.known))
 			throw new UserError(`another command has cancelled or replaced this change; ${monitorAdvice(flags)}`);
+		if (isComplete(monitor, change)) return undefined;
 		const {replicas} = monitor.store.getSnapshot();
 		const {leader} = monitor;
 		const hasNoVote = ({id}: ReplicaPlace) => !leader?.voters.includes(id);
-		// A removed replica stays in the list until the new voters confirm that they have taken over.
-		const remaining = leaving.filter(id => addressOf(monitor.cluster, id));
-		if (leader && remaining.length === 0 && !added.some(hasNoVote)) return undefined;
 		// Outgoing replicas keep their votes until all incoming replicas have become voters.
 		const missing = leader
 			? monitor.cluster.replicas.filter(place => !place.isLeaving && hasNoVote(place))
@@ -253,11 +274,24 @@ async function untilVoting(monitor: Monitor, flags: Flags, change: LoggedChange)
 	};
 	const obstacle = await pollUntilClear(flags, findObstacle, {report: log, intervalMs: 100});
 	if (obstacle === undefined) return;
-	const undoAdvice = added.length > 0 ? `, or undo it: ${programName} cancel${clusterFlags(flags)}` : '';
+	const undoAdvice = added.length > 0 ? `, or undo it: ${cancelCommand(flags)}` : '';
 	throw new UserError(
 		`${obstacle}: the change stays pending, and completes once the replicas are running; ${monitorAdvice(flags)}${undoAdvice}`,
 		exitCodes.unavailable,
 	);
+}
+
+const cancelCommand = (flags: Flags): string => `${programName} cancel${clusterFlags(flags)}`;
+
+function describeChange(
+	added: readonly ReplicaPlace[],
+	since: 'now' | 'already',
+	leaving: readonly ReplicaId[],
+): string {
+	return [
+		...(added.length > 0 ? [`${listOf(added.map(({id}) => id))}: ${since} voting`] : []),
+		...(leaving.length > 0 ? [describeReleased(leaving)] : []),
+	].join('; ');
 }
 
 const describeReleased = (ids: readonly ReplicaId[]): string =>

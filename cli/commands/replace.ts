@@ -15,7 +15,7 @@ import {openAdminClient, requireLeader} from '../cluster/administration.ts';
 import {isOutage, salvageAdvice} from '../cluster/advice.ts';
 import {pollUntilClear, withMonitor} from '../cluster/cluster-access.ts';
 import {remoteClusterFlags} from '../cluster/cluster-flags.ts';
-import {loadContext} from '../cluster/context.ts';
+import {loadContext, patientAtTerminal} from '../cluster/context.ts';
 import {LocalReplicas} from '../cluster/local-replicas.ts';
 import {parseReplicaId} from '../cluster/replica-ids.ts';
 import {log, printLine} from '../output.ts';
@@ -53,7 +53,7 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 
 			return `${outcome.reason}${describeProgress(monitor, ids)}`;
 		};
-		return pollUntilClear(flags, ask, {report: log, intervalMs: pollMs});
+		return pollUntilClear(patientAtTerminal(flags), ask, {report: log, intervalMs: pollMs});
 	}).catch((error: unknown) => {
 		throw isOutage(error) ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
 	});

@@ -5,6 +5,7 @@ import {join} from 'node:path';
 import {beforeAll, expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../../source/demo/harness/cluster-files.ts';
 import {longestLog, parseLog} from '../../../source/load/history-checker.ts';
+import {TestTerminal} from '../../support/terminal.ts';
 import {failure, success} from '../results.ts';
 import {TestDirectory, waitUntil} from '../test-process.ts';
 
@@ -88,12 +89,24 @@ test('the chat stays available while replicas are added, replaced and removed un
 	expect(rows.map(({id, state}) => [id, state])).toEqual([0, 1, 2, 3, 4].map(id => [id, 'up']));
 	const leader = rows.find(({role}) => role === 'leader')!.id;
 	const [address = ''] = await newAddresses(1);
-	expect(await directory.run(['replace', `${leader}=${address}`])).toEqual(
-		success(`r5: now voting; r${leader}: no longer in the cluster, may be switched off\n`),
+	const replacement = ['replace', `${leader}=${address}`];
+	const released = `r${leader}: no longer in the cluster, may be switched off`;
+	const terminal = new TestTerminal(replacement, {cwd: directory.path});
+	expect(await terminal.waitForExit()).toBe(0);
+	expect(terminal.text).toMatch(/^Ctrl\+C only stops the waiting; .* cancel$/m);
+	expect(terminal.rows).toContain(`r5: now voting; ${released}`);
+	expect(await directory.run(replacement)).toEqual({
+		code: 0,
+		stdout: `r5: already voting; ${released}; nothing was changed\n`,
+		stderr: '',
+	});
+	expect(await directory.run(['replace', `${leader}=${await newAddresses(1)}`])).toEqual(
+		failure(2, /has already left/),
 	);
 	await untilAnswered();
 	const old = [0, 1, 2].filter(id => id !== leader);
 	expect(await directory.run(['remove', ...old.map(String)])).toMatchObject({code: 0});
+	expect(await directory.run(['remove', ...old.map(String)])).toEqual(success(/; nothing was changed\n$/));
 	await untilAnswered();
 	clearInterval(timer);
 	bob.process.stdin!.end();
