@@ -43,7 +43,8 @@ const maxSummaryLines = 20;
 const maxNamedSenders = 5;
 /** The time from one call to the next, which starts even if the previous one still runs. */
 const turnMs = 1000;
-const pausesMs = {first: 2000, longest: 600_000};
+/** The pause before a failed call is repeated, which doubles with each failure. */
+export const pausesMs = {first: 2000, longest: 600_000};
 const maxRung = 500;
 
 /** Returns the position at which a message became news: its own, or that of the edit that added a mention. */

@@ -1,4 +1,5 @@
 import {accessSync, constants} from 'node:fs';
+import {hostname} from 'node:os';
 import {delimiter, join, resolve} from 'node:path';
 import * as v from 'valibot';
 import {Client} from '../../../source/chat/client/client.ts';
@@ -12,17 +13,18 @@ import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {UsageError, UserError} from '../../../source/common/errors.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import {createUserDirectory} from '../../../source/common/user-file.ts';
-import {lockDirectory} from '../../../source/replication/index.ts';
+import {type Clock, lockDirectory} from '../../../source/replication/index.ts';
 import {connectionTextFor} from '../../../source/screen/cluster-view.ts';
-import {NotificationQueue} from '../../../source/screen/notification-queue.ts';
+import {type Notification, NotificationQueue} from '../../../source/screen/notification-queue.ts';
 import type {Flags} from '../../arguments/flags.ts';
-import {type Context, clientOptionsOf, loadContext} from '../../cluster/context.ts';
+import {type Context, clientOptionsOf, loadContext, withoutDefaultTimeout} from '../../cluster/context.ts';
 import {selectPerson} from '../../cluster/select-person.ts';
 import {ConnectionLog} from '../../line-mode/connection-log.ts';
 import {log} from '../../output.ts';
 import {runAsService, untilShutdown} from '../../shutdown.ts';
 import {runNotifier} from '../../tui/notifier.ts';
 import {StateFile} from '../../tui/state-file.ts';
+import {OutageCalls} from './outage-calls.ts';
 import {ringingOn} from './ringing.ts';
 
 const positions = v.array(v.number());
@@ -36,13 +38,45 @@ const schema = v.object({
 });
 type Saved = v.InferOutput<typeof schema>;
 
-/** `paxos-chat notify PROGRAM [ARGUMENT…]`: calls a program for each message that would ring in this device's window. */
-export async function notifyOfMessages(command: readonly string[], flags: Flags): Promise<number> {
+/**
+ * `paxos-chat notify PROGRAM [ARGUMENT…]`: calls a program for each message that would ring in this device's window, and
+ * about long outages, which `clock` measures.
+ */
+export async function notifyOfMessages(
+	command: readonly string[],
+	flags: Flags,
+	clock: Clock = systemClock,
+): Promise<number> {
 	const program = command[0]!;
 	const folders = program.includes('/') ? ['.'] : (process.env.PATH ?? '').split(delimiter);
 	if (!folders.some(folder => attempt(() => accessSync(resolve(folder, program), constants.X_OK) ?? true)))
 		throw new UsageError(`${program} was not found, or cannot be run; give its arguments as separate words`);
-	const context = await loadContext(flags, {isUnattended: true});
+	const context = await loadContext(withoutDefaultTimeout(flags), {isUnattended: true});
+	runAsService(log);
+	let client: Client | undefined;
+	// This starts first, because even finding the person may have to wait for the end of an outage.
+	const outages = new OutageCalls({
+		clock,
+		chat: context.name,
+		machine: hostname(),
+		isWorking: () => client?.store.connection.state === 'online',
+		call: notification => call(command, notification),
+	});
+	const following = followForever(context, command, next => (client = next));
+	return Promise.race([following, untilShutdown()]).finally(() => outages.close());
+}
+
+async function call(command: readonly string[], notification: Notification): Promise<boolean> {
+	const failure = await runNotifier(command, notification, 'inherit');
+	if (failure) log(`${command[0]} ${failure}; it will be called again`);
+	return failure === undefined;
+}
+
+async function followForever(
+	context: Context,
+	command: readonly string[],
+	onClient: Setup['onClient'],
+): Promise<never> {
 	const credentials = await selectPerson(context);
 	const directory = personDirectory(context, credentials.identity);
 	const own = join(directory, `notify-${shortHash(command.join('\0'))}`);
@@ -50,11 +84,7 @@ export async function notifyOfMessages(command: readonly string[], flags: Flags)
 	if (!(await lockDirectory(own))) throw new UserError('the same command is already running on this device');
 	const file = new StateFile<Saved>(join(own, 'position.json'), {whole: schema, salvaged: schema});
 	void file.problem.then(log);
-	runAsService(log);
-	const run = async (): Promise<never> => {
-		for (;;) await follow({context, credentials, directory, file, command});
-	};
-	return Promise.race([run(), untilShutdown()]);
+	for (;;) await follow({context, credentials, directory, file, command, onClient});
 }
 
 type Setup = {
@@ -63,10 +93,12 @@ type Setup = {
 	readonly directory: string;
 	readonly file: StateFile<Saved>;
 	readonly command: readonly string[];
+	/** Called with the client on whose connection the messages depend from now on. */
+	readonly onClient: (client: Client) => void;
 };
 
 /** Follows one cluster. Resolves when a restore has replaced it, and rejects if the user has lost access. */
-async function follow({context, credentials, directory, file, command}: Setup): Promise<void> {
+async function follow({context, credentials, directory, file, command, onClient}: Setup): Promise<void> {
 	const ended = Promise.withResolvers<void>();
 	const connectionLog = new ConnectionLog(context, true, undefined, connectionText);
 	const options = {
@@ -77,6 +109,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 	};
 	const asking = new Client({...options, onConnectionStatus: status => connectionLog.onStatus(status)});
 	const clients = [asking];
+	onClient(asking);
 	let isOver = false;
 	const start = async () => {
 		// Once this is answered, the user's names and read marks are there as well.
@@ -96,11 +129,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 			{
 				schedule: (run, ms) => systemClock.schedule(() => isOver || run(), ms),
 				select: ringingOn(asking, directory),
-				async call(notification) {
-					const failure = await runNotifier(command, notification, 'inherit');
-					if (failure) log(`${command[0]} ${failure}; it will be called again`);
-					return failure === undefined;
-				},
+				call: notification => call(command, notification),
 				save: next => isOver || file.write({...next, cluster, at}),
 			},
 			progress,
@@ -125,6 +154,7 @@ async function follow({context, credentials, directory, file, command}: Setup): 
 			},
 		});
 		clients.push(listening);
+		onClient(listening);
 		listening.store.subscribe(() => listening.store.receivedPosition >= missedThrough && queue.endMissed());
 		log(`calling ${command[0]} for the messages after #${progress.position} in ${context.name}`);
 		return ended.promise;

@@ -1,5 +1,5 @@
 import {globSync, readFileSync, truncateSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+import {dirname, join, resolve} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {Client} from '../../../source/chat/client/client.ts';
 import {maxDeviceFileBytes} from '../../../source/chat/device/device-file.ts';
@@ -105,6 +105,37 @@ test('notify passes on no redacted text, and logs an outage and an unusable stat
 	await program.waitForLog(/the chat is unavailable/);
 	expect(program.stderr).not.toMatch(/queued|when you quit/);
 	expect(program.stderr).toMatch(/state\.json .*longer than/);
+}, 180_000);
+
+test('notify calls about a long outage and its end, and ends at a denial without a call', async () => {
+	const directory = await TestDirectory.create(0, {open: false, tls: true});
+	await directory.run(['secret']);
+	const cluster = directory.start(['cluster']);
+	await cluster.waitForLog(/leads from slot 2/);
+	const ann = newMachine();
+	await runCommand(['join'], {...ann, input: (await directory.run(['invite', 'ann'])).stdout});
+	writeFileSync(join(ann.cwd, 'calls'), '');
+	const calls = () => readFileSync(join(ann.cwd, 'calls'), 'utf8').split('\n').slice(0, -1);
+	const script = resolve('test/cli/commands/notify-process.ts');
+	const program = new TestProcess(['sh', '-c', 'echo "$0" >> calls'], {...ann, script});
+	onCleanup(() => program.stop('SIGKILL'));
+	const passTimeUntilCall = (count: number) =>
+		waitUntil(
+			() => calls().length >= count || !program.process.stdin!.write('\n'),
+			() => program.stderr,
+		);
+	await program.waitForLog(/calling sh/);
+
+	await cluster.stop('SIGTERM');
+	await passTimeUntilCall(1);
+	expect(calls()).toEqual(['This machine cannot reach the chat']);
+	directory.start(['cluster']);
+	await passTimeUntilCall(2);
+
+	program.process.stdin!.end();
+	await directory.run(['revoke', 'ann']);
+	expect(await program.exited).toMatchObject({code: 1});
+	expect(calls()).toEqual(['This machine cannot reach the chat', 'This machine can reach the chat again']);
 }, 180_000);
 
 test('notify refuses a program that does not exist', async () => {
