@@ -27,10 +27,9 @@ export const kindLabels: Readonly<Record<OpenInvitation['kind'], string>> = {
 	unrecognized: 'other',
 };
 
-/** Says what to do with an invitation, whose recipient may have nothing installed. */
+/** Says what to do with an invitation. */
 export function explainJoining(cluster: ClusterConfig): void {
 	log('to use it, run `paxos-chat join` in a terminal and paste the line; it then says how to open the chat');
-	log('for a machine without paxos-chat, also send the single executable (`npm run executable`)');
 	if (isOnOneMachine(cluster))
 		log('it works on this machine only, because all hosts in cluster.json are loopback addresses');
 }

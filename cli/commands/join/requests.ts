@@ -13,6 +13,7 @@ import type {Denial} from '../../../source/chat/model/state/types.ts';
 import {UserError} from '../../../source/common/errors.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
+import {isOutage} from '../../cluster/advice.ts';
 import {withClient} from '../../cluster/cluster-access.ts';
 import {nickOf} from '../../cluster/context.ts';
 import {type JoinPlan, separateAdvice} from './plan.ts';
@@ -62,7 +63,11 @@ export async function redeem(
 		context,
 		{identity, invitation: word},
 		async (client, withTimeout) => ({
-			failure: await withTimeout(isLink ? addDevice(client, nick) : client.session(nick).open()),
+			failure: await withTimeout(isLink ? addDevice(client, nick) : client.session(nick).open()).catch(
+				(error: unknown) => {
+					throw isOutage(error) ? unansweredError(client, error) : error;
+				},
+			),
 			// A change of the profile precedes the result.
 			person: client.store.profile?.person ?? '',
 		}),
@@ -77,6 +82,13 @@ export async function redeem(
 	const role = isLink ? `this is now a device of ${nick}` : `you are a member of the chat, as ${nick}`;
 	return {nick, person, isReader, outcome: isReader ? 'you can read the chat' : role, reported};
 }
+
+/** Replaces the usual advice, whose commands cannot select a chat that this device has yet to join. */
+const unansweredError = ({store}: Client, {exitCode}: UserError): UserError =>
+	new UserError(
+		`the chat has not answered in time (${store.connection.description}); it is safe to repeat this command with the same invitation`,
+		exitCode,
+	);
 
 /** Redeems a link. If it has lied about whose it is, removes the device again and rejects with a UserError. */
 async function addDevice(client: Client, nick: string): Promise<OpenFailure | undefined> {

@@ -6,6 +6,7 @@ import type {ClusterConfig, Invitation} from '../configuration/cluster.ts';
 import {parseConfig} from '../configuration/config.ts';
 import {createIdentity, type Identity, newWord} from '../protocol/identity.ts';
 import {foldName} from '../state/rooms.ts';
+import {ircPassword} from '../text/invitations.ts';
 import {candidatesIn, findToken} from '../text/pasted-token.ts';
 
 /** Derives a secret by hashing `parts`, so it cannot be computed without knowing all of them. */
@@ -54,15 +55,23 @@ export type DecodedInvitation = {readonly cluster: ClusterConfig; readonly invit
 
 /** Decodes the invitation in an untrusted text. Throws a UserError, which never quotes the text because it is secret. */
 export function decodeInvitation(pasted: string): DecodedInvitation {
-	if (candidatesIn(pasted, 'ticket').length > 0 && candidatesIn(pasted, 'invitation').length === 0)
-		throw new UsageError(
-			"this is a ticket, which holds the cluster's secret: give it to `paxos-chat enroll` only, and join with a line from `paxos-chat invite`",
-		);
+	if (candidatesIn(pasted, 'invitation').length === 0) refuseOtherCredential(pasted);
 	const text = findToken(pasted, 'invitation', prefix, unpack);
 	const cluster = parseConfig(text, 'this invitation');
 	if (cluster.invitation === undefined)
 		throw new UsageError('this invitation has no token: ask for a new one');
 	return {cluster, invitation: cluster.invitation};
+}
+
+function refuseOtherCredential(pasted: string): void {
+	if (candidatesIn(pasted, 'ticket').length > 0)
+		throw new UsageError(
+			"this is a ticket, which holds the cluster's secret: give it to `paxos-chat enroll` only, and join with a line from `paxos-chat invite`",
+		);
+	if (ircPassword.test(pasted))
+		throw new UsageError(
+			'this is a password for an IRC client: to join here instead, ask for a line from `paxos-chat invite NAME`, with --recover if you have used the password',
+		);
 }
 
 /** Decompresses the payload at the start of `data`. Returns undefined if it is truncated or corrupted. */

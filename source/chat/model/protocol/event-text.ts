@@ -281,7 +281,8 @@ const denialTexts: Readonly<Record<Denial, string>> = {
 		'this invitation has already been used: to add a device, run `paxos-chat link` on one that is in the chat; otherwise ask for a new invitation or, if you have lost your key, for `paxos-chat invite NAME --recover`',
 	invitationIsLink: 'this invitation adds a device to a person: give it to `paxos-chat join` on that device',
 	linkForbidden: 'a gateway cannot add or remove devices: run `paxos-chat link` on a device of your own',
-	deviceRemoved: 'this device was removed from the chat: to return, join with a new `paxos-chat link`',
+	deviceRemoved:
+		'this device was removed from the chat: to return, join with a line from `paxos-chat link` or `invite NAME --recover`',
 	deviceTaken:
 		'this device already belongs to another person in this chat: run `paxos-chat join --chat NAME` with a new name',
 	deviceUnknown: 'you have no such device: `paxos-chat devices` lists yours',

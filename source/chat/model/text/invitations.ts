@@ -4,8 +4,10 @@ import {holdsToken, wrappedWord} from './pasted-token.ts';
 /** Random base64url data. The capital letter tells it from a hash, or from the name of a file or a host. */
 const data = (minLength: number): string => `(?=[a-z\\d_-]*[A-Z])[\\w-]{${minLength},}`;
 
+/** Matches the password that `invite --irc` prints. */
+export const ircPassword = /invitation-[a-z2-7]{32}(?![a-z\d])/;
 /** Matches the start of a line from `invite` or `link`, whose rest may be missing, and an invitation's IRC password. */
-const invitation = new RegExp(`paxos-\\s*chat-\\s*\\d+-\\s*${data(40)}|invitation-[a-z2-7]{32}(?![a-z\\d])`);
+const invitation = new RegExp(`paxos-\\s*chat-\\s*\\d+-\\s*${data(40)}|${ircPassword.source}`);
 const leadingData = new RegExp(`^${data(20)}`);
 /** Matches the start of a line from `ticket`. */
 const ticket = new RegExp(`paxos-\\s*chat-\\s*SECRET-\\s*\\d+-\\s*${data(20)}`);

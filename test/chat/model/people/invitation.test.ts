@@ -54,6 +54,16 @@ describe('an invitation', () => {
 			);
 	});
 
+	test('is told from a password for IRC, which the error does not quote', () => {
+		const password = `invitation-${invitation.word}`;
+		for (const text of [password, `your password is "${password}".`]) {
+			expect(() => decodeInvitation(text)).toThrow('this is a password for an IRC client');
+			expect(() => decodeInvitation(text)).not.toThrow(invitation.word);
+		}
+
+		expect(decodeInvitation(`${password}\n${line}`).invitation).toEqual(invitation);
+	});
+
 	test('is rejected if truncated or mistyped at any position', () => {
 		for (let index = 0; index < line.length; index++) {
 			const wrong = line[index] === '7' ? '8' : '7';
