@@ -2,6 +2,8 @@ import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
 import {Renames} from '../../source/chat/model/people/names.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import {parseTypedLine} from '../../source/screen/line-mode/commands.ts';
+import type {TypedLine} from '../../source/screen/line-mode/draft.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {current, newConversation, type UiEvent, type UiState} from '../../source/screen/state.ts';
 import {textOf} from '../../source/screen/text-rows.ts';
@@ -285,6 +287,17 @@ describe('members who are offline', () => {
 		expect(listed(press(alice, 'alt+2', input).state)).toEqual(['alice', 'bob']);
 		expect(press(alice, "'/who' enter", input).state.notices.at(-1)?.text).toBe(
 			'2 people are here: alice, bob; offline: carol, dave',
+		);
+	});
+
+	test('are listed by /members in any room and in line mode, with those who only have a nick', () => {
+		const withGuest = {...input, client: {...input.client, guests: ['admin']}};
+		const answer = '2 online: alice, bob; 3 offline: admin, carol, dave';
+		expect(press(alice, "alt+2 '/members' enter", withGuest).state.notices.at(-1)?.text).toBe(answer);
+		expect(parseTypedLine({text: '/members'} as TypedLine, input)).toMatchObject({type: 'command'});
+		const early = {...input, client: {...input.client, hasAllPeople: false}};
+		expect(press(alice, "'/members' enter", early).state.notices.at(-1)?.text).toBe(
+			'presence is not known yet',
 		);
 	});
 

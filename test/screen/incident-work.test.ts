@@ -25,10 +25,25 @@ const aliceIn = (conversation: string): UiState =>
 const said = ({effects}: ReturnType<typeof applyEvents>) => effects.filter(({type}) => type === 'say');
 
 describe('/invite', () => {
-	test('mentions people in a room', () => {
-		expect(said(press(aliceIn('#sev1'), "'/invite bob,@eve' enter", inputOf()))).toEqual([
+	test.each(['bob,@eve', '@bob @eve', 'bob, eve', 'bob  eve '])('mentions %j in a room', names => {
+		expect(said(press(aliceIn('#sev1'), `'/invite ${names}' enter`, inputOf()))).toEqual([
 			{type: 'say', text: '@bob @eve please join #sev1', target: {room: '#sev1'}},
 		]);
+	});
+
+	test.each(['bob please come', 'bob #ops', 'bob,'])('refuses %j, which is no list of people', names => {
+		const result = press(aliceIn('#sev1'), `'/invite ${names}' enter`, inputOf([], {hasAllNicks: true}));
+		expect(said(result)).toEqual([]);
+		expect(result.state.toast?.isError).toBe(true);
+	});
+
+	test.each([
+		['@bob @e', '@bob @eve'],
+		['bob e', 'bob eve'],
+		['bob,e', 'bob,eve'],
+	])('completes %j', (typed, completed) => {
+		const {state} = press(aliceIn('#sev1'), `'/invite ${typed}' tab`, inputOf());
+		expect(current(state).line.text.trim()).toBe(`/invite ${completed}`);
 	});
 
 	test('only opens a larger private conversation', () => {

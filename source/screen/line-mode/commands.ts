@@ -17,7 +17,7 @@ import type {TypedLine} from './draft.ts';
 
 /** The commands of the table that need neither a pane nor a key. The reducer runs them for both screens. */
 const sharedNames: ReadonlySet<SlashName> = new Set([
-	...(['help', 'quit', 'status', 'nick', 'me', 'who', 'away', 'resend', 'cancel'] as const),
+	...(['help', 'quit', 'status', 'nick', 'me', 'who', 'members', 'away', 'resend', 'cancel'] as const),
 	...(['join', 'part', 'msg', 'topic', 'list', 'reply', 'edit', 'delete', 'react'] as const),
 	...(['ignore', 'unignore', 'set', 'invite', 'search', 'mention', 'thread'] as const),
 ]);

@@ -3,7 +3,7 @@ import {includesName, labelOf, toConversationName} from '../../chat/model/people
 import type {Presence} from '../../chat/model/protocol/events.ts';
 import {annotatedText} from '../../chat/model/state/amendments.ts';
 import {namesOf} from '../../chat/model/state/group-names.ts';
-import {mainRoom} from '../../chat/model/state/rooms.ts';
+import {foldName, mainRoom} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/safe-text.ts';
@@ -13,16 +13,14 @@ import type {Reader} from '../state.ts';
 
 /** People beyond this limit are counted rather than listed by name. */
 const maxListed = 40;
+/** The same limit for the list of the whole chat. */
+const maxInRoster = 500;
 const maxNamed = 3;
 
 /** Describes who is present in a conversation, whether or not they have posted. */
 export function participantsText(client: ClientSnapshot, conversation = mainRoom): string {
 	const people = peopleIn(toConversationName(conversation), client);
-	if (people === null) {
-		const {state, description} = client.connection;
-		return `presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
-	}
-
+	if (people === null) return describeUnknownPresence(client);
 	if (conversation.startsWith('@')) {
 		const departed = departedFrom(conversation, client);
 		const others = namesOf(labelOf(conversation, client)).filter(name => !departed.includes(name));
@@ -42,6 +40,25 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 	return offline.length === 0 ? present : `${present}; offline: ${listNames(offline)}`;
 }
 
+/** Lists everybody who has a nick in the chat, whichever rooms they are in. */
+export function everybodyText(client: ClientSnapshot): string {
+	const {people, hasAllPeople, members, guests} = client;
+	if (peopleIn(mainRoom, client) === null || !hasAllPeople) return describeUnknownPresence(client);
+	const online = people!.map(({nick}) => nick);
+	const present = new Set(online.map(foldName));
+	const offline = [...members, ...guests].filter(nick => !present.has(foldName(nick)));
+	const describe = (nicks: readonly string[], state: string) => {
+		const names = nicks.map(safeNick).sort((one, other) => one.localeCompare(other));
+		return nicks.length === 0
+			? `nobody is ${state}`
+			: `${nicks.length} ${state}: ${listNames(names, maxInRoster)}`;
+	};
+	return `${describe(online, 'online')}; ${describe(offline, 'offline')}`;
+}
+
+const describeUnknownPresence = ({connection: {state, description}}: ClientSnapshot): string =>
+	`presence is not known${state === 'online' ? ' yet' : `: ${description}`}`;
+
 function describePresence(name: string, people: readonly Presence[]): string {
 	const person = people.find(({nick}) => includesName([name], nick));
 	if (!person) return `${name} is not here`;
@@ -49,9 +66,9 @@ function describePresence(name: string, people: readonly Presence[]): string {
 	return `${safeNick(person.nick)} is away${person.away && `: ${safeLine(person.away)}`}`;
 }
 
-function listNames(names: readonly string[]): string {
-	const hidden = names.length - maxListed;
-	return `${names.slice(0, maxListed).join(', ')}${hidden > 0 ? ` and ${hidden} more` : ''}`;
+function listNames(names: readonly string[], limit = maxListed): string {
+	const hidden = names.length - limit;
+	return `${names.slice(0, limit).join(', ')}${hidden > 0 ? ` and ${hidden} more` : ''}`;
 }
 
 /** Says in one line who joined, left, changed their nick, went away or came back; empty if nobody did. */

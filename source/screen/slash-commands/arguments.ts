@@ -60,3 +60,17 @@ export function nickListChoices(
 		.filter(({text}) => !includesName(typedNames(start), text))
 		.map(each => ({...each, text: start + each.text}));
 }
+
+/** Completes the last of several words, each of which is a list of names, and may start with `@`. */
+export function inviteeChoices(
+	state: UiState,
+	input: ScreenInput,
+	words: readonly string[],
+): readonly Completion[] {
+	const word = words.at(-1) ?? '';
+	const sign = word.startsWith('@') ? '@' : '';
+	return nickListChoices(state, input, [word.slice(sign.length)]).map(each => ({
+		...each,
+		text: sign + each.text,
+	}));
+}
