@@ -1,6 +1,7 @@
 import {readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {failure, success} from '../results.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
 
 describe('paxos-chat export via an isolated, lagging replica', () => {
@@ -87,6 +88,32 @@ describe('paxos-chat export with filters', () => {
 	test("prints only the user's own conversations, even to an operator", async () => {
 		expect(await exported('eve', '@ann')).toMatchObject([{text: 'eve to @ann'}]);
 		expect(await exported('eve', '@bob')).toEqual([]);
+	});
+
+	test('ends before a local time', async () => {
+		const {at} = (await exported('ann', 'ops'))[0]!;
+		const [before = '', after = ''] = [at, at + 1000].map(time => new Date(time).toISOString().slice(0, 19));
+		const exportWith = (...args: readonly string[]) =>
+			runCommand(['export', 'ops', ...args], {cwd: directory.path, environment: {TZ: 'UTC'}});
+		expect(await exportWith('--since', before, '--until', after)).toEqual(success(/ann to #ops/));
+		expect(await exportWith('--until', before)).toEqual({
+			code: 0,
+			stdout: '',
+			stderr: 'no messages in #ops in that period\n',
+		});
+		expect(await exportWith('--since', before, '--until', before)).toEqual(failure(2, /later than --since/));
+	});
+
+	test.each([
+		['opps', 'no messages in #opps; did you mean ops?'],
+		['@bbo', 'no messages in @bbo; did you mean @bob?'],
+		['@bob', 'no messages in @bob'],
+	])('suggests a similar name for %s only if it is unknown', async (name, line) => {
+		expect(await directory.run(['export', name, '--nick', 'eve'])).toEqual({
+			code: 0,
+			stdout: '',
+			stderr: `${line}\n`,
+		});
 	});
 
 	test('starts at a local time', async () => {
