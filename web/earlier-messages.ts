@@ -14,18 +14,21 @@ const maxKept = 5000;
 
 /** The requests to the server. They resolve with undefined if they fail. */
 type Server = {
-	readonly readRoom: (room: string) => Promise<MessageRange | undefined>;
+	/** Keeps trying until the server answers or `signal` aborts. */
+	readonly readRoom: (room: string, signal: AbortSignal) => Promise<MessageRange | undefined>;
 	/** Reads the messages that were ever edited, reacted to or deleted. */
 	readonly readChanged: (after: number, through: number) => Promise<MessageRange | undefined>;
 };
 
 export class EarlierMessages {
 	readonly #server: Server;
-	readonly #onAnswer: () => void;
-	/** The messages from earlier connections. `#shown` adds those of `#part`. */
+	readonly #onChange: () => void;
+	/** The messages from earlier connections. `#shown` adds those of `#room`. */
 	#kept = new MessageHistory();
 	#shown = new MessageHistory();
-	#part: ChatPart | undefined;
+	#room: string | undefined;
+	/** Cancels the request for `#room`, while that is under way. */
+	#loading: AbortController | undefined;
 	#latest:
 		| {
 				readonly from: ClientSnapshot['entries'];
@@ -33,10 +36,10 @@ export class EarlierMessages {
 		  }
 		| undefined;
 
-	/** `onAnswer` is called when an answer of the server has changed the messages. */
-	constructor(server: Server, onAnswer: () => void) {
+	/** `onChange` is called when a room starts to load, and after each answer of the server. */
+	constructor(server: Server, onChange: () => void) {
 		this.#server = server;
-		this.#onAnswer = onAnswer;
+		this.#onChange = onChange;
 	}
 
 	/** Returns a snapshot of the stream in which the earlier messages take the place of the omission at its start. */
@@ -46,16 +49,14 @@ export class EarlierMessages {
 			this.#latest = {from: client.entries, joined: {entries, messages: entries.filter(isMessage)}};
 		}
 
-		return {...client, ...this.#latest.joined};
+		return {...client, ...this.#latest.joined, isLoading: this.#loading !== undefined};
 	}
 
 	/** Keeps the entries of a connection that has ended, and then applies what has changed meanwhile. */
 	async keep(entries: readonly HistoryEntry[]): Promise<void> {
 		const kept = new MessageHistory(join(this.#kept.entries, entries));
 		kept.trim(maxKept, 0);
-		const part = this.#part;
 		this.#start(kept);
-		if (part) void this.load(part);
 		const [first] = kept.entries.filter(isMessage);
 		if (!first) return;
 		const changed = await this.#server.readChanged(first.position - 1, kept.lastPosition);
@@ -67,7 +68,7 @@ export class EarlierMessages {
 		this.#change(history => {
 			for (const message of [...plain, ...(changed?.messages ?? [])]) history.replace(message);
 		});
-		this.#onAnswer();
+		this.#onChange();
 	}
 
 	clear(): void {
@@ -76,16 +77,21 @@ export class EarlierMessages {
 
 	/** Loads the latest messages of a room, once for each visit to it. */
 	async load(part: ChatPart): Promise<void> {
-		if (this.#part?.name === part.name) return;
-		this.#part = part;
-		const range = await this.#server.readRoom(part.name);
-		if (this.#part !== part || range === undefined) return;
+		if (this.#room === part.name) return;
+		this.#room = part.name;
+		this.#loading?.abort();
+		this.#loading = new AbortController();
+		const {signal} = this.#loading;
+		this.#onChange();
+		const range = await this.#server.readRoom(part.name, signal);
+		if (signal.aborted) return;
+		this.#loading = undefined;
 		const {entries, lastPosition} = this.#kept;
 		const rest = {omitted: 'unloaded', first: lastPosition + 1, position: Number.MAX_SAFE_INTEGER} as const;
 		this.#shown = new MessageHistory([...entries, rest]);
-		this.#shown.insert(range, part);
+		if (range) this.#shown.insert(range, part);
 		this.#latest = undefined;
-		this.#onAnswer();
+		this.#onChange();
 	}
 
 	amend(amendments: readonly ChatMessage[]): void {
@@ -99,7 +105,9 @@ export class EarlierMessages {
 	#start(kept: MessageHistory): void {
 		this.#kept = kept;
 		this.#shown = kept;
-		this.#part = undefined;
+		this.#room = undefined;
+		this.#loading?.abort();
+		this.#loading = undefined;
 		this.#latest = undefined;
 	}
 

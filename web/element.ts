@@ -2,6 +2,12 @@
 export const find = <Type extends HTMLElement>(selector: string): Type =>
 	document.querySelector<Type>(selector)!;
 
+/** Hides or shows `element`. If that would lose the keyboard focus, `heir` gets it. */
+export function setHidden(element: HTMLElement, isHidden: boolean, heir: HTMLElement): void {
+	if (isHidden && element === document.activeElement) heir.focus({preventScroll: true});
+	element.hidden = isHidden;
+}
+
 type Properties = Pick<HTMLElement, 'className' | 'title' | 'onclick' | 'ariaLabel' | 'ariaCurrent'> & {
 	href: string;
 	disabled: boolean;

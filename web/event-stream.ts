@@ -1,9 +1,13 @@
 import {viewerProof} from '../source/chat/admin/monitor/viewer-proof.ts';
 import {isWord} from '../source/chat/model/protocol/nonce.ts';
+import {withoutTrailingPunctuation} from './trailing-punctuation.ts';
 
 /** The server sends a heartbeat every 5 s, so a stream that is silent for this long has missed two. */
 const silenceMs = 12_000;
 const retryMs = 3000;
+
+// The bare `setTimeout` runs on the simulation's clock, which stands still on this page.
+const waitToRetry = () => new Promise(resolve => window.setTimeout(resolve, retryMs));
 
 type StreamListener = {
 	/** Called before the first event of each connection, with the id of the cluster, or with '' if that is unknown. */
@@ -23,8 +27,7 @@ type StreamListener = {
 export async function followStream(port: number, listener: StreamListener): Promise<void> {
 	while (await readStream(port, listener)) {
 		listener.onLost();
-		// The bare `setTimeout` runs on the simulation's clock, which stands still on this page.
-		await new Promise(resolve => window.setTimeout(resolve, retryMs));
+		await waitToRetry();
 	}
 }
 
@@ -60,11 +63,34 @@ async function readStream(port: number, {onData, onOpen, onRefused}: StreamListe
 	}
 }
 
-/** Resolves with the server's answer to a question about earlier messages, or with undefined if there is none. */
-export const askHistory = (port: number, query: Record<string, string>): Promise<unknown> =>
-	request('history', port, null, `&${new URLSearchParams(query)}`)
-		.then(response => (response.ok ? response.json() : undefined))
+/**
+ * Resolves with the server's answer to a question about earlier messages, with null if the server finds the
+ * question invalid, or with undefined if the request has failed.
+ */
+export const askHistory = (
+	port: number,
+	query: Record<string, string>,
+	signal: AbortSignal | null = null,
+): Promise<unknown> =>
+	request('history', port, signal, `&${new URLSearchParams(query)}`)
+		.then(response => {
+			if (response.ok) return response.json();
+			return response.status === 400 ? null : undefined;
+		})
 		.catch(() => undefined);
+
+/** Repeats `askHistory` while it fails, until `signal` aborts. */
+export async function keepAskingHistory(
+	port: number,
+	query: Record<string, string>,
+	signal: AbortSignal,
+): Promise<unknown> {
+	for (;;) {
+		const answer = await askHistory(port, query, signal);
+		if (answer !== undefined || signal.aborted) return answer;
+		await waitToRetry();
+	}
+}
 
 /** Makes a request without revealing the link's key. Resolves with the first answer if that is an error. */
 async function request(
@@ -78,6 +104,7 @@ async function request(
 	if (!response.ok) return response;
 	const challenge = (await response.text()).trim();
 	// Mail programs and messengers add their own parameters to links, some with a second question mark.
-	const key = [...new URLSearchParams(location.search.replaceAll('?', '&')).keys()].find(isWord);
+	const names = [...new URLSearchParams(location.search.replaceAll('?', '&')).keys()];
+	const key = names.map(withoutTrailingPunctuation).find(isWord);
 	return fetch(`${path}?${key === undefined ? '' : viewerProof(key, port, challenge)}${query}`, options);
 }

@@ -3,7 +3,14 @@ import {addressedMode} from './mode.ts';
 import {ignoreRepeatedClicks} from './repeated-clicks.ts';
 import {addScrollSign} from './scroll-sign.ts';
 import {recall} from './tab-storage.ts';
+import {withoutTrailingPunctuation} from './trailing-punctuation.ts';
 
+function tidyAddress(): void {
+	const fragment = withoutTrailingPunctuation(location.hash);
+	if (fragment !== location.hash) history.replaceState(null, '', fragment);
+}
+
+tidyAddress();
 const mode = addressedMode();
 
 function markCurrentSection(): void {
@@ -16,6 +23,7 @@ function markCurrentSection(): void {
 }
 
 addEventListener('hashchange', event => {
+	tidyAddress();
 	if (addressedMode() === mode) return markCurrentSection();
 	// Keep the old mode's listeners from handling a URL that is meant for the new mode.
 	event.stopImmediatePropagation();

@@ -1,5 +1,6 @@
 import type {BrowserOffers} from '../source/screen/cluster-view.ts';
 import type {SlashName} from '../source/screen/slash-commands.ts';
+import {addressedMode} from './mode.ts';
 import {isCaptured} from './terminal.ts';
 
 /** The commands that need neither a connection to the cluster nor a person. */
@@ -19,4 +20,5 @@ export const offersOf = (isViewer: boolean): BrowserOffers => ({
 	// Both keys would quit.
 	hasKey: key => key !== 'q' && key !== 'ctrl+c' && isCaptured(key),
 	settings: ['theme', 'notices', 'sidebar'],
+	searchLimit: `recent messages only${addressedMode() === 'live' ? '; open a room for more' : ''}`,
 });

@@ -112,6 +112,7 @@ export class Page {
 				isMember: false,
 				hasChat: true,
 				isAscii: false,
+				isTouchScreen: matchMedia('(pointer: coarse)').matches,
 				ownsReplicas: false,
 				startupStatus: null,
 				browser: offersOf(info.isReadOnly),
@@ -256,10 +257,12 @@ export class Page {
 		});
 		find('#play').onclick = toggle;
 		find('#step').onclick = step;
-		// Refocus the terminal after a mouse click, so the user can keep typing. Keyboard users keep their focus,
-		// and a tap must not open the on-screen keyboard.
-		addEventListener('click', event => {
-			if (event.pointerType === 'mouse' && (event.target as Element).closest('button')) this.terminal.focus();
+		// Refocus the terminal after a mouse click, so the user can keep typing. Keyboard users keep their focus
+		// unless their button has gone, and a tap must not open the on-screen keyboard.
+		addEventListener('click', ({pointerType, target}) => {
+			const button = (target as Element).closest('button');
+			if (!button) return;
+			if (pointerType === 'mouse' || (!pointerType && !button.offsetParent)) this.terminal.focus();
 		});
 		// The same holds for a menu, where typing would select another entry. Its `change` event has no pointer.
 		let isByMouse = false;

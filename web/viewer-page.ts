@@ -4,19 +4,20 @@ import {
 	type RecordedLine,
 } from '../source/chat/admin/monitor/recording.ts';
 import type {ConnectionStatus} from '../source/chat/client/client-store.ts';
+import {isUnloaded} from '../source/chat/client/message-history.ts';
 import {decodeMessagePage} from '../source/chat/model/protocol/client-codec.ts';
 import type {MessageRange} from '../source/chat/model/protocol/events.ts';
 import type {ChatMessage} from '../source/chat/model/state/types.ts';
 import {decodeText} from '../source/common/decode-text.ts';
 import type {Slot} from '../source/consensus/index.ts';
-import {partOf} from '../source/screen/conversations.ts';
+import {entriesIn, partOf} from '../source/screen/conversations.ts';
 import {drawDemo} from '../source/screen/demo-content.ts';
 import {irregularSlots} from '../source/screen/panes/log-grid.ts';
 import {drawScreen} from '../source/screen/screen-content.ts';
 import type {Effect, UiEvent} from '../source/screen/state.ts';
 import {EarlierMessages} from './earlier-messages.ts';
 import {find} from './element.ts';
-import {askHistory, followStream} from './event-stream.ts';
+import {askHistory, followStream, keepAskingHistory} from './event-stream.ts';
 import {addressedMode} from './mode.ts';
 import {explain, Page, showTime} from './page.ts';
 import {recall, remember} from './tab-storage.ts';
@@ -43,7 +44,7 @@ let loss: Pick<ConnectionStatus, 'description' | 'sinceMs'> | null = null;
 const port = Number(document.documentElement.dataset.port);
 const earlier = new EarlierMessages(
 	{
-		readRoom: async room => decodeMessagePage(await askHistory(port, {room})),
+		readRoom: async (room, signal) => decodeMessagePage(await keepAskingHistory(port, {room}, signal)),
 		readChanged: async (after, through) =>
 			decodeMessagePage(
 				await askHistory(port, {after: `${after}`, through: `${through}`, cluster: clusterId}),
@@ -109,11 +110,20 @@ function draw(): void {
 	const seconds = `${((now - (lines[0]?.at ?? 0)) / 1000).toFixed(1)} s`;
 	const clock = new Date(now).toLocaleTimeString();
 	showTime(isPlaying, loss?.description ?? (page.screen ? (isLive ? clock : seconds) : ''));
+	find('#toolbar').classList.toggle('idle', !page.screen);
 	find('#screens').hidden = !page.screen || cluster.demo !== undefined;
 	find('.screen').style.opacity = loss ? '0.5' : '';
 	page.screen?.dispatch({type: 'storeUpdate'});
 	page.drawRooms();
-	if (isLive && page.screen) remember('room', page.screen.state.conversation);
+	followRoom();
+}
+
+/** Remembers the open room of a live page for a reload, and loads its latest messages if any may be missing. */
+function followRoom(): void {
+	if (!isLive || !page.screen) return;
+	const {state, input} = page.screen;
+	remember('room', state.conversation);
+	if (entriesIn(state, input).some(isUnloaded)) void earlier.load(partOf(state));
 }
 
 function openScreen(): void {
@@ -142,6 +152,7 @@ function openScreen(): void {
 				? drawDemo({...cluster.demo, secondsLeft: null, isHeld: !isPlaying}, state, input)
 				: drawScreen(state, input),
 	});
+	page.screen!.subscribe(followRoom);
 }
 
 /** In a recorded demo, Space and Right toggle playback, and other keys do nothing. */
@@ -153,7 +164,6 @@ function takeInput(event: UiEvent): boolean {
 
 function runEffect(effect: Effect): void {
 	if (effect.type === 'lookUp') page.screen!.dispatch({type: 'slotFound', found: lookUp(effect.slot)});
-	else if (effect.type === 'loadHistory' && isLive) void earlier.load(partOf(page.screen!.state));
 	else page.runEffect(effect);
 }
 
@@ -181,6 +191,7 @@ function follow(): void {
 		cluster = new RecordedCluster();
 		earlier.clear();
 		page.closeScreen();
+		find('#terminal').hidden = true;
 		lose('disconnected');
 		explain(title, [text]);
 		return false;

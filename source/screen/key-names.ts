@@ -1,3 +1,5 @@
+import type {SessionInfo} from './cluster-view.ts';
+
 /** A named key (`enter`, `ctrl+g`, `alt+1`), or a run of printable text. */
 export type Key = {readonly name: string} | {readonly text: string};
 
@@ -39,9 +41,25 @@ const appleSubstitutes: Readonly<Record<string, string>> = {
 	delete: 'Ctrl+D',
 };
 
-/** Formats a key for a hint. If the terminal does not send the key, returns another key or a command instead. */
-export const formatHintKey = (key: string, isAppleTerminal = false): string =>
-	(isAppleTerminal && appleSubstitutes[key]) || formatKey(key);
+/** The keys that an on-screen keyboard has, or for which a command can be typed. */
+const touchSubstitutes: Readonly<Record<string, string>> = {
+	enter: 'Enter',
+	'alt+m': '/more',
+	'ctrl+o': '/unread',
+	'shift+up': '/select',
+};
+
+export type Keyboard = Pick<SessionInfo, 'isAppleTerminal' | 'isTouchScreen'>;
+
+/**
+ * Formats a key for a hint. If the keyboard does not send the key, returns another key or a command instead, or
+ * undefined if there is neither.
+ */
+export const formatHintKey = (
+	key: string,
+	{isAppleTerminal, isTouchScreen}: Keyboard = {},
+): string | undefined =>
+	isTouchScreen ? touchSubstitutes[key] : (isAppleTerminal && appleSubstitutes[key]) || formatKey(key);
 
 /** Formats the keys of one binding. Nine digits with the same modifier become a range: `Alt+1…9`. */
 export const formatKeys = (keys: readonly string[]): readonly string[] =>

@@ -1,4 +1,4 @@
-import {createElement, find} from '../element.ts';
+import {createElement, find, setHidden} from '../element.ts';
 import {type Arrow, noOpName, type Phrase, plainTextOf, type TraceRow} from './trace.ts';
 
 /** A button in the diagram. `symbol` replaces the label where space is short. */
@@ -204,7 +204,7 @@ export class Diagram {
 		const {bottom} = this.#element.getBoundingClientRect();
 		const labels = [...this.#list.querySelectorAll('.in-flight .label')];
 		const count = labels.filter(label => label.getBoundingClientRect().bottom > bottom).length;
-		this.#more.hidden = count === 0;
+		setHidden(this.#more, count === 0, this.#element);
 		this.#more.textContent = `${count} more in flight ↓`;
 	}
 }

@@ -40,8 +40,9 @@ type LessonText = {
 	readonly controls: readonly Control[];
 };
 
-/** Renders the contents, text and buttons, keeping the keyboard focus on the same button. */
+/** Renders the contents, text and buttons, keeping the keyboard focus on the same button, or else on the text. */
 export function showText({contents, current, kicker, title, body, controls}: LessonText): void {
+	const focused = document.activeElement;
 	const links = contents.map((entry, index) =>
 		createElement(
 			'a',
@@ -58,8 +59,7 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 	caption.scrollTop = 0;
 
 	const row = find('#controls');
-	const focused = [...row.children].indexOf(document.activeElement!);
-	const focusedLabel = document.activeElement?.textContent;
+	const place = [...row.children].indexOf(focused!);
 	const buttons = controls.map(control =>
 		createElement(
 			'button',
@@ -72,9 +72,11 @@ export function showText({contents, current, kicker, title, body, controls}: Les
 		),
 	);
 	row.replaceChildren(...buttons);
+	if (!focused || focused.isConnected) return;
+	const heir = controls[place];
 	// A second Enter must not undo what the reader has done.
-	const heir = controls[focused]?.label === 'Reset' && focusedLabel !== 'Reset' ? caption : buttons[focused];
-	heir?.focus();
+	const isFit = heir?.run && (heir.label !== 'Reset' || focused.textContent === 'Reset');
+	(isFit ? buttons[place]! : caption).focus();
 }
 
 type SandboxDisplay = {

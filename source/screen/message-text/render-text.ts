@@ -6,7 +6,7 @@
  */
 import {safeText} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
-import {formatHintKey} from '../key-names.ts';
+import {formatHintKey, type Keyboard} from '../key-names.ts';
 import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
@@ -29,7 +29,7 @@ type TextOptions = {
 	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
 	/** See `formatHintKey`. */
-	readonly isAppleTerminal?: boolean | undefined;
+	readonly keyboard?: Keyboard;
 };
 
 /** A row of text. It starts at the margin, or else at the left edge (`isWide`). */
@@ -61,10 +61,10 @@ export function renderText(text: string, options: TextOptions): readonly Row[] {
 }
 
 /** Folds a long message. A folded message still shows its best search match. */
-function folded(rows: readonly TextRow[], {format, isAppleTerminal}: TextOptions): readonly TextRow[] {
+function folded(rows: readonly TextRow[], {format, keyboard}: TextOptions): readonly TextRow[] {
 	if (format === 'plain' || rows.length <= maxRows) return rows;
 	const hint = (text: string): TextRow => ({row: [span(text, 'accent')], isWide: false});
-	const key = format === 'pending' ? '' : ` (${formatHintKey(foldKey, isAppleTerminal)})`;
+	const key = format === 'pending' ? '' : ` (${formatHintKey(foldKey, keyboard)})`;
 	if (format === 'expanded') return [...rows, hint(`fold${key}`)];
 	const foldRows = (count: number): readonly TextRow[] =>
 		count <= 0 ? [] : [hint(`${count} more ${count === 1 ? 'line' : 'lines'}${key}`)];

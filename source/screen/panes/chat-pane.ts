@@ -1,7 +1,7 @@
 import {indexOfPosition, isMessage, isUnloaded} from '../../chat/client/message-history.ts';
 import {formatDate, type ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
-import {formatKey} from '../key-names.ts';
+import {formatHintKey} from '../key-names.ts';
 import {isCovered, messageArea, type PaneSizes} from '../layout.ts';
 import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
 import {current, type UiState} from '../state.ts';
@@ -66,7 +66,7 @@ function moreLabel(
 		const hasGap = entriesIn(state, input).some(each => isUnloaded(each) && each.position >= firstUnread);
 		const count = unreadCount(state, input);
 		if (count === 0 && !hasGap) return [];
-		return [span(`${formatKey(unreadKey)}: ${hasGap ? '' : `${count} `}new above`, 'accent')];
+		return [span(`${formatHintKey(unreadKey, input.info)}: ${hasGap ? '' : `${count} `}new above`, 'accent')];
 	}
 
 	// Only the tail of the last message is below the viewport.

@@ -1,6 +1,6 @@
 import {safeLine} from '../../common/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {formatHintKey, formatKey} from '../key-names.ts';
+import {formatHintKey} from '../key-names.ts';
 import {keyScopesOf} from '../layout.ts';
 import {showsChat} from '../screen-size.ts';
 import {commandOf} from '../slash-commands.ts';
@@ -30,15 +30,15 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 	const isUnread =
 		state.conversations.some(({unreadCount}) => unreadCount > 0) ||
 		(!showsChat(state.view) && current(state).firstUnread !== null);
-	if (active.includes('anywhere') && state.mode.type !== 'message' && isUnread)
-		row.push(span(formatKey(unreadKey), 'bold'), span(' unread  '));
+	const showsUnread = active.includes('anywhere') && state.mode.type !== 'message' && isUnread;
 	const shown = new Set<string>();
 	const acting = scopes.flatMap(here => bindings.filter(({scope}) => scope === here));
-	for (const {keys, hint: label} of acting) {
+	for (const {keys, hint: label} of showsUnread ? [{keys: [unreadKey], hint: 'unread'}, ...acting] : acting) {
 		const hint = typeof label === 'function' ? label(state, input) : label;
 		if (hint === undefined || shown.has(hint)) continue;
 		shown.add(hint);
-		const key = formatHintKey(keys[0]!, info.isAppleTerminal);
+		const key = formatHintKey(keys[0]!, info);
+		if (key === undefined) continue;
 		// A command that is typed into a draft would be sent as part of the message.
 		if (key.startsWith('/') && current(state).line.text !== '') continue;
 		const piece = [span(key, 'bold'), span(key === `/${hint}` ? '  ' : ` ${hint}  `)];

@@ -57,7 +57,10 @@ export function searchPane(search: SearchState, state: UiState, input: ScreenInp
 	const query = parseQuery(search.query, state.conversation);
 	const helpPane = (lines: readonly string[], tone: Tone) =>
 		createPane(size, [queryRow, [], ...lines.map(line => [span(`   ${line}`, tone)])], {title}, 'accent');
-	const previous = state.lastSearch ? [`Ctrl+S             back to "${state.lastSearch.query}"`] : [];
+	const previous =
+		state.lastSearch && !input.info.isTouchScreen
+			? [`Ctrl+S             back to "${state.lastSearch.query}"`]
+			: [];
 	if (query === null) return helpPane([...helpLines, ...previous], 'dim');
 	if (query.period === null) return helpPane(dateHelpLines, 'warn');
 
@@ -142,10 +145,11 @@ function nearFirstMatch(text: string, words: readonly string[], width: number): 
 }
 
 /** Says how much of the chat the results cover. */
-function coverageOf(search: SearchState, count: number, {client}: ScreenInput): Row {
+function coverageOf(search: SearchState, count: number, {client, info}: ScreenInput): Row {
 	if (isComplete(search))
 		return [span(count === 0 ? 'no message matches' : countOf(count, 'message'), 'dim')];
-	if (search.hasFailed) return [span('older messages could not be searched', 'warn')];
+	if (search.hasFailed)
+		return [span(info.browser?.searchLimit ?? 'older messages could not be searched', 'warn')];
 	if (client.connection.state === 'offline' || client.connection.state === 'connecting')
 		return [span('older messages are searched once you are connected', 'warn')];
 	if (!search.isReading) return [];
