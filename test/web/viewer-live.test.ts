@@ -146,9 +146,11 @@ testInBrowser(
 		await page.keyboard.press('Escape');
 
 		// Only the request for the room fails, so no reconnection of the stream repeats it.
-		await page.route('**/history?*', route => route.abort(), {times: 1});
-		await Promise.all([page.waitForEvent('requestfailed'), page.getByLabel('Room').selectOption('#quiet')]);
+		await page.route('**/history?*quiet', route => route.abort());
+		const failure = page.waitForEvent('requestfailed', request => request.url().endsWith('quiet'));
+		await Promise.all([failure, page.getByLabel('Room').selectOption('#quiet')]);
 		expect(await screenOf(page)).toContain('loading earlier messages');
+		await page.unrouteAll();
 		await waitForScreen(page, 'old plan');
 		expect(await page.locator('.pane.chat').textContent()).not.toMatch(/other rooms|earlier messages/);
 		await write(page, '/search plan');
