@@ -49,7 +49,7 @@ const touchSubstitutes: Readonly<Record<string, string>> = {
 	'shift+up': '/select',
 };
 
-export type Keyboard = Pick<SessionInfo, 'isAppleTerminal' | 'isTouchScreen'>;
+export type KeyboardKind = Pick<SessionInfo, 'isAppleTerminal' | 'isTouchScreen'>;
 
 /**
  * Formats a key for a hint. If the keyboard does not send the key, returns another key or a command instead, or
@@ -57,7 +57,7 @@ export type Keyboard = Pick<SessionInfo, 'isAppleTerminal' | 'isTouchScreen'>;
  */
 export const formatHintKey = (
 	key: string,
-	{isAppleTerminal, isTouchScreen}: Keyboard = {},
+	{isAppleTerminal, isTouchScreen}: KeyboardKind = {},
 ): string | undefined =>
 	isTouchScreen ? touchSubstitutes[key] : (isAppleTerminal && appleSubstitutes[key]) || formatKey(key);
 

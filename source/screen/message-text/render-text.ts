@@ -6,7 +6,7 @@
  */
 import {safeText} from '../../common/safe-text.ts';
 import {glyphs} from '../glyphs.ts';
-import {formatHintKey, type Keyboard} from '../key-names.ts';
+import {formatHintKey, type KeyboardKind} from '../key-names.ts';
 import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text-rows.ts';
 import type {Tone} from '../theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
@@ -29,7 +29,7 @@ type TextOptions = {
 	/** The words to highlight, normalized by `searchable`; empty for none. */
 	readonly searchText: string;
 	/** See `formatHintKey`. */
-	readonly keyboard?: Keyboard;
+	readonly keyboard?: KeyboardKind;
 };
 
 /** A row of text. It starts at the margin, or else at the left edge (`isWide`). */
