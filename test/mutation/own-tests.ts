@@ -64,6 +64,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		['read-mark-exchange', 'profile-publisher', 'presence-table'],
 		...within('chat/server/endpoint', 'profile-publisher', 'read-marks', 'presence', 'admission'),
 	),
+	'source/chat/model/people/read-mark-table.ts': ['chat/server/endpoint/read-marks'],
 	'source/chat/model/state/readable-lines.ts': ['chat/model/state/readable-lines'],
 	'source/chat/server/reference-lookups.ts': ['chat/server/reference-lookups'],
 	'source/chat/server/monitoring/slot-summary.ts': ['chat/server/monitoring/slot-summary'],

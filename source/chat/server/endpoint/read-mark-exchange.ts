@@ -1,6 +1,5 @@
-import {isDeepStrictEqual} from 'node:util';
+import {mergeReadMarks, ReadMarkTable} from '../../model/people/read-mark-table.ts';
 import type {DeviceReadMarks, ReadMarks} from '../../model/protocol/events.ts';
-import {maxReadMarks} from '../../model/protocol/limits.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {Visitor} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
@@ -30,7 +29,7 @@ type ReadMarkExchangeOptions = {
  */
 export class ReadMarkExchange {
 	readonly #options: ReadMarkExchangeOptions;
-	readonly #marks = new Map<string, ReadMarks>();
+	readonly #marks: ReadMarkTable;
 	readonly #changed = new Set<string>();
 	#publishedAt = Number.NEGATIVE_INFINITY;
 	#isPublishing = false;
@@ -39,10 +38,11 @@ export class ReadMarkExchange {
 
 	constructor(options: ReadMarkExchangeOptions) {
 		this.#options = options;
+		this.#marks = new ReadMarkTable(options.limits.readers, () => options.chat().members);
 	}
 
 	get all(): DeviceReadMarks {
-		return [...this.#marks];
+		return this.#marks.all;
 	}
 
 	/** Merges a client's read marks, after limiting them to values that later marks can exceed. */
@@ -50,7 +50,7 @@ export class ReadMarkExchange {
 		// A removed device has no person.
 		if (reader.person === '') return;
 		const lastPosition = this.#options.lastPosition();
-		const known = new Map(merge(...this.#marksOf(reader)).map(([room, , changes]) => [room, changes]));
+		const known = new Map(mergeReadMarks(...this.#marksOf(reader)).map(([room, , changes]) => [room, changes]));
 		const limited = marks.map(([room, position, changes = 0]) => {
 			const limit = (known.get(room) ?? 0) + maxNewChanges;
 			// Keep the parity, which tells whether the person is in the room.
@@ -65,14 +65,7 @@ export class ReadMarkExchange {
 	 * because not every pair of replicas may be connected.
 	 */
 	add(devices: DeviceReadMarks): void {
-		for (const [device, marks] of devices) {
-			const before = this.#marks.get(device) ?? [];
-			const merged = merge(before, marks);
-			if (isDeepStrictEqual(merged, before)) continue;
-			this.#marks.set(device, merged);
-			this.#changed.add(device);
-			if (this.#marks.size > this.#options.limits.readers) this.#evictReaders();
-		}
+		for (const device of this.#marks.add(devices)) this.#changed.add(device);
 	}
 
 	/** Sends and saves changed read marks. Call periodically; `now` is in milliseconds on a monotonic clock. */
@@ -94,7 +87,7 @@ export class ReadMarkExchange {
 		const sent = this.#sent.get(connection) ?? [];
 		if (marks.every(each => sent.includes(each))) return;
 		this.#sent.set(connection, marks);
-		connection.socket.emit('readMarks', merge(...marks));
+		connection.socket.emit('readMarks', mergeReadMarks(...marks));
 	}
 
 	/** Returns the marks of each current device of a reader's person. */
@@ -105,38 +98,4 @@ export class ReadMarkExchange {
 			marks => marks !== undefined,
 		);
 	}
-
-	/**
-	 * Evicts a tenth of the devices: non-regulars first, since their identities are free to create, then those
-	 * with the oldest marks. The order is deterministic; otherwise replicas would endlessly resend each other
-	 * the entries they have just evicted.
-	 */
-	#evictReaders(): void {
-		const {members} = this.#options.chat();
-		const devices = Array.from(this.#marks, ([device, [latest]]) => ({
-			device,
-			position: latest![1],
-			regular: Number(members.isRegular(members.personOf(device))),
-		}));
-		devices.sort(
-			(one, other) =>
-				one.regular - other.regular || one.position - other.position || (one.device < other.device ? -1 : 1),
-		);
-		const count = Math.ceil(this.#options.limits.readers / 10);
-		for (const {device} of devices.slice(0, count)) this.#marks.delete(device);
-	}
-}
-
-/** Merges sets of read marks, highest position first, so that truncation drops the least active rooms. */
-function merge(...sets: readonly ReadMarks[]): ReadMarks {
-	return Array.from(
-		Map.groupBy(sets.flat(), ([room]) => room),
-		([room, marks]): ReadMarks[number] => {
-			const position = Math.max(...marks.map(mark => mark[1]));
-			const changes = Math.max(...marks.map(mark => mark[2] ?? 0));
-			return changes === 0 ? [room, position] : [room, position, changes];
-		},
-	)
-		.sort(([a, first], [b, second]) => second - first || (a < b ? -1 : 1))
-		.slice(0, maxReadMarks);
 }
