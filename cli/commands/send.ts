@@ -84,8 +84,10 @@ function partsOf(text: string, room: string, {code, force}: Flags): readonly str
 async function requireRoom(client: Client, room: string): Promise<void> {
 	if (room.startsWith('@') || room === mainRoom || room === loadRoom) return;
 	const listed = () => [mainRoom, ...client.store.getSnapshot().rooms.map(({name}) => name)];
-	// The list has only the most recently used rooms.
-	if (listed().includes(room) || (await client.read({room, limit: 1})).length > 0) return;
+	// The list has only the most recently used rooms, but also those whose messages were dropped. It may not have
+	// arrived yet, but precedes the answer to a read.
+	if (listed().includes(room)) return;
+	if ((await client.read({room, limit: 1})).length > 0 || listed().includes(room)) return;
 	const nick = room.slice(1);
 	const names = listed().map(name => name.slice(1));
 	const hint = suggestion(nick, names) || `; for a private message, write @${nick}`;

@@ -156,6 +156,16 @@ test('paxos-chat send says how much was stored if it cannot finish', async () =>
 	expect(stderr).toMatch(/^paxos-chat: stored [1-4] of 11 parts, and perhaps the next: interrupted$/m);
 });
 
+test('paxos-chat send needs no --create for a room whose messages were all dropped', async () => {
+	const directory = await TestDirectory.create(0, {tls: true, open: false});
+	await directory.run(['secret']);
+	await directory.run(['--json'], '{"room":"#ops","text":"old"}\n{"text":"new"}\n');
+	await directory.run(['restore', 'data', '--replace', '--last', '1']);
+	await directory.start(['cluster']).waitForLog(/leads from slot/);
+	expect(await directory.run(['send', 'ops'], 'again')).toMatchObject({code: 0, stderr: ''});
+	expect(messagesIn(directory)).toEqual([{text: 'new'}, {text: 'again', room: '#ops'}]);
+});
+
 test('paxos-chat send guards a reissued name after its conversation was dropped, but only for those in it', async () => {
 	const directory = await TestDirectory.create(0);
 	const run = async (...args: readonly string[]) =>
