@@ -1,5 +1,5 @@
 /** Opens the data directory and the backup of each release. `stored/README.md` lists their content. */
-import {existsSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
+import {chmodSync, cpSync, existsSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, jest, test} from '@jest/globals';
 import {restoreBackup} from '../../source/chat/admin/backup/restore.ts';
@@ -118,6 +118,24 @@ describe.each(storedSets())('the crashed data directory of %s', set => {
 		});
 		expect([restored.messages, peopleIn(restored.members)]).toEqual([16, people]);
 	});
+});
+
+test('a backup with read marks gives them back to their device', async () => {
+	const chat = await StoredChat.copy('fa553be6');
+	const [source, dataDirectory] = [chat.path('with-marks'), chat.path('restored')];
+	cpSync(join(storedDirectory, 'backup-with-read-marks'), source, {recursive: true});
+	chmodSync(join(source, 'secret'), 0o600);
+	const {privateKey} = (await readSecretFile({data: source}))!;
+	const log = jest.fn();
+	await restoreBackup({source, dataDirectory, cluster: chat.config, privateKey, log});
+	expect(log).not.toHaveBeenCalled();
+	await chat.start({data: 'restored'});
+	await expectWholeChat(chat);
+	const {client} = await chat.connect('phone', 'robert');
+	expect(client.store.getSnapshot().readMarks).toEqual([
+		['#main', 13],
+		['@alice', 11],
+	]);
 });
 
 describe.each(storedSets())('the backup of %s', set => {

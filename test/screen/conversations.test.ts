@@ -404,6 +404,14 @@ describe('after a restart', () => {
 		expect(state.conversations[1]!.line).toMatchObject({text: 'draft', reference: null});
 	});
 
+	test('after a restore, the messages in #main after its read mark are unread', () => {
+		const all = [main(11), main(12), main(13)];
+		const input = inputOf(all, {readMarks: [['#main', 11]]});
+		const missed = {type: 'missed', messages: all, position: 13, isLast: true} as const;
+		const {state} = applyEvents(started, [{type: 'restored'}, news, missed], input);
+		expect(current(state).firstUnread).toBe(12);
+	});
+
 	test('ConversationFile keeps what another window has typed, until that window clears it', () => {
 		const path = `${temporaryDirectory()}/state.json`;
 		const openFile = () => new ConversationFile(path, new ClientStore().correspondents);

@@ -70,6 +70,7 @@ export async function writeClosedChat(checkout: string): Promise<Workspace> {
 	await renameAndDraft(chat);
 	await chat.post('phone', [{text: 'bob is now robert'}, {text: 'still between us', room: '@alice'}]);
 	await chat.post('carol', [{text: 'goodbye from carol'}]);
+	await chat.untilStored('data', /read-marks$/, '@alice');
 	await chat.run('operator', ['backup', 'backup']);
 
 	const screen = await chat.openScreen('carol', /hello from bob/);

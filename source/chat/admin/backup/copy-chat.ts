@@ -58,6 +58,8 @@ type CopyOptions = {
 
 /** The result of `copyChat`, including the replicated state after the last copied slot. */
 export type CopiedChat = StateCache & {
+	/** The directories of the replicas that were read. */
+	readonly directories: readonly string[];
 	/** Reasons why the copy is incomplete, one sentence each; empty if it is complete. */
 	readonly gaps: readonly string[];
 	/**
@@ -140,6 +142,7 @@ export async function copyChat(options: CopyOptions): Promise<CopiedChat> {
 		return {
 			state: {...state, end: log.end},
 			marks: log.marks,
+			directories: chatLogs.map(each => dirname(each)),
 			gaps,
 			isDamaged,
 			isUnconfirmedBackup: chatLogs.some(each => isPresent(unconfirmedMarkPath(dirname(each)))),

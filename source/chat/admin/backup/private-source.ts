@@ -9,7 +9,7 @@ export function makePrivate(source: string, log: (line: string) => void): void {
 	if (!isOpen(source)) return;
 	const names = attempt(() => readdirSync(source));
 	const parts = names
-		?.filter(name => /^(?:secret|replica-\d+|chat\.jsonl|journal|snapshot)$/.test(name))
+		?.filter(name => /^(?:secret|replica-\d+|chat\.jsonl|journal|snapshot|read-marks)$/.test(name))
 		.map(name => join(source, name))
 		.filter(path => !lstatSync(path).isSymbolicLink() && isOpen(path)) ?? [source];
 	// A folder without a replica's directory may be shared for other reasons.

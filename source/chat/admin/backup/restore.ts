@@ -36,11 +36,13 @@ import {
 	replicaPaths,
 	unconfirmedMarkPath,
 } from '../../storage/directory/paths.ts';
+import {saveReadMarks} from '../../storage/directory/read-marks-file.ts';
 import {refuseOtherVersion} from '../../storage/directory/replica-directory.ts';
 import {type Extent, extentOf} from '../../storage/log/log-ends.ts';
 import {addMark} from '../../storage/log/log-marks.ts';
 import {type StateCache, writeStateCache} from '../../storage/log/state-cache.ts';
 import {type CopiedChat, copyChat, refuseLinkedStorage} from './copy-chat.ts';
+import {copyReadMarks} from './copy-read-marks.ts';
 import {findGivenUp} from './given-up-names.ts';
 import {keepRecent} from './keep-recent.ts';
 import {fillNewDirectory} from './new-directory.ts';
@@ -83,7 +85,7 @@ export type RestoreOptions = {
 	readonly isUnconfirmed?: (found: FoundChat) => boolean;
 };
 
-export type FoundChat = Omit<CopiedChat, keyof StateCache> & {
+export type FoundChat = Omit<CopiedChat, keyof StateCache | 'directories'> & {
 	/** The position of the last message. */
 	readonly messages: number;
 	/** The hash of the whole log, which identifies the source by its content. */
@@ -105,7 +107,7 @@ export type RestoredChat = FoundChat & {
 };
 
 /**
- * Creates a new cluster from another cluster's chat, keeping everything but sessions and read marks. The new
+ * Creates a new cluster from another cluster's chat, keeping everything but sessions. The new
  * cluster gets a new secret, so the replicas of the two clusters reject each other. It then behaves like a
  * freshly founded cluster: on one machine all replicas vote, and across machines one replica admits the
  * others.
@@ -146,7 +148,7 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const {sessions} = cluster;
 	const to = newChatLogPath(data);
 	if (options.isBackup) await refuseOtherVersion(source);
-	const {state, marks, ...rest} = await copyChat({source, to, sessions, log});
+	const {state, marks, directories, ...rest} = await copyChat({source, to, sessions, log});
 	const {end} = state;
 	const [extent, loggedReplicas] = [await extentOf(to), state.replicas.places];
 	const found = {...rest, messages: end.position, hash: end.hash, extent, loggedReplicas};
@@ -174,11 +176,17 @@ async function restoreInto(data: string, options: RestoreOptions): Promise<Resto
 	const members = {...state.members, invitations, names};
 	const copy = {state: {...state, members, replicas: list, end: kept.end}, marks: kept.marks};
 	await createReplicas(data, founders, to, await appendState(to, copy, sessions), options);
+	const people = new Members(members);
+	const first = keptExtent.first?.position ?? end.position + 1;
+	const readMarks = await copyReadMarks(directories, {members: people, first, last: end.position}, log);
+	if (readMarks.length > 0)
+		for (const id of founders)
+			await saveReadMarks(replicaPaths(replicaPath(data, id)).readMarks, readMarks, systemDisk);
 	if (options.isUnconfirmed?.(found))
 		await writeAtomically(unconfirmedMarkPath(replicaPath(data, founders[0]!)), '', systemDisk);
 	if (stored) await writeAtomically(knownReplicasPath(data), encodeKnownReplicas(stored), systemDisk);
 	const areReplicasLogged = list.slot > 0;
-	return {...found, kept: keptExtent, replicas, areReplicasLogged, founders, members: new Members(members)};
+	return {...found, kept: keptExtent, replicas, areReplicasLogged, founders, members: people};
 }
 
 /** Returns the options that shape a restored chat, as on a command line, or undefined if there are none. */

@@ -50,7 +50,9 @@ export class ReadMarkExchange {
 		// A removed device has no person.
 		if (reader.person === '') return;
 		const lastPosition = this.#options.lastPosition();
-		const known = new Map(mergeReadMarks(...this.#marksOf(reader)).map(([room, , changes]) => [room, changes]));
+		const known = new Map(
+			mergeReadMarks(...this.#marksOf(reader)).map(([room, , changes]) => [room, changes]),
+		);
 		const limited = marks.map(([room, position, changes = 0]) => {
 			const limit = (known.get(room) ?? 0) + maxNewChanges;
 			// Keep the parity, which tells whether the person is in the room.
