@@ -1,6 +1,7 @@
 /**
- * An operator restores a chat on three machines again and again, with repeats, wrong dates, lagging machines and lost
- * disks. An acknowledged message may leave the chat only if a command has counted it, or no disk has it.
+ * An operator restores a chat on three machines again and again, with repeats, wrong dates, lagging machines, lost disks,
+ * and a machine that misses a restore. An acknowledged message may leave the chat only if a command has said where it
+ * is, or no disk has it.
  */
 import {cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
@@ -10,18 +11,37 @@ import {testSeed} from '../support/seed.ts';
 import {hosts, Machines, test} from './restore-machines.ts';
 import {waitUntil} from './test-process.ts';
 
-jest.setTimeout(240_000);
+jest.setTimeout(360_000);
 
 const future = '--since 2999-01-01';
 const optionChoices = ['', '--last 2', '--since 2020-01-01', '--drop-invitations', future];
 const slips = ['restore beside a live chat', 'wrong year', 'repeat', 'other options', 'lost disk'] as const;
-type Slip = (typeof slips)[number];
+type Slip = (typeof slips)[number] | 'machine left out';
+
+/** All that a restore of the machine's own data says before its steps. */
+const briefReport =
+	/^data is a new .*\nthe former .*\nanything .* missed is undone.*\n(?:(?:members:|all unused) .*\n)*\n1\. /;
+
+/** Checks what a command says about a former chat with `later` messages that the new one lacks, and returns its count. */
+function countIn(output: string, later: number): number {
+	// Only the directory of this restore may be described, not those of earlier ones.
+	expect(output).not.toMatch(/former chat is in.*former chat is in/s);
+	if (later > 0) expect(output).toMatch(/former chat is in .* chat lacks/);
+	if (later > 0) expect(output).not.toMatch(/\brm\b|delete/);
+	const count = Number(/(\d+) later message/.exec(output)?.[1] ?? 0);
+	expect(count).toBeLessThanOrEqual(later);
+	return count;
+}
 
 class Operator {
 	readonly history: string[] = [];
 	readonly #machines: Machines;
 	readonly #random: Random;
 	#written = 0;
+	/** The texts in the sources of all restores, which the chat has, or has dropped on request. */
+	readonly #restored = new Set<string>();
+	/** The machine that has missed the last restore, and is stopped on a fork of the chat. */
+	#forked: string | undefined;
 
 	constructor(machines: Machines, random: Random) {
 		this.#machines = machines;
@@ -30,39 +50,40 @@ class Operator {
 
 	async restoreChat(source: 'data' | 'monday', slipped: readonly Slip[]): Promise<void> {
 		const random = this.#random;
-		const host = random.pick(hosts);
+		const forked = this.#forked;
+		const running = hosts.filter(name => name !== forked);
+		const host = random.pick(running);
 		const others = hosts.filter(other => other !== host);
-		await this.#write(host, hosts);
+		const peers = running.filter(other => other !== host);
+		// Once the chat has outgrown a fork, positions no longer tell the two apart.
+		await this.#write(host, running, forked ? this.#laterOn(forked) : 0);
 		if (source === 'monday') await this.#backUp(host);
-		await this.#write(host, hosts);
+		await this.#write(host, running);
 		await this.#do(host, 'stop');
-		await this.#write(others[0]!, others);
-		const acknowledged = this.#texts(others[0]!);
+		if (peers.length > 1) await this.#write(peers[0]!, peers);
+		const acknowledged = this.#texts(peers[0]!);
 		if (slipped.includes('restore beside a live chat')) await this.#restoreAlone(host);
-		for (const other of others) await this.#do(other, 'stop');
+		for (const other of peers) await this.#do(other, 'stop');
 		const lost = slipped.includes('lost disk') ? random.pick(source === 'data' ? others : hosts) : undefined;
 		if (lost) rmSync(this.#path(lost, 'data'), {recursive: true});
 
 		const restored = this.#texts(host, source);
+		for (const text of restored) this.#restored.add(text);
 		const options = random.pick(optionChoices.slice(0, -1));
 		const restore = (more: string) =>
 			`restore ${source} --replace --id ${hosts.indexOf(host)} ${more}`.trim();
 		if (slipped.includes('wrong year'))
 			await this.#expectNoChange(host, restore(future), 2, /would drop all/);
 		const kept = options === '--last 2' ? restored.slice(-2) : restored;
-		const laterOn = (name: string) => this.#texts(name).filter(text => !restored.includes(text)).length;
-		const expectCount = (output: string, later: number) => {
-			// Only the directory of this restore may be described, not those of earlier ones.
-			expect(output).not.toMatch(/former chat is in.*former chat is in/s);
-			expect(Number(/(\d+) later message/.exec(output)?.[1] ?? 0)).toBe(later);
-		};
-		const later = laterOn(host);
+		const later = this.#laterOn(host);
 		const said = await this.#run(host, restore(options));
 		expect(said).toMatchObject({
 			code: 0,
 			stdout: expect.stringContaining(`${kept.length} of the ${restored.length}`),
 		});
-		expectCount(said.stdout, later);
+		expect(countIn(said.stdout, later)).toBe(later);
+		if (source === 'data')
+			expect(said).toMatchObject({stdout: expect.stringMatching(briefReport), stderr: ''});
 		if (slipped.includes('repeat')) await this.#expectNoChange(host, restore(options), 0, /already restored/);
 		if (slipped.includes('other options')) {
 			const different = random.pick(optionChoices.filter(each => each !== options));
@@ -71,20 +92,28 @@ class Operator {
 
 		await this.#do(host, 'cluster');
 		const ticket = await this.#machines.succeed(host, 'ticket');
-		for (const other of others) {
-			const [enroll, later] = [`enroll --id ${hosts.indexOf(other)}`, laterOn(other)];
+		this.#forked = slipped.includes('machine left out') ? others.find(other => other !== lost) : undefined;
+		for (const other of others.filter(other => other !== this.#forked)) {
+			const [enroll, later] = [`enroll --id ${hosts.indexOf(other)}`, this.#laterOn(other)];
 			// Only a backup is meant to lose what came after it.
-			const isGuarded = source === 'data' && later > 0;
+			const isGuarded = source === 'data' && later > 0 && other !== forked;
 			if (isGuarded) await this.#expectNoChange(other, enroll, 1, /has messages up to/, ticket);
 			const result = await this.#run(other, isGuarded ? `${enroll} --force` : enroll, ticket);
 			expect(result).toMatchObject({code: 0, stdout: expect.not.stringContaining('\\u000a')});
-			expectCount(result.stdout, later);
+			const count = countIn(result.stdout, later);
+			if (other !== forked) expect(count).toBe(later);
 			if (random.chance(0.3)) await this.#expectNoChange(other, enroll, 0, /already/, ticket);
 			await this.#do(other, 'cluster');
 		}
 
 		expect(acknowledged).toEqual(expect.arrayContaining(restored));
-		await this.#machines.expectChat(kept);
+		if (this.#forked) expect(await this.#machines.textsOn(host)).toEqual(kept);
+		else await this.#machines.expectChat(kept);
+	}
+
+	/** Counts the messages on a machine that no restore has had. */
+	#laterOn(host: string): number {
+		return this.#texts(host).filter(text => !this.#restored.has(text)).length;
 	}
 
 	/** Restores on a machine that has lost its data, and whose cluster.json is from before the others were added. */
@@ -114,8 +143,8 @@ class Operator {
 			cpSync(this.#path(host, 'monday'), this.#path(name, 'monday'), {recursive: true});
 	}
 
-	async #write(host: string, running: readonly string[]): Promise<void> {
-		const texts = Array.from({length: this.#random.between(1, 3)}, () => `text${++this.#written}`);
+	async #write(host: string, running: readonly string[], extra = 0): Promise<void> {
+		const texts = Array.from({length: extra + this.#random.between(1, 3)}, () => `text${++this.#written}`);
 		await this.#machines.succeed(host, '--plain', `${texts.join('\n')}\n`);
 		await waitUntil(() => running.every(name => this.#texts(name).includes(texts.at(-1)!)), 'equal logs');
 	}
@@ -151,7 +180,8 @@ for (const seed of [2 * testSeed, 2 * testSeed + 1])
 		const second = slips.filter(slip => !first.includes(slip) || random.chance(0.6));
 		try {
 			await operator.restoreChat(sources[0], first);
-			await operator.restoreChat(sources[1], second);
+			await operator.restoreChat(sources[1], [...second, 'machine left out']);
+			await operator.restoreChat(sources[0], []);
 		} catch (error) {
 			throw new Error(`after\n${operator.history.join('\n')}`, {cause: error});
 		}

@@ -152,7 +152,7 @@ describe('paxos-chat cluster', () => {
 	test('makes a live backup with a single log, which can start as a separate cluster', async () => {
 		const copy = await directory.run(['backup', 'copy']);
 		expect(copy).toMatchObject({code: 0, stderr: ''});
-		expect(copy.stdout).toMatch(/^copy contains the chat from data up to message \d+\n/);
+		expect(copy.stdout).toMatch(/^copy contains the chat from data up to message \d+\n$/);
 		expect(globSync('copy/*/chat.jsonl', {cwd: directory.path})).toHaveLength(1);
 		const shorter = await directory.run(['restore', 'copy', '--last', '1', '--data', 'shorter']);
 		expect(shorter).toMatchObject({code: 0, stderr: ''});

@@ -12,7 +12,7 @@ export async function followRestore(
 	const started: string[] = [];
 	let ticket = '';
 	for (const [, host = '', commands = ''] of advice.matchAll(/^(?:\d+\. )?on (\S+), .*:\n((?: +.*\n)+)/gm))
-		for (const [, line = ''] of commands.matchAll(/paxos-chat (.*?)(?: &&)?$/gm)) {
+		for (const [, line = ''] of commands.matchAll(/paxos-chat (.*?)(?: &&|$)/gm)) {
 			const program = start(host, line);
 			if (line.startsWith('cluster')) {
 				await program.untilListening();

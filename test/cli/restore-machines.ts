@@ -68,7 +68,12 @@ export class Machines {
 	/** Requires that all three replicas vote, and that the chat has exactly these texts. */
 	async expectChat(texts: readonly string[]): Promise<void> {
 		await this.untilHealthy();
-		expect((await this.succeed('ant', 'export')).match(/\w+$/gm)).toEqual(texts);
+		expect(await this.textsOn('ant')).toEqual(texts);
+	}
+
+	/** Resolves with the last word of each message that `export` prints on a machine. */
+	async textsOn(host: string): Promise<readonly string[]> {
+		return (await this.succeed(host, 'export')).match(/\w+$/gm) ?? [];
 	}
 
 	/** Whether a machine has set its old chat aside. */

@@ -41,14 +41,10 @@ describe('a restore on three machines', () => {
 		await machines.expectChat(['january', 'june', 'july']);
 	});
 
-	test('works after a total loss as `backup` and `restore` describe it', async () => {
+	test('works after a total loss as `restore` describes it', async () => {
 		const machines = await new Machines().found();
-		const [, host, line] = /on (\w+), run: .*paxos-chat (.*)/.exec(
-			await machines.succeed('bee', 'backup friday'),
-		)!;
-		expect(host).toBe('bee');
 		await machines.loseEverything();
-		const advice = await machines.succeed('bee', line!.replace('friday', 'monday'));
+		const advice = await machines.succeed('bee', 'restore monday --replace --id 1');
 		const started = await followRestore(advice, (name, words) => machines.start(name, words));
 		expect(started.toSorted()).toEqual(hosts);
 		await machines.expectChat(['january']);

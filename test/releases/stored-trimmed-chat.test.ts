@@ -65,7 +65,7 @@ describe.each(setsWith('trimmed'))('the trimmed chat of %s', set => {
 		const data = (await copy()).path('data');
 		expect(await readOrigin(data)).toMatchObject({last: {position: 3}, options: '--last 1'});
 		const former = (await findReplaced(data))!;
-		expect(await describeFormer(former)).toContain('with any texts that were since erased or dropped');
+		expect(await describeFormer(former)).toContain('with any erased or dropped texts, and perhaps messages');
 		expect(await verifyStorage(former)).toMatchObject({ok: true, replicas: [{log: {messages: 3}}]});
 	});
 

@@ -1,6 +1,6 @@
 /** Decides whether `restore --replace` may set the chat in DATA aside. */
 
-import {realpath} from 'node:fs/promises';
+import {realpathSync} from 'node:fs';
 import {readOrigin} from '../../../source/chat/admin/backup/origin.ts';
 import {replaceCluster} from '../../../source/chat/admin/backup/replace-cluster.ts';
 import {
@@ -28,6 +28,10 @@ import {attempt} from '../../../source/common/system-errors.ts';
 import {systemDisk} from '../../../source/replication/index.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {probe} from '../../cluster/cluster-probe.ts';
+
+/** Whether both paths exist, and lead to the same place. */
+export const isSamePath = (one: string, other: string): boolean =>
+	attempt(() => realpathSync(one) === realpathSync(other)) ?? false;
 
 /** Ends a restore whose result is already in place. */
 class AlreadyRestored extends UserError {}
@@ -77,7 +81,7 @@ async function refuseRepeat(found: FoundChat, options: RestoreOptions, data: str
 	const {source, id} = options;
 	const origin = await readOrigin(data);
 	if (origin.hash === '' || (await replicaIds(systemDisk, data)).length === 0) return;
-	const isItself = (await realpath(source)) === (await realpath(data));
+	const isItself = isSamePath(source, data);
 	if (isItself ? await hasRun(data) : origin.hash !== found.hash) return;
 	const hasOtherId = id !== undefined && !hasStorage(data, id);
 	if (origin.options === optionsOf(options) && !hasOtherId) throw new AlreadyRestored('');

@@ -9,6 +9,8 @@ import {readSecret, secretPath} from '../../../source/chat/model/configuration/c
 import {writeConfig} from '../../../source/chat/model/configuration/write-config.ts';
 import type {ReplicaPlace} from '../../../source/chat/model/state/types.ts';
 import {listMembers} from '../../../source/chat/server/list-members.ts';
+import {hasMarker} from '../../../source/chat/storage/directory/local-storage.ts';
+import {replicaIds} from '../../../source/chat/storage/directory/paths.ts';
 import {countOf} from '../../../source/common/count-of.ts';
 import {exitCodes} from '../../../source/common/exit-codes.ts';
 import {joinWithAnd} from '../../../source/common/join-with-and.ts';
@@ -17,13 +19,15 @@ import {shellQuote} from '../../../source/common/platform.ts';
 import {pathExists} from '../../../source/common/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
+import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {programName} from '../../../source/program/program-name.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import type {Flags} from '../../arguments/flags.ts';
 import {clusterFlags, enrollmentFlags} from '../../cluster/cluster-flags.ts';
 import {isOnOneMachine, refuseJoined} from '../../cluster/context.ts';
 import {kindLabels} from '../../cluster/invitations.ts';
 import {log, printLine, printLines} from '../../output.ts';
-import {restoreInPlace} from './in-place.ts';
+import {isSamePath, restoreInPlace} from './in-place.ts';
 
 /** `paxos-chat restore SOURCE`: creates a new cluster in DATA from a backup. */
 export async function restore([source = '']: readonly string[], flags: Flags): Promise<number> {
@@ -55,10 +59,12 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 			printLine(`${config}: ${change}`);
 		},
 	};
+	const isOwnData = isSamePath(source, data);
+	const ranHere = (await replicaIds(systemDisk, data).catch(() => [])).filter(each => hasMarker(data, each));
 	const restored = await (replace ? restoreInPlace(options, target) : restoreBackup(options));
 	if (!restored) {
 		printLine(
-			source === data
+			isOwnData
 				? `${data} was already restored, and has not run since, so it stays as it is; --force restores it again`
 				: `${data} was already restored from ${source}, and stays as it is; --force restores it again, and loses all later messages`,
 		);
@@ -66,7 +72,7 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		return exitCodes.success;
 	}
 
-	const {messages, extent, kept, gaps, isDamaged, hasMajority, absentReplicas} = restored;
+	const {messages, extent, kept, gaps, isDamaged} = restored;
 	const period =
 		kept.first && kept.last ? `, from ${localTime(kept.first.at)} to ${localTime(kept.last.at)}` : '';
 	printLine(
@@ -78,17 +84,8 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 		log(
 			`warning: the backup ${source} was not confirmed, so it may lack even messages, revocations and redactions from before it was made: check the members; an older backup may lack more, even a confirmed one, so prefer another copy only if it has more than ${countOf(messages, 'message')}, or is a confirmed one that was made later`,
 		);
-	if (!hasMajority) {
-		const names = absentReplicas.toSorted((a, b) => a - b).map(id => `replica-${id}`);
-		const lacking = names.length > 0 ? joinWithAnd(names) : 'the votes of a majority';
-		log(
-			`the last messages may be missing or different, as ${source} does not have ${lacking}: to be sure, restore a directory that has the storage of all replicas`,
-		);
-	}
-
-	printLine(
-		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
-	);
+	if (isOwnData) printLine('anything that this machine had missed is undone, including revocations');
+	else warnOfOtherSource(restored, source);
 	if (cluster.open)
 		printLine(
 			`the chat is open to everybody who can reach a replica${attempt(() => pathExists(config)) ? `; to close it, set "open": false in ${config}` : ''}`,
@@ -109,9 +106,26 @@ export async function restore([source = '']: readonly string[], flags: Flags): P
 	if (lockOut) log(`members cannot connect as before: ${lockOut}`);
 	else if (damagedSecret !== undefined)
 		log(`the private key in ${damagedSecret} is damaged, so this machine's copy of it was used`);
-	if (restored.areReplicasLogged) printLines(describeAddresses(restored, cluster, flags));
-	printLines(await nextSteps(restored, flags));
+	// This machine's own chat keeps its addresses, unless cluster.json contradicts them.
+	if (restored.areReplicasLogged && (!isOwnData || restored.replicas.some(overriddenBy(cluster))))
+		printLines(describeAddresses(restored, cluster, flags));
+	printLines(await nextSteps(restored, ranHere, flags));
 	return isDamaged || (lockOut && damagedSecret) ? exitCodes.storageLost : exitCodes.success;
+}
+
+/** Says what a chat loses if it is restored from a backup, or from the data of another machine. */
+function warnOfOtherSource({hasMajority, absentReplicas}: RestoredChat, source: string): void {
+	if (!hasMajority) {
+		const names = absentReplicas.toSorted((a, b) => a - b).map(id => `replica-${id}`);
+		const lacking = names.length > 0 ? joinWithAnd(names) : 'the votes of a majority';
+		log(
+			`the last messages may be missing or different, as ${source} does not have ${lacking}: if another copy has more messages, restore that instead`,
+		);
+	}
+
+	printLine(
+		`anything revoked, unlinked or redacted after ${source} was written is back: repeat \`revoke\`, \`unlink\` and \`redact\``,
+	);
 }
 
 async function printFormer(data: string): Promise<void> {
@@ -145,8 +159,12 @@ function explainLockOut(
 	return `${recovery} with --replace --force; otherwise ${renewal}have members put the new "certificate" into their cluster.json`;
 }
 
-/** Returns the numbered steps that start the new cluster. Each command has a line of its own. */
-async function nextSteps({replicas, founders}: RestoredChat, flags: Flags): Promise<string[]> {
+/** Returns the numbered steps that start the new cluster. `ranHere` are the replicas that this machine has run. */
+async function nextSteps(
+	{replicas, founders}: RestoredChat,
+	ranHere: readonly ReplicaId[],
+	flags: Flags,
+): Promise<string[]> {
 	const {data, secretFile = ''} = flags;
 	const steps: Array<readonly [instruction: string, ...commands: string[]]> = [];
 	const [secret, inUse] = await Promise.all([readSecret({data}), readSecret(flags).catch(() => undefined)]);
@@ -166,16 +184,16 @@ async function nextSteps({replicas, founders}: RestoredChat, flags: Flags): Prom
 		const machines = Map.groupBy(replicas, place => place.host);
 		const idsOn = (name: string) => machines.get(name)!.map(place => place.id);
 		const others = [...machines.keys()].filter(name => name !== host);
-		notes.push(
-			`${data} has the storage of r${id}; if this is not ${host}, restore again with --replace --force and this machine's --id`,
-		);
+		if (flags.asConfigured || !ranHere.includes(id))
+			notes.push(
+				`${data} has the storage of r${id}; if this is not ${host}, restore again with --replace --force and this machine's --id`,
+			);
 		steps.push([`on ${host}, start it`, `${programName} cluster ${idsOn(host).join(' ')}${here}`]);
 		if (others.length > 0) steps.push([`on ${host}, print the ticket`, `${programName} ticket${here}`]);
 		for (const name of others)
 			steps.push([
 				`on ${name}, paste the ticket, and start`,
-				`${programName} enroll --id ${idsOn(name)[0]}${there} &&`,
-				`${programName} cluster ${idsOn(name).join(' ')}${there}`,
+				`${programName} enroll --id ${idsOn(name)[0]}${there} && ${programName} cluster ${idsOn(name).join(' ')}${there}`,
 			]);
 	}
 
@@ -186,10 +204,12 @@ async function nextSteps({replicas, founders}: RestoredChat, flags: Flags): Prom
 	return [...notes, '', ...lines];
 }
 
+const overriddenBy = (cluster: ClusterConfig) => (place: ReplicaPlace) =>
+	formatAddress(addressOf(cluster, place.id) ?? place) !== formatAddress(place);
+
 function describeAddresses({replicas}: RestoredChat, cluster: ClusterConfig, flags: Flags): string[] {
 	const config = configPathOf(flags);
-	const isOverridden = (place: ReplicaPlace) =>
-		formatAddress(addressOf(cluster, place.id) ?? place) !== formatAddress(place);
+	const isOverridden = overriddenBy(cluster);
 	const list = replicas.map(place => {
 		const origin = addressOf(cluster, place.id) && !isOverridden(place) ? config : 'the backup';
 		return `r${place.id} at ${formatAddress(place)} (as in ${origin})`;

@@ -2,7 +2,11 @@ import {randomBytes} from 'node:crypto';
 import {cpSync, existsSync, rmSync, statSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
+import type {DeviceReadMarks} from '../../../source/chat/model/protocol/events.ts';
+import {loadReadMarks, saveReadMarks} from '../../../source/chat/storage/directory/read-marks-file.ts';
+import {systemDisk} from '../../../source/replication/index.ts';
 import {TestTerminal} from '../../support/terminal.ts';
+import {waitUntil} from '../test-process.ts';
 import {createFounder, createSuccessor, Machine, startChat} from './enrolled-machines.ts';
 
 const timeoutMs = 240_000;
@@ -166,7 +170,7 @@ test(
 		expect(cat.files()).toEqual(files);
 		writeFileSync(join(cat.path, 'data/secret'), stranger.read('data/secret'));
 		expect(await cat.must('enroll', ticket)).toMatch(
-			/^the former secret and cluster.json are in data\/former-/m,
+			/^the former secret and cluster.json are in data\/former-[\d-]+$/m,
 		);
 
 		rmSync(join(cat.path, 'data'), {recursive: true});
@@ -185,6 +189,10 @@ test(
 		const founder = await createSuccessor(ant);
 		const ticket = await founder.must('ticket');
 		await Promise.all([ant.stop(), bee.stop()]);
+		const beesMarks = join(bee.path, 'data/replica-1/read-marks');
+		const marksUpTo = (position: number): DeviceReadMarks => [['a'.repeat(32), [['#ops', position, 1]]]];
+		await saveReadMarks(beesMarks, marksUpTo(9), systemDisk);
+		await saveReadMarks(join(founder.path, 'data/replica-0/read-marks'), marksUpTo(0), systemDisk);
 		await bee.leavesAlone('enroll', ticket, 3, /start the restored replica first/);
 		await founder.start('0');
 		await cat.leavesAlone('enroll', ticket, 1, /r2 of another cluster is running/);
@@ -198,7 +206,7 @@ test(
 		const output = await bee.must('enroll', ticket);
 		// This successor was not restored, so nothing says that it has any of the old messages.
 		expect(output).not.toContain('rm -r');
-		const former = /the former chat is in (\S+), and may have messages that the new chat lacks/.exec(
+		const former = /the former chat is in (\S+), .* perhaps messages that the new chat lacks/.exec(
 			output,
 		)![1]!;
 		expect(
@@ -209,6 +217,9 @@ test(
 		cpSync(join(founder.path, 'cluster.json'), join(bee.path, 'cluster.json'));
 		await bee.start('1');
 		await founder.must('--nick alice', 'two\n');
+		// The former chat's read marks would hide the new one's messages.
+		await waitUntil(() => existsSync(beesMarks), "the founder's read marks");
+		expect(await loadReadMarks(beesMarks, systemDisk)).toEqual(marksUpTo(0));
 		await bee.stop();
 
 		await bee.leavesAlone('enroll', ticket, 0, /already r1/);

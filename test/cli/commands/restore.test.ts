@@ -25,8 +25,12 @@ const run = (line: string, input = '') => directory.run(line.split(' '), input);
 async function succeed(line: string, input = ''): Promise<string> {
 	const result = await run(line, input);
 	expect([line, result]).toMatchObject([line, {code: 0}]);
+	expect(result.stdout + result.stderr).not.toMatch(/\brm\b/);
 	return result.stdout;
 }
+
+const uncounted = (former: string | undefined) =>
+	`${former}, with any erased or dropped texts, and perhaps messages that the new chat lacks\n`;
 
 const say = (text: string, flags = '') => succeed(`--nick ann${flags}`, `${text}\n`);
 
@@ -43,8 +47,10 @@ describe('restore --replace', () => {
 		const output = await succeed('restore monday --replace');
 		const [former] = formers();
 		expect(output).toMatch(/with 1 of the 1 message of monday, from \S+ to \S+, up to message 1\n/);
-		expect(output).toContain(`${former}, with 1 later message that`);
-		expect(output).not.toContain('rm -r');
+		expect(output).toContain(
+			`${former}, with any erased or dropped texts, and at least 1 later message that the new chat lacks\n`,
+		);
+		expect(output).toContain('anything revoked, unlinked or redacted after monday was written is back');
 		expect(globSync('data/{replicas,replica-0/setup,.unfinished}', {cwd: directory.path})).toEqual([]);
 		await say('july');
 		expect(await succeed('restore monday --replace')).toContain('already restored');
@@ -55,8 +61,8 @@ describe('restore --replace', () => {
 			['january', 'june'],
 			['january', 'july'],
 		]);
-		expect(await succeed(`restore ${former} --replace`)).toContain(`rm -r ${formers().at(-1)}\n`);
-		expect(await succeed(`restore ${formers()[1]} --replace`)).toContain('with 1 later message');
+		expect(await succeed(`restore ${former} --replace`)).toContain(uncounted(formers().at(-1)));
+		expect(await succeed(`restore ${formers()[1]} --replace`)).toContain('at least 1 later message');
 		await succeed(`restore ${former} --replace`);
 		expect(textsIn('data')).toEqual(['january', 'june']);
 	});
@@ -86,12 +92,12 @@ describe('restore --replace', () => {
 		},
 	);
 
-	test('does not describe an earlier directory once the user has deleted the latest, as advised', async () => {
+	test('does not describe an earlier directory once the user has deleted the latest', async () => {
 		await say('june');
 		await succeed('restore monday --replace');
 		await say('july');
-		const advised = /rm -r (\S+)/.exec(await succeed('restore data --replace --last 1'))![1]!;
-		rmSync(pathOf(advised), {recursive: true});
+		const latest = /former chat is in (\S+),/.exec(await succeed('restore data --replace --last 1'))![1]!;
+		rmSync(pathOf(latest), {recursive: true});
 		expect(await succeed('restore data --replace --last 1')).not.toContain('former');
 		expect(await run('restore data --replace --last 2')).toMatchObject({
 			code: 2,
@@ -99,12 +105,10 @@ describe('restore --replace', () => {
 		});
 	});
 
-	test('does not advise deleting a former chat that has its messages only in its journal', async () => {
+	test('does not vouch for a former chat that has its messages only in its journal', async () => {
 		await say('june');
 		rmSync(pathOf('data/replica-0/chat.jsonl'));
-		const output = await succeed('restore monday --replace');
-		expect(output).toContain(`${formers()[0]}, and may have messages that the new chat lacks`);
-		expect(output).not.toContain('rm -r');
+		expect(await succeed('restore monday --replace')).toContain(uncounted(formers()[0]));
 	});
 
 	test('changes nothing while a replica runs, even at an address that cluster.json no longer has', async () => {
@@ -176,7 +180,7 @@ test('restore gives the other machines its own --data and --secret-file', async 
 	const {stdout} = await run(`restore data --as-configured ${flags}`);
 	expect(stdout).toMatch(/^1\. before .*:\n +cp -p new\/secret key$/m);
 	expect(stdout).toMatch(
-		new RegExp(`^4\\. on bee, .*:\n.* enroll --id 1 ${flags} &&\n.* cluster 1 ${flags}$`, 'm'),
+		new RegExp(`^4\\. on bee, .*:\n.* enroll --id 1 ${flags} && .* cluster 1 ${flags}$`, 'm'),
 	);
 });
 

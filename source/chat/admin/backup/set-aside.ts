@@ -4,7 +4,6 @@ import {readdir, rename} from 'node:fs/promises';
 import {basename, dirname, join} from 'node:path';
 import {countOf} from '../../../common/count-of.ts';
 import {localTime} from '../../../common/local-time.ts';
-import {shellQuote} from '../../../common/platform.ts';
 import {isPresent} from '../../../common/regular-file.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {
@@ -113,28 +112,32 @@ async function tailOf(data: string, ids?: readonly ReplicaId[]) {
 export const lastPositionIn = async (data: string, ids: readonly ReplicaId[]): Promise<number> =>
 	(await tailOf(data, ids)).end;
 
-/** Tells the user where `setAside` has put the files, and either what only they may have, or how to get rid of them. */
+/**
+ * Tells the user where `setAside` has put the files. It never says that they can be deleted: a machine that has missed
+ * a restore may have the only copy of a message, at a position that the new chat has used again.
+ */
 export async function describeFormer(former: string): Promise<string> {
 	const data = dirname(former);
-	const removal = `once the new chat works, delete it: rm -r ${shellQuote(former)}`;
 	if (!(await listFormer(data)).includes(former))
-		return `the former secret and cluster.json are in ${former}; ${removal}`;
+		return `the former secret and cluster.json are in ${former}`;
+	const later = await countLater(former, data);
+	const lacking = later > 0 ? `at least ${countOf(later, 'later message')}` : 'perhaps messages';
+	return `the former chat is in ${former}, with any erased or dropped texts, and ${lacking} that the new chat lacks`;
+}
+
+/** Counts the messages in `former` that evidently came after the source of the chat in `data`. */
+async function countLater(former: string, data: string): Promise<number> {
 	const [{tail, end, count}, restored, {last}] = await Promise.all([
 		tailOf(former),
 		tailOf(data),
 		readOrigin(data),
 	]);
-	const place = `the former chat is in ${former}`;
-	// A journal can still have messages if no log does.
-	if (!last || count === 0) return `${place}, and may have messages that the new chat lacks`;
+	if (!last) return 0;
 	// After an earlier restore, the same position may hold another message, which its time gives away.
 	const times = new Map(restored.tail.map(({position, at}) => [position, at]));
 	const isLater = ({position, at}: MessageStamp) =>
 		times.has(position) ? times.get(position) !== at : at > last.at;
-	const later = Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
-	return later > 0
-		? `${place}, with ${countOf(later, 'later message')} that the restored chat lacks, at the end of its chat.jsonl`
-		: `${place}, with any texts that were since erased or dropped; ${removal}`;
+	return Math.max(Math.min(count, end - last.position), tail.filter(isLater).length);
 }
 
 /** Lists the files to move. A replica's directory precedes its marker, which keeps it from starting in between. */
