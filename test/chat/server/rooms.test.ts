@@ -136,6 +136,27 @@ test.concurrent('read marks reach other devices and survive a restart, without b
 	for (const {id} of cluster.config.replicas) await untilRead(connect(id), '#main,10 @bob,9');
 });
 
+test.concurrent('a replica that stops saves the latest read marks, and hands them to its peers', async () => {
+	const cluster = await startCluster(1);
+	await cluster.runLoad(10);
+	await cluster.untilCaughtUp();
+	const credentials = newCredentials();
+	const [desktop, laptop] = [1, 2].map(() => cluster.connect({credentials, via: 1}));
+	// The second change follows the first too soon to be published.
+	for (const room of ['#ops', '#dev']) {
+		desktop!.setReadMarks([[room, 10, 1]]);
+		await until(
+			() => laptop!.store.getSnapshot().readMarks.some(([name]) => name === room),
+			() => room,
+		);
+	}
+
+	for (const client of [desktop, laptop]) client!.close();
+	for (const id of [1, 2, 0]) await cluster.stop(id);
+	for (const id of [1, 0])
+		expect(readFileSync(cluster.filePath(id, 'read-marks'), 'utf8')).toContain('["#dev",10,1]');
+});
+
 /** Waits until a client has exactly these messages. */
 const untilHas = (texts: () => readonly string[], expected: readonly string[]) =>
 	until(

@@ -344,11 +344,12 @@ export class ClientEndpoint {
 		this.#subscriptions.publish(messages);
 	}
 
-	/** Closes all connections and refuses new ones. */
-	close(): Promise<void> {
+	/** Closes all connections, refuses new ones, and saves the read marks. */
+	async close(): Promise<void> {
 		this.#isClosed = true;
 		this.#cancelSweep();
-		return this.#options.network.close();
+		await this.#options.network.close();
+		await this.readMarks.flush();
 	}
 
 	#accept(socket: ClientSocket): SocketListener {

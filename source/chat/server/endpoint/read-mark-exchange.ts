@@ -32,7 +32,8 @@ export class ReadMarkExchange {
 	readonly #marks: ReadMarkTable;
 	readonly #changed = new Set<string>();
 	#publishedAt = Number.NEGATIVE_INFINITY;
-	#isPublishing = false;
+	/** The latest save, or undefined once it has ended. */
+	#saving: Promise<void> | undefined;
 	/** The devices' read marks that were most recently merged and sent to each connection. */
 	readonly #sent = new WeakMap<ClientConnection, readonly ReadMarks[]>();
 
@@ -73,15 +74,23 @@ export class ReadMarkExchange {
 	/** Sends and saves changed read marks. Call periodically; `now` is in milliseconds on a monotonic clock. */
 	publish(connections: Iterable<ClientConnection>, now: number): void {
 		for (const connection of connections) if (connection.role === 'client') this.send(connection);
-		if (this.#changed.size === 0 || this.#isPublishing || now - this.#publishedAt < publishIntervalMs) return;
+		if (this.#changed.size === 0 || this.#saving || now - this.#publishedAt < publishIntervalMs) return;
 		this.#publishedAt = now;
+		void this.flush();
+	}
+
+	/** Sends the changed read marks to the peers at once. Resolves when all marks are saved. */
+	async flush(): Promise<void> {
+		if (this.#changed.size === 0) return this.#saving;
 		const marks = this.all.filter(([device]) => this.#changed.has(device));
 		this.#changed.clear();
 		this.#options.sendToPeers('readMarks', marks);
-		this.#isPublishing = true;
-		void this.#options.saveReadMarks(this.all).finally(() => {
-			this.#isPublishing = false;
+		const save = () => this.#options.saveReadMarks(this.all);
+		const saving = (this.#saving?.then(save) ?? save()).finally(() => {
+			if (this.#saving === saving) this.#saving = undefined;
 		});
+		this.#saving = saving;
+		return saving;
 	}
 
 	send(connection: ClientConnection): void {
