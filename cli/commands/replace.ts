@@ -1,5 +1,6 @@
 import type {Monitor} from '../../source/chat/admin/monitor/monitor.ts';
 import {addressOf, type ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
+import {outageLabels} from '../../source/chat/model/protocol/diagnosis-text.ts';
 import {
 	localReplicaIds,
 	refuseForeignData,
@@ -53,7 +54,12 @@ export async function replace(idTexts: readonly string[], flags: Flags): Promise
 
 			return `${outcome.reason}${describeProgress(monitor, ids)}`;
 		};
-		return pollUntilClear(patientAtTerminal(flags), ask, {report: log, intervalMs: pollMs});
+		const waiting = patientAtTerminal(flags);
+		// A command that never gives up cannot keep its advice for the end.
+		const needsAdvice = (line: string) =>
+			waiting.timeout !== flags.timeout && line.startsWith(outageLabels.noQuorum);
+		const report = (line: string) => log(needsAdvice(line) ? withLastResort(line, flags) : line);
+		return pollUntilClear(waiting, ask, {report, intervalMs: pollMs});
 	}).catch((error: unknown) => {
 		throw isOutage(error) ? new UserError(withLastResort(error.message, flags), error.exitCode) : error;
 	});

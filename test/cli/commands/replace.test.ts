@@ -1,6 +1,7 @@
 import {existsSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeAll, expect, test} from '@jest/globals';
+import {TestTerminal} from '../../support/terminal.ts';
 import {success} from '../results.ts';
 import {TestDirectory, type TestProcess} from '../test-process.ts';
 
@@ -56,6 +57,10 @@ test('suggests a working restore command if a majority has lost its storage', as
 	expect(stderr).toContain(
 		'start a new cluster from the messages in this one: stop the replicas on every machine (this one last), and run: npx paxos-chat restore data --replace',
 	);
+	// At a terminal, the command does not give up, so the advice cannot wait for its end.
+	const terminal = new TestTerminal(['replace', '1', '2'], {cwd: directory.path});
+	await terminal.waitUntil(/If a majority has lost its/);
+	await terminal.dispose();
 	expect((await cluster.stop('SIGTERM')).code).toBe(0);
 	expect(await directory.run(['replace', '1', '2'])).toMatchObject({
 		code: 3,
