@@ -56,7 +56,7 @@ export async function printLatest(
 			.flatMap(each => toUnreadMessage(each, screen) ?? []);
 		const counts = screen.backlog.begin(missed, new Set(shown.map(({position}) => position)));
 		if (counts) log(counts);
-		// A room's messages count as unread only from the user's first visit on.
+		// Apart from mentions, a room's messages count as unread only from the user's first visit on.
 		if (end > 0) for (const room of unmarked) screen.backlog.onPrinted(room, end);
 	} catch (error) {
 		if (!(error instanceof ClientError && error.code === 'unanswered')) throw error;
@@ -94,8 +94,10 @@ async function readMissed({client, screen, mentions: file}: Sources, through: nu
 	];
 	const others = [inPrivate, ...searches];
 	const found = await readLatestMentions({read: store.read, state, input, through, known, others});
+	// The first visit sets a room's mark, which must not cover a mention that was never printed.
+	const earlyMentions = found.mentions.filter(each => unmarked.includes(roomOf(each)));
 	const unread = positions
-		.unreadIn(...searches.map(({found}) => found))
+		.unreadIn(earlyMentions, ...searches.map(({found}) => found))
 		.filter(each => screen.conversationOf(each) !== null && each.text !== '');
 	const privateAfter = (unread.find(isPrivate)?.position ?? through + 1) - 1;
 	if (client.clusterId === clusterId) file.write(clusterId, {...found.known, privateAfter});

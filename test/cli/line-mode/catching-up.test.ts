@@ -62,6 +62,19 @@ test.concurrent('/unread clear counts everything as read, and a first visit has 
 	expect((await open()).text).not.toContain('unread');
 });
 
+test.concurrent('a first visit leaves a mention unread until it has been printed', async () => {
+	const {ann, open} = await startChat();
+	await ann.submit('@bob please sign');
+	for (const number of range(1, 12)) await ann.submit(`old ${number}`);
+	const first = await open();
+	expect(first.text).toContain('unread: 1 in #main;');
+	await first.ask('/quit', /\[exit 0\]/);
+	const second = await open();
+	expect(await second.ask('/unread', /nothing more is unread/)).toContain('@bob please sign');
+	await second.ask('/quit', /\[exit 0\]/);
+	expect((await open()).text).not.toContain('unread');
+});
+
 test("a level that line mode saves reaches the TUI, and changes nothing else of that one's state", () => {
 	const directory = temporaryDirectory();
 	const tui = () =>
