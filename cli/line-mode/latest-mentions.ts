@@ -67,7 +67,8 @@ export async function readLatestMentions({
 		stored.through <= through &&
 		isWithin(user.nicks, stored.nicks) &&
 		isWithin(user.rooms, stored.rooms) &&
-		isWithin(stored.ignored, user.ignored);
+		isWithin(stored.ignored, user.ignored) &&
+		(await sendsEdits(read, through));
 	const known = holds ? stored : {positions: [], after: 0, through: 0};
 	const finder = new MentionFinder(state, input, user.rooms, through);
 	await searchTogether(read, [...finder.searches(known.through), ...others], through, {withEdits: holds});
@@ -83,6 +84,12 @@ export async function readLatestMentions({
 	const mentions = finder.latest;
 	const positions = mentions.map(({position}) => position);
 	return {mentions, known: {...user, positions, after: finder.hasEnough ? positions[0]! - 1 : 0, through}};
+}
+
+/** A replica that ignores `withEdits` also ignores `any`, so it finds a message although no alternative is given. */
+async function sendsEdits(read: ReadPart, through: number): Promise<boolean> {
+	const {messages} = await read({after: 0, before: through + 1, by: -1, limit: 1, any: []});
+	return messages.length === 0;
 }
 
 class MentionFinder {

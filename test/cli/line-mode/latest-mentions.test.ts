@@ -100,6 +100,15 @@ test('a returning device searches only what is new, and notices what has become 
 	await chat.log.close();
 });
 
+test('a returning device finds the mention in an edit although its replica sends no edits', async () => {
+	const chat = new IndexedChat(['alice', 'bob']);
+	const plain = chat.say('bob', '#other', 'nothing yet');
+	const {known} = await start(chat, stateIn([]));
+	chat.refer('bob', 'edit', plain, '@alice now');
+	expect((await start(chat, stateIn([]), known, {isOld: true})).texts).toEqual(['@alice now']);
+	await chat.log.close();
+});
+
 test('what a device remembers does not hide the mentions of a new nick, a new room or somebody no longer ignored', async () => {
 	const chat = new IndexedChat(['alice', 'bob', 'eve']);
 	chat.say('bob', '#main', '@ally');
