@@ -146,8 +146,10 @@ class MentionFinder {
 		else this.#found.set(message.position, message);
 	}
 
+	/** Returns a search that ends where enough later mentions are known. */
 	#search(wanted: Alternative, add: Search['add']): Search {
-		return {wanted: () => (this.hasEnough ? undefined : wanted), add};
+		const after = () => Math.max(wanted.after, this.hasEnough ? this.latest[0]!.position : 0);
+		return {wanted: () => ({...wanted, after: after()}), add};
 	}
 
 	#isExplicit(message: ChatMessage): boolean {

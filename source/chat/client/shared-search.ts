@@ -15,7 +15,8 @@ export type Search = {
 /** A search with the messages that it has kept, newest first. */
 export type Collecting = Search & {readonly found: readonly ChatMessage[]};
 
-const pageMessages = 2000;
+const sharedPageMessages = 2000;
+const pageMessages = 200;
 
 /** Returns a search for the latest `limit` matches that satisfy `passes`. */
 export function latestMatches(
@@ -51,10 +52,10 @@ export async function searchTogether(
 			after: Math.min(...any.map(({after}) => after)),
 			before,
 			by: -1,
-			limit: pageMessages,
+			limit: sharedPageMessages,
 			// This spares the load tests if the replica ignores `any`.
 			...(any.every(({room}) => room !== loadRoom) && {text: ''}),
-			...(any.length <= maxAlternatives && {any}),
+			...(any.length === 1 ? {...any[0], limit: pageMessages} : any.length <= maxAlternatives && {any}),
 			...(withEdits && {withEdits}),
 		}).next();
 		if (!page) return;
@@ -62,6 +63,11 @@ export async function searchTogether(
 		for (const message of page.messages.toReversed())
 			for (const [index, {search}] of open.entries()) if (tests[index]!(message)) search.add(message);
 		before = page.after + 1;
+		if (open.length > 1 && page.messages.some(message => !tests.some(passes => passes(message)))) {
+			// The replica has ignored `any`, and would send the whole chat, so each search goes on alone.
+			for (const {search} of open) await searchTogether(read, [search], page.after, {withEdits});
+			return;
+		}
 	}
 }
 

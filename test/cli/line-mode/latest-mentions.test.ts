@@ -55,16 +55,18 @@ test.each([
 	[1, 0.05, false],
 	[100, 0.002, false],
 	[5, 0.004, true],
+	[2, 0.008, true],
 ])(
 	'a first start in %d rooms finds every mention in one pass (rate %d, old replica: %s)',
 	async (count, rate, isOld) => {
 		const chat = new IndexedChat(['alice', 'bob']);
 		chatter(chat, new Random(count), 8000, count + 2, rate);
 		const state = stateIn(Array.from({length: count}, (_, index) => `#r${index}`));
-		const {texts, share} = await start(chat, state, undefined, {isOld});
+		const {texts, share, sent} = await start(chat, state, undefined, {isOld});
 		expect(texts).toEqual(expectedIn(chat, state));
 		expect(texts.length).toBeGreaterThan(3);
-		if (!isOld) expect(share).toBeLessThan(1.05);
+		if (isOld) expect(sent).toBeLessThan(2000);
+		else expect(share).toBeLessThan(1.05);
 		await chat.log.close();
 	},
 );
