@@ -136,6 +136,8 @@ export async function printListing(sources: Sources, listing: Listing): Promise<
 	const show = (messages: readonly ChatMessage[]) => screen.show(messages, {isRequested: true});
 	if (listing.type === 'room') {
 		const {room} = listing;
+		// What a room had before the user joined is not unread, even if they quit before it has been printed.
+		screen.backlog.onPrinted(room, client.store.lastPosition);
 		const messages = await client.read({
 			room,
 			limit: messagesOnJoining,
@@ -144,7 +146,6 @@ export async function printListing(sources: Sources, listing: Listing): Promise<
 		const snapshot = client.store.getSnapshot();
 		if (snapshot.rooms.some(({name, topic}) => name === room && topic)) log(topicText(room, snapshot));
 		show(messages.filter(each => !isIgnored(each, screen.state)));
-		if (messages.length > 0) screen.backlog.onPrinted(room, messages.at(-1)!.position);
 		return;
 	}
 

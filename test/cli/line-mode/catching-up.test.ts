@@ -50,10 +50,11 @@ test.concurrent('says what is unread, reads it in order, and keeps the rest for 
 
 test.concurrent('/unread clear counts everything as read, and a first visit has nothing unread', async () => {
 	const {ann, open} = await startChat();
-	for (const number of range(1, 12)) await ann.submit(`old ${number}`);
+	for (const number of range(1, 12))
+		for (const room of ['#main', '#ops']) await ann.submit(`old ${number}`, targetOf(room));
 	const first = await open();
 	expect(first.text).not.toContain('unread');
-	await first.ask('/quit', /\[exit 0\]/);
+	await first.ask('/join ops\r/quit', /\[exit 0\]/);
 	for (const number of range(1, 12)) await ann.submit(`missed ${number}`);
 	const second = await open();
 	expect(second.text).toContain('unread: 12 in #main;');

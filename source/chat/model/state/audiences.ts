@@ -47,7 +47,7 @@ export function isWith(audience: string, partners: Partners): boolean {
 	);
 }
 
-const string = '"(?:[^"\\\\]|\\\\.)*"';
+const string = '"[^"\\\\]*(?:\\\\.[^"\\\\]*)*"';
 /** Matches the fields of a message's line that tell its audience. No text can imitate them, because its quotes are escaped. */
 const audienceFields = new RegExp(
 	`"author":"[^"]*",("nick":${string})(?:,"room":(${string})(,"readers":\\[[^\\]]*\\])?)?`,
@@ -71,17 +71,19 @@ function decodeAudience(fields: string): string {
 	return audience;
 }
 
-/** Returns `known`, followed by the other audiences of the messages in these lines of chat.jsonl. */
-export function audiencesIn(lines: Buffer, known: readonly string[] = []): readonly string[] {
-	const added = new Set<string>();
+/** Returns `known`, followed by the other audiences of the messages in these lines of chat.jsonl, read as Latin-1. */
+export function audiencesIn(lines: string, known: readonly string[] = []): readonly string[] {
+	let all = known;
 	let previous: string | undefined;
-	for (const [, nick, room, readers] of lines.toString('latin1').matchAll(audienceFields)) {
+	// This runs for every slot, and `matchAll` would copy the pattern each time.
+	for (let match = audienceFields.exec(lines); match; match = audienceFields.exec(lines)) {
+		const {1: nick, 2: room, 3: readers} = match;
 		if (room !== undefined && room === previous && !readers) continue;
 		previous = room;
 		const fields = readers ? `${nick},"room":${room}${readers}` : room && `"room":${room}`;
 		const audience = fields ? decodeAudience(fields) : mainRoom;
-		if (!known.includes(audience)) added.add(audience);
+		if (!all.includes(audience)) all = all.concat(audience);
 	}
 
-	return added.size === 0 ? known : known.concat([...added]);
+	return all;
 }

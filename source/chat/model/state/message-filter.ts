@@ -140,11 +140,12 @@ export function createSectionTest(
 export type Prefilter = ReadonlyArray<{
 	/** Matches a line, read as Latin-1, up to the start of its text. */
 	readonly head: RegExp;
-	readonly words: WordScanner;
+	/** One of these must accept the text. */
+	readonly scanners: readonly WordScanner[];
 }>;
 
-/** Each part scans all lines, so with more than this many, it is faster to decode them. */
-const maxParts = 20;
+/** With more different texts than this, it is faster to decode all lines than to scan them for each. */
+const maxTexts = 20;
 
 /** Returns undefined if all lines may pass the filter. Decoding every line instead would be ten times slower. */
 export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
@@ -152,25 +153,30 @@ export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
 	if (!any && room === undefined && text === undefined && from === undefined) return undefined;
 	const writer = author === undefined ? '' : `"author":"${bytesPattern(author)}",[^\\n]*?`;
 	const byText = Map.groupBy<string, Selection>(any ?? [filter], each => each.text ?? '');
-	if (byText.size > maxParts) return undefined;
-	return Array.from(byText, ([text, selections]) => {
+	if (byText.size > maxTexts) return undefined;
+	const searches = Array.from(byText, ([text, selections]) => {
 		const places = selections.map(each =>
 			each.room === undefined && each.text === undefined ? '' : placePattern(each.room),
 		);
 		const words = searchWords(text);
 		const head = `${writer}(?:${[...new Set(places)].sort().join('|')})(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
-		return {head: new RegExp(head, 'g'), words: new WordScanner(words)};
+		return {head, scanner: new WordScanner(words)};
 	});
+	return Array.from(
+		Map.groupBy(searches, ({head}) => head),
+		([head, group]) => ({
+			head: new RegExp(head, 'g'),
+			scanners: group.map(({scanner}) => scanner),
+		}),
+	);
 }
 
 /**
- * Returns a lookahead that rules out the texts without the `@` or `:` of a search for mentions, several times faster
+ * Returns a lookahead that rules out the texts without `@` and `:` in a search for mentions, several times faster
  * than a `WordScanner`. The other forms of these signs begin with the bytes E2 or EF, and a backslash may hide a quote.
  */
-function signPattern(words: readonly string[]): string {
-	const sign = /[@:]/.exec(words.join(''))?.[0];
-	return sign ? `(?![^"${sign}\\\\\\xe2\\xef]*")` : '';
-}
+const signPattern = (words: readonly string[]): string =>
+	/[@:]/.test(words.join('')) ? '(?![^"@:\\\\\\xe2\\xef]*")' : '';
 
 function placePattern(room: string | undefined): string {
 	if (room === undefined)
@@ -193,10 +199,10 @@ export function findCandidates(
 	// Decoding UTF-8 would take longer than the search, and offsets in Latin-1 are those of the bytes.
 	const lines = bytes.toString('latin1');
 	const found = new Map<number, readonly [number, number]>();
-	for (const {head, words} of prefilter) {
+	for (const {head, scanners} of prefilter) {
 		head.lastIndex = 0;
 		while (head.test(lines)) {
-			if (!words.mayMatch(bytes, head.lastIndex)) continue;
+			if (!scanners.some(scanner => scanner.mayMatch(bytes, head.lastIndex))) continue;
 			const start = lines.lastIndexOf('\n', head.lastIndex - 1) + 1;
 			head.lastIndex = lines.indexOf('\n', head.lastIndex) + 1 || lines.length;
 			found.set(positionOfLine(lines, start), [start, head.lastIndex]);

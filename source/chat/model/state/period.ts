@@ -20,10 +20,10 @@ export const isInPeriod = (
 export type TimeSpan = readonly [] | readonly [earliest: number, latest: number];
 
 /** Returns `span`, widened by the times in these lines. No text can imitate a time, because its quotes are escaped. */
-export function timeSpanOf(lines: Buffer, span: TimeSpan = []): TimeSpan {
+export function timeSpanOf(lines: string, span: TimeSpan = []): TimeSpan {
 	let [earliest = Number.POSITIVE_INFINITY, latest = Number.NEGATIVE_INFINITY] = span;
 	let previous = '';
-	for (const field of lines.toString('latin1').match(/"at":\d+/g) ?? []) {
+	for (const field of lines.match(/"at":\d+/g) ?? []) {
 		// The lines of a slot share their time, and parsing it for each would take longer than finding it.
 		if (field === previous) continue;
 		previous = field;

@@ -67,7 +67,7 @@ export class CandidateFinder {
 		{after, end}: Positions,
 	): {candidates: number[]; distantEdits: DistantEdit[]} {
 		const {bytes, hidden} = section.lines();
-		if (!isUnbounded(this.#period) && !reachesInto(timeSpanOf(bytes), this.#period))
+		if (!isUnbounded(this.#period) && !reachesInto(timeSpanOf(bytes.toString('latin1')), this.#period))
 			return {candidates: [], distantEdits: []};
 		// The first section of a trimmed log may span millions of positions that it does not hold.
 		const maxMessages = hidden.size + Math.ceil(bytes.length / minLineBytes);

@@ -17,11 +17,14 @@ export type LogMark = LogPoint & {readonly summary?: SectionSummary};
 const noLines: SectionSummary = {times: [], audiences: [], checksum: 0};
 
 /** Returns the summary of the lines that `before` summarizes, followed by `lines`. */
-export const summarize = (lines: Buffer, before = noLines): SectionSummary => ({
-	times: timeSpanOf(lines, before.times),
-	audiences: before.audiences && audiencesIn(lines, before.audiences),
-	checksum: crc32(lines, before.checksum),
-});
+export function summarize(lines: Buffer, before = noLines): SectionSummary {
+	const text = lines.toString('latin1');
+	return {
+		times: timeSpanOf(text, before.times),
+		audiences: before.audiences && audiencesIn(text, before.audiences),
+		checksum: crc32(lines, before.checksum),
+	};
+}
 
 /** The distance between marks. */
 const markBytes = 65_536;

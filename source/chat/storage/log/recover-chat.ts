@@ -82,7 +82,11 @@ async function withAudiences(
 	for (const [index, {summary, ...start}] of marks.entries()) {
 		const bytes = await readAt(file, start.bytes, (marks[index + 1] ?? end).bytes - start.bytes);
 		const isUnchanged = summary?.checksum === crc32(bytes);
-		indexed.push(isUnchanged ? {...start, summary: {...summary, audiences: audiencesIn(bytes)}} : start);
+		indexed.push(
+			isUnchanged
+				? {...start, summary: {...summary, audiences: audiencesIn(bytes.toString('latin1'))}}
+				: start,
+		);
 		onProgress(start.bytes / end.bytes);
 	}
 

@@ -25,13 +25,13 @@ test('audiencesIn finds exactly the audiences of the messages, whatever their te
 		fc.property(fc.array(fc.record({text, nick: text, target})), all => {
 			const messages = all.map((content, index) => messageAt(index + 1, content));
 			const lines = Buffer.from(messages.map(encodeChatMessage).join(''));
-			expect(audiencesIn(lines)).toEqual([...new Set(messages.map(audienceOf))]);
+			expect(audiencesIn(lines.toString('latin1'))).toEqual([...new Set(messages.map(audienceOf))]);
 		}),
 	);
 });
 
 test('audiencesIn leaves it to others to report a damaged line', () => {
-	expect(() => audiencesIn(Buffer.from('"author":"a","nick":"b","room":"#\\x"'))).not.toThrow();
+	expect(() => audiencesIn('"author":"a","nick":"b","room":"#\\x"')).not.toThrow();
 });
 
 test("a conversation's filter covers its messages, however names have changed hands", () => {
