@@ -109,7 +109,7 @@ export class SimulatedDisk implements Disk {
 		this.#logSyncCount = 0;
 	}
 
-	/** Abandons all pending operations, and returns the disk as the next process sees it. */
+	/** Simulates a process crash: abandons pending operations, and returns the disk as the next process sees it. */
 	killProcess(): SimulatedDisk {
 		this.#isProcessKilled = true;
 		const next = new SimulatedDisk(this.#random, new Map());

@@ -98,7 +98,7 @@ export type LogFile = ReadableFile & {
 	size(): Promise<number>;
 	/** Returns whether `path` names this very file, which it does not after a deletion or replacement. */
 	isAt(path: string): boolean;
-	/** Writes to the page cache, and returns the number of bytes written. Throws a system error. */
+	/** Writes synchronously to the page cache, and returns the number of bytes written. Throws a system error. */
 	write(bytes: Buffer, from: number, length: number, position: number): number;
 	truncate(bytes: number): Promise<void>;
 	datasync(): Promise<void>;

@@ -327,7 +327,8 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 			return run(result =>
 				(result.state.conversation.startsWith('#') ? withoutMove : withMove)(result, state),
 			);
-		// The fate of a message is printed wherever the user is, and no list suggests another place than #main.
+		// The TUI refuses to close a conversation with undelivered messages, because it shows their results only there.
+		// Line mode prints all results, so it hides those messages from the check. It then goes to #main.
 		case 'part':
 			return run(result => withPlace({...result, state: {...result.state, conversation: mainRoom}}), {
 				...input,
