@@ -16,7 +16,7 @@ import {type Usage, usageDuring, usageOfCommand} from './usage.ts';
 export type Cost = {
 	readonly program: Usage;
 	readonly replicas: Usage;
-	/** What the replicas have read together. */
+	/** The total that the replicas have read, in MB. */
 	readonly readMb: number;
 };
 

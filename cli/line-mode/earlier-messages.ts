@@ -26,7 +26,7 @@ const latestMessages = 10;
 const messagesOnJoining = 5;
 const maxResults = 20;
 
-/** What line mode reads earlier messages with. */
+/** The client, screen and file with which line mode reads earlier messages. */
 export type Sources = {readonly client: Client; readonly screen: LineScreen; readonly mentions: MentionsFile};
 
 /**
@@ -136,7 +136,7 @@ export async function printListing(sources: Sources, listing: Listing): Promise<
 	const show = (messages: readonly ChatMessage[]) => screen.show(messages, {isRequested: true});
 	if (listing.type === 'room') {
 		const {room} = listing;
-		// What a room had before the user joined is not unread, even if they quit before it has been printed.
+		// Mark the room as read before fetching it, or a quick /quit would leave its whole history unread.
 		screen.backlog.onPrinted(room, client.store.lastPosition);
 		const messages = await client.read({
 			room,

@@ -13,7 +13,7 @@ import {isByUser} from '../../source/screen/conversations.ts';
 import type {UiState} from '../../source/screen/state.ts';
 import {markNameOf, maxUnread, readPositionsOf} from '../../source/screen/update/unread.ts';
 
-/** What the user has read: everything up to a conversation's read mark, or up to their own latest message in it. */
+/** The read position of each conversation: its read mark, or the user's own latest message in it. */
 export class ReadPositions {
 	readonly #state: UiState;
 	readonly #input: ScreenInput;

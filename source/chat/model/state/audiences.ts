@@ -62,7 +62,7 @@ function decodeAudience(fields: string): string {
 	const known = decoded.get(fields);
 	if (known !== undefined) return known;
 	const bytes = Buffer.from(fields, 'latin1');
-	// Whoever reads a damaged line reports it, so any audience will do for that.
+	// Verification reports a damaged line, so indexing must not throw on it.
 	const {nick = '', ...target} = attempt(() => JSON.parse(`{${bytes.toString()}}`)) ?? {};
 	const audience = audienceOf({nick, target});
 	if (decoded.size >= maxDecoded) decoded.clear();

@@ -101,7 +101,7 @@ export function createEditTest(filter: ResolvedFilter): MessageTest {
 		(alternatives?.some(each => each(message)) ?? true);
 }
 
-/** What the log's index knows about the messages of a section. */
+/** The index's summary of the messages in a section. */
 export type SectionContents = {
 	/** A span that covers their times. */
 	readonly times: TimeSpan;
@@ -144,7 +144,7 @@ export type Prefilter = ReadonlyArray<{
 	readonly scanners: readonly WordScanner[];
 }>;
 
-/** With more different texts than this, it is faster to decode all lines than to scan them for each. */
+/** The maximum number of search texts in a prefilter. Beyond it, every line is decoded instead. */
 const maxTexts = 20;
 
 /** Returns undefined if all lines may pass the filter. Decoding every line instead would be ten times slower. */
