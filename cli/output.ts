@@ -1,11 +1,11 @@
 import {explainError} from '../source/chat/model/advice.ts';
-import {countOf} from '../source/common/count-of.ts';
 import {messageOf, UserError} from '../source/common/errors.ts';
 import {exitCodes} from '../source/common/exit-codes.ts';
 import type {Logger, LogLevel} from '../source/common/logger.ts';
 import {openNonBlocking} from '../source/common/platform.ts';
-import {escapeLine, escapeUnprintable, toSafeJson} from '../source/common/safe-text.ts';
 import {isSystemError} from '../source/common/system-errors.ts';
+import {countOf} from '../source/common/text/count-of.ts';
+import {escapeLine, escapeUnprintable, toSafeJson} from '../source/common/text/safe-text.ts';
 import {LogWriter} from './log-writer.ts';
 
 /**

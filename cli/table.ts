@@ -1,4 +1,4 @@
-import {widthOf} from '../source/screen/text-rows.ts';
+import {widthOf} from '../source/screen/text/text-rows.ts';
 
 export function formatTable(rows: ReadonlyArray<readonly string[]>): readonly string[] {
 	const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map(row => widthOf(row[column] ?? ''))));

@@ -6,7 +6,7 @@ import {flagTable, spellingOf} from '../cli/arguments/flags.ts';
 import {tunables} from '../source/chat/model/configuration/cluster.ts';
 import {clientEvents, serverEvents} from '../source/chat/model/protocol/schemas.ts';
 import {metrics} from '../source/chat/server/monitoring/metrics.ts';
-import {commandsMatching, slashNames} from '../source/screen/slash-commands.ts';
+import {commandsMatching, slashNames} from '../source/screen/slash-commands/slash-commands.ts';
 import {allScenarios} from './soak/index.ts';
 import {filesIn, root, textOf} from './source-files.ts';
 

@@ -3,7 +3,7 @@ import {readdirSync} from 'node:fs';
 import {homedir} from 'node:os';
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {userDirectory} from '../source/common/user-directory.ts';
+import {userDirectory} from '../source/common/files/user-directory.ts';
 import {Random} from '../source/simulation/random.ts';
 import {filesIn, textOf} from './source-files.ts';
 import {testSeed} from './support/seed.ts';

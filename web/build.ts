@@ -6,14 +6,14 @@ import {build, type Plugin, transform} from 'esbuild';
 
 /** Builds dist/playground.html, a single self-contained file. */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
-const node = pathOf('node.ts');
+const node = pathOf('shims/node.ts');
 const alias = {'node:crypto': node, 'node:path': 'pathe', 'node:perf_hooks': node, 'node:zlib': node};
 
 /** Excludes the real disk and socket modules, which the replication library exports but the page never uses. */
 const withoutSystem: Plugin = {
 	name: 'without-system',
 	setup({onResolve}) {
-		onResolve({filter: /\/system-(?:disk|environment)\.ts$/}, () => ({path: pathOf('no-system.ts')}));
+		onResolve({filter: /\/system-(?:disk|environment)\.ts$/}, () => ({path: pathOf('shims/no-system.ts')}));
 		onResolve({filter: /^node:/}, ({path}) =>
 			path in alias ? undefined : {path, external: true, sideEffects: false},
 		);
@@ -30,7 +30,7 @@ const onlyEmojiNames: Plugin = {
 	name: 'only-emoji-names',
 	setup({onResolve}) {
 		onResolve({filter: /^gemoji$/}, ({kind}) =>
-			kind === 'require-call' ? {path: pathOf('emoji.ts')} : undefined,
+			kind === 'require-call' ? {path: pathOf('shims/emoji.ts')} : undefined,
 		);
 	},
 };
@@ -48,17 +48,17 @@ const {metafile, outputFiles} = await build({
 	alias,
 	plugins: [withoutSystem, onlyEmojiNames],
 	// The exports of these files replace the globals of the same names throughout the bundle.
-	inject: [node, pathOf('simulation/virtual-time.ts')],
+	inject: [node, pathOf('playground/simulation/virtual-time.ts')],
 });
 const missing = new Set(
 	Object.values(metafile.outputs).flatMap(({imports}) => imports.map(({path}) => path)),
 );
 if (missing.size > 0)
 	throw new Error(
-		`the playground uses ${[...missing].join(', ')}, which browsers lack: avoid that code, or add a replacement to web/node.ts`,
+		`the playground uses ${[...missing].join(', ')}, which browsers lack: avoid that code, or add a replacement to web/shims/node.ts`,
 	);
 const script = outputFiles[0]!.text.replaceAll('</script', '<\\/script');
-const sheets = ['style.css', 'diagram/diagram.css', 'terminal.css'].map(name =>
+const sheets = ['style.css', 'playground/diagram/diagram.css', 'terminal.css'].map(name =>
 	readFileSync(pathOf(name), 'utf8'),
 );
 const {code: style} = await transform(sheets.join(''), {loader: 'css', minifyWhitespace: true});

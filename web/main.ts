@@ -40,6 +40,6 @@ if (mode === 'live') {
 	find('h1').textContent = document.title;
 }
 
-if (mode === 'lesson') (await import('./lesson/lesson-page.ts')).startLesson();
-else if (mode === 'playground') await import('./playground-page.ts');
-else await import('./viewer-page.ts');
+if (mode === 'lesson') (await import('./playground/lesson/lesson-page.ts')).startLesson();
+else if (mode === 'playground') await import('./playground/playground-page.ts');
+else await import('./viewer/viewer-page.ts');

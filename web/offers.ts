@@ -1,5 +1,5 @@
 import type {BrowserOffers} from '../source/screen/cluster-view.ts';
-import type {SlashName} from '../source/screen/slash-commands.ts';
+import type {SlashName} from '../source/screen/slash-commands/slash-commands.ts';
 import {addressedMode} from './mode.ts';
 import {isCaptured} from './terminal.ts';
 

@@ -1,8 +1,8 @@
 import type {MonitorSnapshot} from '../source/chat/admin/monitor/monitor-store.ts';
-import type {ClientSnapshot} from '../source/chat/client/client-store.ts';
-import {isUnloaded} from '../source/chat/client/message-history.ts';
+import type {ClientSnapshot} from '../source/chat/client/store/client-store.ts';
+import {isUnloaded} from '../source/chat/client/store/message-history.ts';
 import {loadRoom, roomOf} from '../source/chat/model/state/rooms.ts';
-import {safeLine} from '../source/common/safe-text.ts';
+import {safeLine} from '../source/common/text/safe-text.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {roomNames} from '../source/screen/conversations.ts';
 import {isCovered} from '../source/screen/layout.ts';
@@ -15,7 +15,7 @@ import {
 	type UiEvent,
 	type UiState,
 } from '../source/screen/state.ts';
-import {span} from '../source/screen/text-rows.ts';
+import {span} from '../source/screen/text/text-rows.ts';
 import {createElement, find} from './element.ts';
 import {offersOf} from './offers.ts';
 import {listenForScrolling} from './scroll-gestures.ts';

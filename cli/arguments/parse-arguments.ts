@@ -1,6 +1,6 @@
 import meow from 'meow';
 import {UsageError, type UserError} from '../../source/common/errors.ts';
-import {suggestion} from '../../source/common/suggestion.ts';
+import {suggestion} from '../../source/common/text/suggestion.ts';
 import {readBundledFile} from '../../source/program/installation.ts';
 import {programName} from '../../source/program/program-name.ts';
 import {argumentsOf, type Command, flagsOf} from './command.ts';

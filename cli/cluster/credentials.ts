@@ -1,4 +1,4 @@
-import {readCredentials} from '../../source/chat/client/user-credentials.ts';
+import {readCredentials} from '../../source/chat/client/public/user-credentials.ts';
 import {
 	type ClusterSecret,
 	readSecret,

@@ -8,7 +8,7 @@ import {nameKeyOf} from '../../source/chat/model/protocol/names.ts';
 import type {PersonNames} from '../../source/chat/model/state/members.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {joinWithAnd} from '../../source/common/join-with-and.ts';
+import {joinWithAnd} from '../../source/common/text/join-with-and.ts';
 import {log} from '../output.ts';
 import {openAdminClient} from './administration.ts';
 import {pollUntilClear, withClient} from './cluster-access.ts';

@@ -5,9 +5,9 @@ import {addAbortSignal} from 'node:stream';
 import {text} from 'node:stream/consumers';
 import type {ClusterConfig, ReplicaAddress} from '../../source/chat/model/configuration/cluster.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
-import {isLoopback} from '../../source/common/local-address.ts';
 import {type Address, formatAddress} from '../../source/common/sockets/address.ts';
 import {connectDirectly, withStepTimeout} from '../../source/common/sockets/connect.ts';
+import {isLoopback} from '../../source/common/sockets/local-address.ts';
 import {codeOf} from '../../source/common/system-errors.ts';
 import {probe} from './cluster-probe.ts';
 

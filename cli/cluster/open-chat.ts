@@ -1,4 +1,4 @@
-import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection.ts';
+import {connectTimeoutAfter, ReplicaConnection} from '../../source/chat/client/connection/connection.ts';
 import {admitsGuests, type ReplicaAddress} from '../../source/chat/model/configuration/cluster.ts';
 import {type Credentials, helloOf} from '../../source/chat/model/people/credentials.ts';
 import {log} from '../output.ts';

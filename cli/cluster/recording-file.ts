@@ -1,8 +1,8 @@
 import {appendFileSync, openSync} from 'node:fs';
 import {UserError} from '../../source/common/errors.ts';
-import {keepSynced} from '../../source/common/keep-synced.ts';
+import {keepSynced} from '../../source/common/files/keep-synced.ts';
+import {flushParentOrRemove} from '../../source/common/files/user-file.ts';
 import {codeOf, toUserError} from '../../source/common/system-errors.ts';
-import {flushParentOrRemove} from '../../source/common/user-file.ts';
 
 export type RecordingFile = {
 	readonly append: (line: string) => void;

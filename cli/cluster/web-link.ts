@@ -6,11 +6,11 @@ import {rmSync} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {deriveWord} from '../../source/chat/model/people/invitation.ts';
-import {decodeText} from '../../source/common/decode-text.ts';
-import {ensureKeyFile, readKeyFile} from '../../source/common/key-file.ts';
-import {readSmallFile} from '../../source/common/small-file.ts';
+import {decodeText} from '../../source/common/files/decode-text.ts';
+import {ensureKeyFile, readKeyFile} from '../../source/common/files/key-file.ts';
+import {readSmallFile} from '../../source/common/files/small-file.ts';
+import {writeUserFile} from '../../source/common/files/user-file.ts';
 import {attempt} from '../../source/common/system-errors.ts';
-import {writeUserFile} from '../../source/common/user-file.ts';
 import type {Context} from './context.ts';
 
 /** The name under which the link is invited and revoked. */

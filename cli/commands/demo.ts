@@ -1,12 +1,12 @@
 import {UsageError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {requireDurableStorage} from '../../source/common/platform.ts';
-import {suggestion} from '../../source/common/suggestion.ts';
+import {suggestion} from '../../source/common/text/suggestion.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {scenarios} from '../../source/demo/index.ts';
 import {type TourStop, tour} from '../../source/demo/tour.ts';
 import type {Paragraph} from '../../source/screen/demo-content.ts';
-import {wrapText} from '../../source/screen/text-rows.ts';
+import {wrapText} from '../../source/screen/text/text-rows.ts';
 import {type Flags, flagVariables} from '../arguments/flags.ts';
 import {isTerminal, log, printJson, printLines} from '../output.ts';
 import {shutdownSignal} from '../shutdown.ts';

@@ -7,7 +7,7 @@ import {invitationHashOf, newWord} from '../../source/chat/model/protocol/identi
 import type {LinkedDevice} from '../../source/chat/model/state/device-table.ts';
 import {withoutFounding} from '../../source/chat/model/state/foundings.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
-import {safeLine} from '../../source/common/safe-text.ts';
+import {safeLine} from '../../source/common/text/safe-text.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {type WithTimeout, withClient} from '../cluster/cluster-access.ts';
 import {loadContext} from '../cluster/context.ts';

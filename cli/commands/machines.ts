@@ -13,8 +13,8 @@ import {cancelChange, isChangePending, withLeaving} from '../../source/chat/mode
 import type {ReplicaPlace} from '../../source/chat/model/state/types.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {isLoopback} from '../../source/common/local-address.ts';
 import {formatAddress} from '../../source/common/sockets/address.ts';
+import {isLoopback} from '../../source/common/sockets/local-address.ts';
 import type {ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';

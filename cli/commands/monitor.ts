@@ -10,7 +10,7 @@ import {
 import {listOf} from '../../source/chat/model/protocol/event-text.ts';
 import {isCutOff} from '../../source/chat/model/protocol/events.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
-import {toSafeJson} from '../../source/common/safe-text.ts';
+import {toSafeJson} from '../../source/common/text/safe-text.ts';
 import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {requireAccess, requireAnswer, withMonitor} from '../cluster/cluster-access.ts';

@@ -1,6 +1,6 @@
 import {nick as nickType, parseValue} from '../../source/chat/model/argument-types.ts';
 import {includesName} from '../../source/chat/model/people/names.ts';
-import {joinWithAnd} from '../../source/common/join-with-and.ts';
+import {joinWithAnd} from '../../source/common/text/join-with-and.ts';
 import {programName} from '../../source/program/program-name.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {administer} from '../cluster/cluster-access.ts';

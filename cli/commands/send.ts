@@ -1,12 +1,12 @@
 import type {Client} from '../../source/chat/client/client.ts';
-import type {SubmitResult} from '../../source/chat/client/session-results.ts';
+import type {SubmitResult} from '../../source/chat/client/session/session-results.ts';
 import {choosesNewOwner} from '../../source/chat/model/state/contacts.ts';
 import {namesSeveral} from '../../source/chat/model/state/group-names.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';
 import {CredentialFinder} from '../../source/chat/model/text/invitations.ts';
 import {splitMessage} from '../../source/chat/model/text/split-message.ts';
 import {UsageError, UserError} from '../../source/common/errors.ts';
-import {suggestion} from '../../source/common/suggestion.ts';
+import {suggestion} from '../../source/common/text/suggestion.ts';
 import {parseConversation} from '../arguments/conversation-argument.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {withClient} from '../cluster/cluster-access.ts';

@@ -4,8 +4,8 @@ import {
 	type Verification,
 	verifyStorage as verifyData,
 } from '../../source/chat/admin/backup/verify.ts';
-import {countOf} from '../../source/common/count-of.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
+import {countOf} from '../../source/common/text/count-of.ts';
 import type {Flags} from '../arguments/flags.ts';
 import {loadContext} from '../cluster/context.ts';
 import {log, printJson, printLines} from '../output.ts';

@@ -1,5 +1,5 @@
 import {UsageError} from '../../source/common/errors.ts';
-import {measure} from '../../source/screen/text-pieces.ts';
+import {measure} from '../../source/screen/text/text-pieces.ts';
 
 /** The text in one column, or null in the second column of a wide character. */
 type Cell = string | null;

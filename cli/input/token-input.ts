@@ -1,8 +1,8 @@
 /** Reads invitations and tickets from standard input, because command-line arguments are visible to other users. */
 import {createInterface} from 'node:readline';
 import {AmbiguousTokenError, type TokenKind} from '../../source/chat/model/text/pasted-token.ts';
-import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf, UsageError} from '../../source/common/errors.ts';
+import {decodeText} from '../../source/common/files/decode-text.ts';
 import {log} from '../output.ts';
 
 /** A ticket holds a whole cluster.json, which may have a mebibyte. */

@@ -1,13 +1,13 @@
 /** Reads the messages that line mode prints at its start and on request, since it cannot scroll back. */
 import type {Client} from '../../source/chat/client/client.ts';
 import {ClientError} from '../../source/chat/client/client-error.ts';
-import {readAll, readParts, readPositions} from '../../source/chat/client/log-reads.ts';
-import {inLogOrder, latestMatches} from '../../source/chat/client/shared-search.ts';
+import {readAll, readParts, readPositions} from '../../source/chat/client/reading/log-reads.ts';
+import {inLogOrder, latestMatches} from '../../source/chat/client/reading/shared-search.ts';
 import {isAmendment} from '../../source/chat/model/state/amendments.ts';
 import {isPrivate, loadRoom, mainRoom, privately, roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
-import {countOf} from '../../source/common/count-of.ts';
-import {safeLine} from '../../source/common/safe-text.ts';
+import {countOf} from '../../source/common/text/count-of.ts';
+import {safeLine} from '../../source/common/text/safe-text.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import {labelFrom, topicText} from '../../source/screen/conversations.ts';
 import type {UnreadMessage} from '../../source/screen/line-mode/backlog.ts';
@@ -15,9 +15,9 @@ import type {Listing} from '../../source/screen/line-mode/differences.ts';
 import type {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
 import {parseQuery, requestOf, resultsOf} from '../../source/screen/search-results.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
+import {ReadPositions} from '../../source/screen/unread-searches.ts';
 import {markNameOf} from '../../source/screen/update/unread.ts';
 import {log} from '../output.ts';
-import {ReadPositions} from '../tui/unread-searches.ts';
 import {readLatestMentions} from './latest-mentions.ts';
 import type {MentionsFile} from './mentions-file.ts';
 

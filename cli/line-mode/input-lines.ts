@@ -1,4 +1,4 @@
-import {InvalidUtf16Error, toUtf8} from '../../source/common/decode-text.ts';
+import {InvalidUtf16Error, toUtf8} from '../../source/common/files/decode-text.ts';
 import {log} from '../output.ts';
 
 /** A line of input: its text, or why it is invalid and how it starts. */

@@ -1,7 +1,7 @@
 import {fstatSync} from 'node:fs';
 import {ClientError} from '../../source/chat/client/client-error.ts';
-import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
-import {readFiltered} from '../../source/chat/client/filtered-reads.ts';
+import {readFiltered} from '../../source/chat/client/reading/filtered-reads.ts';
+import type {ConnectionStatus} from '../../source/chat/client/store/client-store.ts';
 import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import type {Presence, ReadRequest} from '../../source/chat/model/protocol/events.ts';
 import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';

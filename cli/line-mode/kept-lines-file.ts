@@ -1,5 +1,5 @@
 import {randomBytes} from 'node:crypto';
-import type {OutboxEntry, OutboxFile} from '../../source/chat/client/outbox.ts';
+import type {OutboxEntry, OutboxFile} from '../../source/chat/client/session/outbox.ts';
 import {mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';
 import type {KeptLines} from '../../source/screen/line-mode/held-lines.ts';
 import type {LineScreenOptions} from '../../source/screen/line-mode/line-screen.ts';

@@ -1,12 +1,12 @@
 /** Finds the latest messages that mention the user. A device remembers their positions, and then searches only what is new. */
-import {type ReadPart, readPositions} from '../../source/chat/client/log-reads.ts';
+import {type ReadPart, readPositions} from '../../source/chat/client/reading/log-reads.ts';
 import {
 	maxMentions,
 	mentionsAfter,
 	mentionTexts,
 	roomMentionText,
-} from '../../source/chat/client/mentions.ts';
-import {inLogOrder, type Search, searchTogether} from '../../source/chat/client/shared-search.ts';
+} from '../../source/chat/client/reading/mentions.ts';
+import {inLogOrder, type Search, searchTogether} from '../../source/chat/client/reading/shared-search.ts';
 import {isAmendment} from '../../source/chat/model/state/amendments.ts';
 import type {Alternative} from '../../source/chat/model/state/message-filter.ts';
 import {loadRoom, roomOf} from '../../source/chat/model/state/rooms.ts';

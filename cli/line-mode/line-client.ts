@@ -1,6 +1,6 @@
 import {Client} from '../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../source/chat/client/client-options.ts';
-import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import type {ConnectionStatus} from '../../source/chat/client/store/client-store.ts';
 import {UserError} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
 import {adviseWhenThrottled, clusterError} from '../cluster/advice.ts';

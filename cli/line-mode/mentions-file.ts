@@ -1,7 +1,7 @@
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {isCount} from '../../source/common/checks.ts';
-import {StateFile} from '../tui/state-file.ts';
+import {StateFile} from '../saved/state-file.ts';
 import type {KnownMentions} from './latest-mentions.ts';
 
 const count = v.custom<number>(isCount);

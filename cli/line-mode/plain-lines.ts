@@ -1,9 +1,9 @@
-import type {ClientStore} from '../../source/chat/client/client-store.ts';
+import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/model/state/amendments.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {safeNick} from '../../source/chat/model/text/safe-nick.ts';
-import {safeLine} from '../../source/common/safe-text.ts';
+import {safeLine} from '../../source/common/text/safe-text.ts';
 import {labelFrom, noteOf} from '../../source/screen/conversations.ts';
 import type {ShownMessage} from '../../source/screen/line-mode/line-screen.ts';
 import {printLines} from '../output.ts';

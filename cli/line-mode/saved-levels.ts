@@ -2,7 +2,7 @@ import {join} from 'node:path';
 import * as v from 'valibot';
 import {renameLevels} from '../../source/screen/conversations.ts';
 import {notifyLevels, type UiState} from '../../source/screen/state.ts';
-import {StateFile} from '../tui/state-file.ts';
+import {StateFile} from '../saved/state-file.ts';
 
 const levels = v.optional(v.array(v.tuple([v.string(), v.picklist(notifyLevels)])), []);
 const schemas = {

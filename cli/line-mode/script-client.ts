@@ -1,7 +1,7 @@
 import type {ClientOptions} from '../../source/chat/client/client-options.ts';
 import {describeDeviceChanges} from '../../source/chat/client/describe-devices.ts';
-import type {Session} from '../../source/chat/client/session.ts';
-import type {SubmitResult} from '../../source/chat/client/session-results.ts';
+import type {Session} from '../../source/chat/client/session/session.ts';
+import type {SubmitResult} from '../../source/chat/client/session/session-results.ts';
 import {type Addressed, nicksOf, toConversationName} from '../../source/chat/model/people/names.ts';
 import type {Profile} from '../../source/chat/model/protocol/events.ts';
 import {loadRoom, mainRoom, targetOf} from '../../source/chat/model/state/rooms.ts';

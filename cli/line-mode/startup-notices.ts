@@ -1,4 +1,4 @@
-import type {ConnectionStatus} from '../../source/chat/client/client-store.ts';
+import type {ConnectionStatus} from '../../source/chat/client/store/client-store.ts';
 import {connectionTextFor} from '../../source/screen/cluster-view.ts';
 import {adviseWhenOffline} from '../cluster/advice.ts';
 import type {Context} from '../cluster/context.ts';

@@ -1,6 +1,6 @@
 import type {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {Recorder} from '../../source/chat/admin/monitor/recorder.ts';
-import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {setBackMs, steadyTime} from '../../source/common/steady-time.ts';
 import type {Caption, Presenter} from '../../source/demo/harness/presenter.ts';
@@ -9,7 +9,7 @@ import type {Key} from '../../source/screen/key-names.ts';
 import type {ScreenContent} from '../../source/screen/screen-content.ts';
 import {type Screen, ScreenController} from '../../source/screen/screen-controller.ts';
 import {initialUiState, type UiEvent, type UiState} from '../../source/screen/state.ts';
-import type {ThemeChoice} from '../../source/screen/theme.ts';
+import type {ThemeChoice} from '../../source/screen/text/theme.ts';
 import type {RecordingFile} from '../cluster/recording-file.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';

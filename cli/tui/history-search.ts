@@ -1,5 +1,5 @@
-import type {ClientStore} from '../../source/chat/client/client-store.ts';
-import {findFirst, readMatching, readParts} from '../../source/chat/client/log-reads.ts';
+import {findFirst, readMatching, readParts} from '../../source/chat/client/reading/log-reads.ts';
+import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import type {SearchedPart} from '../../source/screen/conversations.ts';
 import {type HistorySearch, matches} from '../../source/screen/message-search.ts';
 

@@ -1,13 +1,13 @@
-import type {ClientStore} from '../../source/chat/client/client-store.ts';
-import {readMatching} from '../../source/chat/client/log-reads.ts';
+import {readMatching} from '../../source/chat/client/reading/log-reads.ts';
 import {
 	latestMentionsOf,
 	maxMentions,
 	mentionSearches,
 	mentionsAfter,
 	roomMentionText,
-} from '../../source/chat/client/mentions.ts';
-import {latestMatches, searchTogether} from '../../source/chat/client/shared-search.ts';
+} from '../../source/chat/client/reading/mentions.ts';
+import {latestMatches, searchTogether} from '../../source/chat/client/reading/shared-search.ts';
+import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {mainRoom, privately} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
@@ -15,7 +15,7 @@ import {addressesRoom} from '../../source/chat/model/text/addressing.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
 import type {ScreenController} from '../../source/screen/screen-controller.ts';
 import {joinedRooms} from '../../source/screen/state.ts';
-import {ReadPositions} from './unread-searches.ts';
+import {ReadPositions} from '../../source/screen/unread-searches.ts';
 
 /**
  * Reads the messages up to position `through` that a new device shows as unread, oldest first: mentions,

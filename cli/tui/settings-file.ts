@@ -1,9 +1,9 @@
 import {join} from 'node:path';
 import * as v from 'valibot';
-import {userDirectory} from '../../source/common/user-directory.ts';
+import {userDirectory} from '../../source/common/files/user-directory.ts';
 import type {Screen} from '../../source/screen/screen-controller.ts';
-import {themeChoices} from '../../source/screen/theme.ts';
-import {StateFile} from './state-file.ts';
+import {themeChoices} from '../../source/screen/text/theme.ts';
+import {StateFile} from '../saved/state-file.ts';
 
 const settings = {
 	chatView: v.picklist(['chat', 'split']),

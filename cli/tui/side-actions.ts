@@ -3,13 +3,13 @@ import {once} from 'node:events';
 import {mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {homedir, tmpdir} from 'node:os';
 import {join} from 'node:path';
-import {countOf} from '../../source/common/count-of.ts';
-import {decodeText} from '../../source/common/decode-text.ts';
 import {messageOf} from '../../source/common/errors.ts';
 import {exitCodes} from '../../source/common/exit-codes.ts';
+import {decodeText} from '../../source/common/files/decode-text.ts';
+import {readSmallFile} from '../../source/common/files/small-file.ts';
+import {createFile, flushParentOrRemove} from '../../source/common/files/user-file.ts';
 import {defaultEditor, hasJobControl, shellQuote} from '../../source/common/platform.ts';
-import {readSmallFile} from '../../source/common/small-file.ts';
-import {createFile, flushParentOrRemove} from '../../source/common/user-file.ts';
+import {countOf} from '../../source/common/text/count-of.ts';
 import {ownCommand} from '../../source/program/installation.ts';
 import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
 

@@ -2,7 +2,7 @@ import {mkdtemp, rm, writeFile} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import {join} from 'node:path';
 import {Client} from '../../source/chat/client/client.ts';
-import type {Session} from '../../source/chat/client/session.ts';
+import type {Session} from '../../source/chat/client/session/session.ts';
 import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {newCredentials} from '../../source/chat/model/people/credentials.ts';
 import {found} from '../../source/chat/storage/directory/founding.ts';
@@ -10,7 +10,7 @@ import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {TestTerminal} from '../../test/support/terminal.ts';
 import {SvgAnimation} from './svg-animation.ts';
 
-/** Records docs/leader-failure.svg, the animation at the top of the README, from a real cluster. */
+/** Records docs/pictures/leader-failure.svg, the animation at the top of the README, from a real cluster. */
 const [columns, rows] = [110, 28] as const;
 const home = await mkdtemp(join(tmpdir(), 'paxos-chat-animation-'));
 const ports = await freePorts(3);
@@ -40,7 +40,7 @@ try {
 	await say(bob, '@alice r1 leads now, and nothing was lost', 1);
 	await type('then ship it');
 	await show(/identical up to .* on r1 r2[\s\S]*✓ then ship it.*#8/, 5);
-	await writeFile('docs/leader-failure.svg', animation.toSvg(columns, rows));
+	await writeFile('docs/pictures/leader-failure.svg', animation.toSvg(columns, rows));
 } finally {
 	screen.kill('SIGTERM');
 	await screen.exited;

@@ -2,7 +2,7 @@ import {fileURLToPath, pathToFileURL} from 'node:url';
 import {chromium} from 'playwright-core';
 
 /**
- * Writes docs/playground.png, a step of the story in which a new leader takes over a value. Requires
+ * Writes docs/pictures/playground.png, a step of the story in which a new leader takes over a value. Requires
  * Chromium.
  */
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
@@ -15,5 +15,5 @@ const page = await browser.newPage({
 });
 await page.goto(`${pathToFileURL(pathOf('../../dist/playground.html')).href}#taking-over/3`);
 await page.getByText('takes over').waitFor();
-await page.screenshot({path: pathOf('../playground.png')});
+await page.screenshot({path: pathOf('../pictures/playground.png')});
 await browser.close();

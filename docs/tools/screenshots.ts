@@ -101,8 +101,8 @@ async function capture(
 	const picture = new SvgAnimation();
 	picture.addFrame(screen, 1);
 	const columns = Math.max(...screen.rows.map(({length}) => length));
-	await writeFile(`docs/screen-${name}.svg`, picture.toSvg(columns, screen.rows.length, theme));
-	screenshots.push(`\n## ${title}\n\n![${title}](screen-${name}.svg)\n`);
+	await writeFile(`docs/pictures/screen-${name}.svg`, picture.toSvg(columns, screen.rows.length, theme));
+	screenshots.push(`\n## ${title}\n\n![${title}](pictures/screen-${name}.svg)\n`);
 }
 
 async function submit(screen: TestTerminal, text: string, isDecided = true): Promise<void> {

@@ -10,13 +10,13 @@ export {
 	type PublicSession as Session,
 	type PublicSnapshot as ClientSnapshot,
 	type PublicStore as ClientStore,
-} from './client/public-client.ts';
+} from './client/public/public-client.ts';
 export {
 	type PublicDestination as Destination,
 	publicTargetOf as targetOf,
 	replyTo,
-} from './client/public-targets.ts';
-export type {OpenFailure, SubmitResult} from './client/session-results.ts';
+} from './client/public/public-targets.ts';
+export type {OpenFailure, SubmitResult} from './client/session/session-results.ts';
 export {readChosenConfig as readConfig} from './device/chosen-config.ts';
 export type {ClusterConfig} from './model/configuration/cluster.ts';
 export type {Credentials} from './model/people/credentials.ts';

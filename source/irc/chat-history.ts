@@ -1,4 +1,4 @@
-import {type ReadPart, readMatching, readParts} from '../chat/client/log-reads.ts';
+import {type ReadPart, readMatching, readParts} from '../chat/client/reading/log-reads.ts';
 import type {ConversationFilter} from '../chat/model/people/conversation-filter.ts';
 import {roomPattern} from '../chat/model/protocol/limits.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';

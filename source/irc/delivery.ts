@@ -1,12 +1,12 @@
-import type {Session} from '../chat/client/session.ts';
+import type {Session} from '../chat/client/session/session.ts';
 import {type ConversationFilter, filterOfConversation} from '../chat/model/people/conversation-filter.ts';
 import type {Renames} from '../chat/model/people/names.ts';
 import {groupKey, isGroup} from '../chat/model/state/group-names.ts';
 import {foldName, isPrivate, privately, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
-import {countOf} from '../common/count-of.ts';
 import {UserError} from '../common/errors.ts';
+import {countOf} from '../common/text/count-of.ts';
 import {addClient, type Device, setRoom} from './devices.ts';
 import type {IrcConnection} from './irc-connection.ts';
 import {formatLine} from './line.ts';

@@ -1,7 +1,7 @@
-import type {ClientStore} from '../chat/client/client-store.ts';
-import {emptyRange, readAll, readParts} from '../chat/client/log-reads.ts';
-import {maxMentions, readMentions} from '../chat/client/mentions.ts';
-import {isUnloaded} from '../chat/client/message-history.ts';
+import {emptyRange, readAll, readParts} from '../chat/client/reading/log-reads.ts';
+import {maxMentions, readMentions} from '../chat/client/reading/mentions.ts';
+import type {ClientStore} from '../chat/client/store/client-store.ts';
+import {isUnloaded} from '../chat/client/store/message-history.ts';
 import type {MessageRange, ReadRequest} from '../chat/model/protocol/events.ts';
 import {isPrivate, privately, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';

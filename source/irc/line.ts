@@ -1,4 +1,4 @@
-import {safeLine} from '../common/safe-text.ts';
+import {safeLine} from '../common/text/safe-text.ts';
 
 /** A parsed line from an IRC client (RFC 1459, section 2.3.1), without its tags and prefix. */
 export type IrcLine = {readonly command: string; readonly parameters: readonly string[]};

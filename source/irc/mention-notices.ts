@@ -1,4 +1,4 @@
-import {maxMentions} from '../chat/client/mentions.ts';
+import {maxMentions} from '../chat/client/reading/mentions.ts';
 import {roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {isMentionOf} from '../chat/model/text/addressing.ts';

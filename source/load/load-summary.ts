@@ -1,4 +1,4 @@
-import {countOf} from '../common/count-of.ts';
+import {countOf} from '../common/text/count-of.ts';
 import type {LoadReport} from './running-load.ts';
 
 /** Describes a finished load in three lines: throughput, latency, and what went wrong. */

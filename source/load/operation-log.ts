@@ -2,10 +2,10 @@ import {closeSync, createWriteStream, fstatSync, open, openSync, readSync, type 
 import {finished} from 'node:stream/promises';
 import {promisify} from 'node:util';
 import * as v from 'valibot';
-import {keepSynced} from '../common/keep-synced.ts';
-import {pathExists} from '../common/regular-file.ts';
+import {keepSynced} from '../common/files/keep-synced.ts';
+import {pathExists} from '../common/files/regular-file.ts';
+import {flushParent} from '../common/files/user-file.ts';
 import {attempt} from '../common/system-errors.ts';
-import {flushParent} from '../common/user-file.ts';
 
 const operationSchema = v.strictObject({
 	client: v.string(),

@@ -1,8 +1,8 @@
 import type {Client} from '../chat/client/client.ts';
 import type {ClientOptions} from '../chat/client/client-options.ts';
-import type {ConnectionStatus} from '../chat/client/client-store.ts';
-import type {Session} from '../chat/client/session.ts';
-import type {SubmitResult} from '../chat/client/session-results.ts';
+import type {Session} from '../chat/client/session/session.ts';
+import type {SubmitResult} from '../chat/client/session/session-results.ts';
+import type {ConnectionStatus} from '../chat/client/store/client-store.ts';
 import type {ClusterConfig} from '../chat/model/configuration/cluster.ts';
 import type {Credentials} from '../chat/model/people/credentials.ts';
 import {loadRoom} from '../chat/model/state/rooms.ts';

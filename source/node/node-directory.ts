@@ -1,12 +1,13 @@
 import {join} from 'node:path';
+import type {LockOptions} from '../common/files/directory-lock.ts';
 import type {Logger} from '../common/logger.ts';
-import type {Disk, Host, LockedDirectory, LockOptions, ReplicaIdentity} from '../replication/index.ts';
+import type {Disk, Host, LockedDirectory, ReplicaIdentity} from '../replication/index.ts';
 import {createStorage, randomId} from '../replication/index.ts';
 import {refusal} from './node-errors.ts';
-import {NodeState} from './node-state.ts';
 import type {NodeOptions} from './options.ts';
 import {nodeCodecs} from './requests.ts';
-import {SnapshotFiles} from './snapshot-files.ts';
+import {SnapshotFiles} from './snapshots/snapshot-files.ts';
+import {NodeState} from './state/node-state.ts';
 import {versionsOf} from './versions.ts';
 
 /** Returns the subdirectory of the application's directory that holds the journal and the snapshots. */

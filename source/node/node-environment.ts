@@ -1,5 +1,5 @@
 import type {Environment, Settings} from '../replication/index.ts';
-import type {JoinChannel} from './join.ts';
+import type {JoinChannel} from './joining/join.ts';
 
 /** The interfaces through which a node reaches the outside world. `startNode` passes the real ones. */
 export type NodeEnvironment = Environment & {

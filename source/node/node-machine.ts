@@ -12,15 +12,15 @@ import type {
 	ReplicaSet,
 	StateMachine,
 } from '../replication/index.ts';
-import {NodeState, type StateListener} from './node-state.ts';
+import {maxStateBytes} from './encoding/state-encoding.ts';
 import {type NodeOptions, parseAddress} from './options.ts';
-import type {Outcome} from './outcome.ts';
 import type {Member, NodeRequest} from './requests.ts';
-import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshot-fetcher.ts';
-import {SnapshotFetcher} from './snapshot-fetcher.ts';
-import {SnapshotFiles} from './snapshot-files.ts';
-import {maxStateBytes} from './state-encoding.ts';
-import {type UpgradeBackup, writeUpgradeBackup} from './upgrade-backup.ts';
+import type {SnapshotPart, SnapshotRequest, SnapshotTransfer} from './snapshots/snapshot-fetcher.ts';
+import {SnapshotFetcher} from './snapshots/snapshot-fetcher.ts';
+import {SnapshotFiles} from './snapshots/snapshot-files.ts';
+import {type UpgradeBackup, writeUpgradeBackup} from './snapshots/upgrade-backup.ts';
+import {NodeState, type StateListener} from './state/node-state.ts';
+import type {Outcome} from './state/outcome.ts';
 
 const defaultSnapshotBytes = 16_777_216;
 

@@ -2,9 +2,9 @@ import {messageOf} from '../common/errors.ts';
 import type {Logger} from '../common/logger.ts';
 import type {Slot} from '../consensus/index.ts';
 import type {Clock} from '../replication/index.ts';
+import {deserialize} from './encoding/serialization.ts';
 import type {AppliedEvent, ApplyContext, NodeOptions} from './options.ts';
-import {type Outcome, resultOf} from './outcome.ts';
-import {deserialize} from './serialization.ts';
+import {type Outcome, resultOf} from './state/outcome.ts';
 import type {NodeError, NodeStatus} from './types.ts';
 
 type Listeners = Pick<NodeOptions<unknown, unknown, unknown>, 'onApplied' | 'onStatus'>;

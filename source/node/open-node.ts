@@ -1,11 +1,11 @@
 import {dirname} from 'node:path';
-import {joinWithAnd} from '../common/join-with-and.ts';
 import type {Logger} from '../common/logger.ts';
 import {toUserError} from '../common/system-errors.ts';
+import {joinWithAnd} from '../common/text/join-with-and.ts';
 import {majorityOf} from '../consensus/index.ts';
 import {createStorage, type ReplicaIdentity, randomId, readReplicaIdentity} from '../replication/index.ts';
 import {unlessAborted} from './abort.ts';
-import {type ClusterDescription, handleJoinRequest, JoinClient, type JoinWelcome} from './join.ts';
+import {type ClusterDescription, handleJoinRequest, JoinClient, type JoinWelcome} from './joining/join.ts';
 import {foundCluster, lockNodeDirectory} from './node-directory.ts';
 import type {NodeEnvironment} from './node-environment.ts';
 import {abortedStartError, refusal, toNodeError} from './node-errors.ts';

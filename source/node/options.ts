@@ -1,8 +1,8 @@
 import {isAsyncFunction, isPromise} from 'node:util/types';
 import {isCount} from '../common/checks.ts';
-import {isLoopback} from '../common/local-address.ts';
-import {suggestion} from '../common/suggestion.ts';
-import {serialize} from './serialization.ts';
+import {isLoopback} from '../common/sockets/local-address.ts';
+import {suggestion} from '../common/text/suggestion.ts';
+import {serialize} from './encoding/serialization.ts';
 import type {NodeError, NodeStatus} from './types.ts';
 import {versionsOf} from './versions.ts';
 

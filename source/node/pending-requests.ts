@@ -1,8 +1,8 @@
 import type {Cancel} from '../replication/index.ts';
 import {onAbort} from './abort.ts';
 import {abortedError, refusal} from './node-errors.ts';
-import {type Outcome, resultOf} from './outcome.ts';
 import {type Change, type SessionRequest, sizeOfChange} from './requests.ts';
+import {type Outcome, resultOf} from './state/outcome.ts';
 import type {CommandOutcome} from './types.ts';
 
 /**

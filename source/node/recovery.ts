@@ -10,13 +10,13 @@ import {
 	recoverJournal,
 } from '../replication/index.ts';
 import {replayAndCompare} from '../replication/runtime.ts';
-import {isBackupFile, readBackupFile} from './backup-file.ts';
 import {createFounderStorage, lockNodeDirectory, storagePath} from './node-directory.ts';
 import {diverged, refusal, replayDiffers, toSourceError} from './node-errors.ts';
-import {NodeState} from './node-state.ts';
 import type {RecoveryOptions} from './options.ts';
 import {type NodeRequest, nodeCodecs} from './requests.ts';
-import {SnapshotFiles} from './snapshot-files.ts';
+import {isBackupFile, readBackupFile} from './snapshots/backup-file.ts';
+import {SnapshotFiles} from './snapshots/snapshot-files.ts';
+import {NodeState} from './state/node-state.ts';
 import type {Recovery} from './types.ts';
 
 type Application = RecoveryOptions<unknown, unknown, unknown>;

@@ -1,9 +1,9 @@
 import {isCount, isRandomId} from '../common/checks.ts';
 import type {CommandFunctions, ReplicaId} from '../consensus/index.ts';
 import {createValueCodec, isHash, type TransferCodec} from '../replication/index.ts';
-import type {VersionTypes} from './command-types.ts';
 import {isAddress} from './options.ts';
-import type {SnapshotTransfer} from './snapshot-fetcher.ts';
+import type {SnapshotTransfer} from './snapshots/snapshot-fetcher.ts';
+import type {VersionTypes} from './state/command-types.ts';
 
 /** A member of the cluster. A node with new storage is a new member, with an id that has never been used. */
 export type Member = {

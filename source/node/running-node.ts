@@ -12,9 +12,10 @@ import type {
 } from '../replication/index.ts';
 import {startReplica} from '../replication/runtime.ts';
 import {onAbort} from './abort.ts';
-import {BackupWriter, type CapturedState} from './backup-writer.ts';
 import {typesOf} from './by-type.ts';
-import type {ClusterDescription} from './join.ts';
+import {assertPortable} from './encoding/portability.ts';
+import {deserialize, serialize} from './encoding/serialization.ts';
+import type {ClusterDescription} from './joining/join.ts';
 import type {NodeEnvironment} from './node-environment.ts';
 import {
 	abortedError,
@@ -28,15 +29,14 @@ import {
 	toNodeError,
 } from './node-errors.ts';
 import {NodeMachine, peerAddressOf} from './node-machine.ts';
-import type {NodeState} from './node-state.ts';
 import {Notifier} from './notifier.ts';
 import {checkPath, type NodeOptions, parseAddress} from './options.ts';
 import {PendingRequests} from './pending-requests.ts';
-import {assertPortable} from './portability.ts';
 import {type Change, type Join, type Member, type NodeRequest, nodeCodecs} from './requests.ts';
-import {deserialize, serialize} from './serialization.ts';
-import type {SnapshotTransfer} from './snapshot-fetcher.ts';
-import {isSnapshotFile} from './snapshot-files.ts';
+import {BackupWriter, type CapturedState} from './snapshots/backup-writer.ts';
+import type {SnapshotTransfer} from './snapshots/snapshot-fetcher.ts';
+import {isSnapshotFile} from './snapshots/snapshot-files.ts';
+import type {NodeState} from './state/node-state.ts';
 import type {CallOptions, Node, NodeStatus, SubmitOptions} from './types.ts';
 import {nodeProtocolVersion, versionsOf} from './versions.ts';
 

@@ -6,11 +6,11 @@ import {accessSync, constants, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {messageOf, UserError} from '../common/errors.ts';
+import {pathExists} from '../common/files/regular-file.ts';
+import {userDirectory} from '../common/files/user-directory.ts';
+import {writeUserFile} from '../common/files/user-file.ts';
 import {canReplaceProcess} from '../common/platform.ts';
-import {pathExists} from '../common/regular-file.ts';
 import {toUserError} from '../common/system-errors.ts';
-import {userDirectory} from '../common/user-directory.ts';
-import {writeUserFile} from '../common/user-file.ts';
 
 /**
  * Node flags that limit the heap of replicas and other data-heavy processes. By default V8 reserves up to 128

@@ -4,17 +4,14 @@
  */
 
 export {checksummedChunks, decodeChecksummed, encodeChecksummed} from './disk/checksummed-json.ts';
-export {isLocked, lockDirectory, lockName, waitForLock, withLock} from './disk/directory-lock.ts';
 export {
 	type Disk,
 	type FileOperations,
 	type FileReader,
-	type LockOptions,
 	type LogFile,
 	type LogFileSystem,
 	type ReadableFile,
 	readKey,
-	type Unlock,
 	withReusedBuffer,
 	writeAll,
 	writeAtomically,

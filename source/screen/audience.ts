@@ -6,7 +6,7 @@ import type {ScreenInput} from './cluster-view.ts';
 import {spacedLabel} from './conversations.ts';
 import {isTiny} from './screen-size.ts';
 import {current, type UiState} from './state.ts';
-import {truncateName, widthOf, wrapText} from './text-rows.ts';
+import {truncateName, widthOf, wrapText} from './text/text-rows.ts';
 
 /** The widths that the names in the prompt keep in any window. */
 const minNickWidth = 10;

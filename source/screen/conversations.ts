@@ -1,11 +1,11 @@
-import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {ClientSnapshot} from '../chat/client/store/client-store.ts';
 import {
 	type ChatPart,
 	type HistoryEntry,
 	isMessage,
 	isOmittedFrom,
 	isUnloaded,
-} from '../chat/client/message-history.ts';
+} from '../chat/client/store/message-history.ts';
 import {filterOfConversation} from '../chat/model/people/conversation-filter.ts';
 import {
 	type Addressed,
@@ -19,7 +19,7 @@ import {isLoad, loadRoom, mainRoom, type Room} from '../chat/model/state/rooms.t
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {rememberLast} from '../common/remember-last.ts';
-import {safeLine} from '../common/safe-text.ts';
+import {safeLine} from '../common/text/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import type {SearchGoal} from './message-search.ts';
 import {peopleIn} from './presence.ts';

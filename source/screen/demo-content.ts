@@ -1,4 +1,4 @@
-import {safeLine} from '../common/safe-text.ts';
+import {safeLine} from '../common/text/safe-text.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {overviewSizes} from './layout.ts';
 import {clusterPanes} from './panes/cluster-panes.ts';
@@ -6,8 +6,8 @@ import {labeledRows} from './panes/lists.ts';
 import {createPane, labelMargin} from './panes/pane.ts';
 import {emptyScreen, type ScreenContent} from './screen-content.ts';
 import type {UiState} from './state.ts';
-import {justify, type Row, span, truncate} from './text-rows.ts';
-import type {Tone} from './theme.ts';
+import {justify, type Row, span, truncate} from './text/text-rows.ts';
+import type {Tone} from './text/theme.ts';
 
 /** The narration that `paxos-chat demo --watch` shows alongside the cluster. */
 export type DemoContent = {

@@ -2,7 +2,7 @@ import type {MonitorStore} from '../chat/admin/monitor/monitor-store.ts';
 import type {CommandResult, FaultCommand} from '../chat/model/protocol/events.ts';
 import type {ReplicaId, Slot} from '../consensus/index.ts';
 import {currentLeader, replicaNames} from './cluster-view.ts';
-import type {Fault} from './fault-dialogs.ts';
+import type {Fault} from './slash-commands/fault-dialogs.ts';
 
 /** The operations needed to inject faults into a real or simulated cluster. */
 export type FaultAccess = {

@@ -1,5 +1,5 @@
-import {graphemesOf} from './text-pieces.ts';
-import {endOfGrapheme, widthOf} from './text-rows.ts';
+import {graphemesOf} from './text/text-pieces.ts';
+import {endOfGrapheme, widthOf} from './text/text-rows.ts';
 
 export const lineDoubts = ['misplaced', 'interrupted', 'joinedEscape'] as const;
 

@@ -3,7 +3,7 @@ import {amend, isAmendment} from '../chat/model/state/amendments.ts';
 import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
-import {safeLine} from '../common/safe-text.ts';
+import {safeLine} from '../common/text/safe-text.ts';
 import type {NotifiedMessage} from './state.ts';
 
 /** The input of a notifier: a sentence as its last argument, and a text on its standard input. */

@@ -1,12 +1,12 @@
-import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {ClientSnapshot} from '../chat/client/store/client-store.ts';
 import {includesName, labelOf} from '../chat/model/people/names.ts';
 import type {Presence} from '../chat/model/protocol/events.ts';
 import {peopleByRoom} from '../chat/model/protocol/presence-lists.ts';
 import {isGroup, namesOf, namesSeveral} from '../chat/model/state/group-names.ts';
 import {foldName, mainRoom} from '../chat/model/state/rooms.ts';
-import {joinWithAnd} from '../common/join-with-and.ts';
 import {rememberLast} from '../common/remember-last.ts';
-import {safeLine} from '../common/safe-text.ts';
+import {joinWithAnd} from '../common/text/join-with-and.ts';
+import {safeLine} from '../common/text/safe-text.ts';
 
 /** Returns the people in a room, or the others in a private conversation; null if that is unknown. */
 export function peopleIn(

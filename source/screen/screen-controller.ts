@@ -1,5 +1,5 @@
 import type {MonitorSnapshot} from '../chat/admin/monitor/monitor-store.ts';
-import type {ClientSnapshot} from '../chat/client/client-store.ts';
+import type {ClientSnapshot} from '../chat/client/store/client-store.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
 import {drawScreen, type ScreenContent} from './screen-content.ts';
 import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';

@@ -1,6 +1,6 @@
 import {notifyLevelOf} from './conversations.ts';
 import {type NotifyLevel, notifyLevels, type UiState} from './state.ts';
-import {type ThemeChoice, themeChoices} from './theme.ts';
+import {type ThemeChoice, themeChoices} from './text/theme.ts';
 
 /** A setting that `/set` changes. `SettingsFile` saves those that apply to all conversations. */
 export type Setting = {

@@ -3,7 +3,7 @@ import {closeSync} from 'node:fs';
 import {resolve} from 'node:path';
 import {createInterface} from 'node:readline';
 import {ownerVariable} from '../chat/storage/directory/process-file.ts';
-import {openRegularSync} from '../common/regular-file.ts';
+import {openRegularSync} from '../common/files/regular-file.ts';
 import type {ReplicaId} from '../consensus/index.ts';
 import {ownCommand} from '../program/installation.ts';
 

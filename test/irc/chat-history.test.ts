@@ -1,5 +1,5 @@
 import {expect, jest, test} from '@jest/globals';
-import type {ReadPart} from '../../source/chat/client/log-reads.ts';
+import type {ReadPart} from '../../source/chat/client/reading/log-reads.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {answerChatHistory} from '../../source/irc/chat-history.ts';
 import type {Delivery} from '../../source/irc/delivery.ts';

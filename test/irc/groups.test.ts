@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Client} from '../../source/chat/client/client.ts';
-import type {Session} from '../../source/chat/client/session.ts';
-import type {SubmitResult} from '../../source/chat/client/session-results.ts';
+import type {Session} from '../../source/chat/client/session/session.ts';
+import type {SubmitResult} from '../../source/chat/client/session/session-results.ts';
 import {targetOf} from '../../source/chat/model/state/rooms.ts';
 import {closeAfterTest} from '../support/cleanup.ts';
 import {TestIrcClient} from './irc-client.ts';

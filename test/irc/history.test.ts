@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {History} from '../../source/irc/history.ts';
 import {toHistoryLines} from '../../source/irc/messages.ts';
 import {messageAt, messagesFrom} from '../chat/client/fixtures.ts';

@@ -8,7 +8,7 @@ import {setImmediate} from 'node:timers/promises';
 import * as tls from 'node:tls';
 import {beforeAll, beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {scheduleHandshakes} from '../../source/chat/server/endpoint/sockets/http-server.ts';
-import {ConnectionQuota} from '../../source/common/connection-quota.ts';
+import {ConnectionQuota} from '../../source/common/sockets/connection-quota.ts';
 import {createGuardedHttpServer} from '../../source/common/sockets/guarded-http-server.ts';
 import {createSocketServer} from '../../source/common/sockets/socket-server.ts';
 import {closeAfterTest, onCleanup} from '../support/cleanup.ts';

@@ -20,7 +20,7 @@ import {logStart} from '../../source/replication/journal/log-point.ts';
 import {ReplicaDriver, type StepObserver} from '../../source/replication/replica/driver.ts';
 import type {TransferChannel} from '../../source/replication/state-machine.ts';
 import {isLibraryMessage, type LibraryMessage} from '../../source/replication/wire/messages.ts';
-import {InvariantViolation} from '../simulation/invariant-checker.ts';
+import {InvariantViolation} from '../simulation/checkers/invariant-checker.ts';
 
 /** An event that the model checker applies to one replica. */
 export type Step =

@@ -50,7 +50,7 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	),
 	'source/chat/server/monitoring/metrics.ts': ['chat/server/monitoring/metrics'],
 	'cli/cluster/name-holders.ts': ['cli/commands/name-holders'],
-	...share('source/node', ['join', 'open-node'], 'node/{join,faults,node}'),
+	...share('source/node', ['joining/join', 'open-node'], 'node/{joining/join,faults,node}'),
 
 	// How private messages, and facts about them, leave a replica or an IRC gateway.
 	...share(
@@ -68,7 +68,10 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 	'source/chat/model/state/readable-lines.ts': ['chat/model/state/readable-lines'],
 	'source/chat/server/reference-lookups.ts': ['chat/server/reference-lookups'],
 	'source/chat/server/monitoring/slot-summary.ts': ['chat/server/monitoring/slot-summary'],
-	'source/chat/client/correspondents.ts': ['chat/client/correspondents', 'chat/client/reissued-names'],
+	'source/chat/client/store/correspondents.ts': [
+		'chat/client/store/correspondents',
+		'chat/client/session/reissued-names',
+	],
 	'source/chat/admin/monitor/recording.ts': ['chat/admin/monitor/recording'],
 	...share(
 		'source/irc',
@@ -106,12 +109,16 @@ export const ownTests: Readonly<Record<string, readonly string[]>> = {
 		...within('chat/admin/backup', 'journal-values', 'restore'),
 		'releases/stored-chat',
 	),
-	'source/chat/client/outbox.ts': ['chat/client/outbox', 'simulation/outbox'],
+	'source/chat/client/session/outbox.ts': ['chat/client/session/outbox', 'simulation/clients/outbox'],
 	'source/chat/storage/log/log-fetcher.ts': ['chat/storage/log/log-fetcher'],
 	'source/chat/server/operator-commands.ts': ['chat/server/operator-commands'],
-	'source/node/node-state.ts': ['node/{node-state,snapshot-equivalence}'],
-	...share('source/node', ['snapshot-fetcher', 'snapshot-files'], 'node/snapshot-transfer'),
-	...share('source/node', ['retry-window', 'displaced-ids'], 'node/{retry-window,node-state}'),
+	'source/node/state/node-state.ts': ['node/state/{node-state,snapshot-equivalence}'],
+	...share(
+		'source/node/snapshots',
+		['snapshot-fetcher', 'snapshot-files'],
+		'node/snapshots/snapshot-transfer',
+	),
+	...share('source/node/state', ['retry-window', 'displaced-ids'], 'node/state/{retry-window,node-state}'),
 	'source/node/recovery.ts': ['node/{faults,members}'],
 
 	// The rest of the core and of its driver.

@@ -4,7 +4,7 @@ import {join} from 'node:path';
 import {connect} from 'node:tls';
 import {expect, jest, test} from '@jest/globals';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
-import {deriveCredentials} from '../../source/node/credentials.ts';
+import {deriveCredentials} from '../../source/node/joining/credentials.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {addressOf, directory, start, startThree} from './fixtures.ts';
 import {refusedWith} from './refusal.ts';

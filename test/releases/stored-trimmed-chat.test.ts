@@ -6,7 +6,7 @@ import {describe, expect, test} from '@jest/globals';
 import {readOrigin} from '../../source/chat/admin/backup/origin.ts';
 import {describeFormer, findReplaced} from '../../source/chat/admin/backup/set-aside.ts';
 import {verifyStorage} from '../../source/chat/admin/backup/verify.ts';
-import {readMatching} from '../../source/chat/client/log-reads.ts';
+import {readMatching} from '../../source/chat/client/reading/log-reads.ts';
 import {createIdentity} from '../../source/chat/model/protocol/identity.ts';
 import {privately} from '../../source/chat/model/state/rooms.ts';
 import {readStateCache} from '../../source/chat/storage/log/state-cache.ts';

@@ -1,10 +1,10 @@
 import {readFile, rm, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
-import {ConversationFile} from '../../cli/tui/conversation-file.ts';
-import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import {ClientStore} from '../../source/chat/client/client-store.ts';
+import {ConversationFile} from '../../cli/saved/conversation-file.ts';
+import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
+import {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
-import {safeLine} from '../../source/common/safe-text.ts';
+import {safeLine} from '../../source/common/text/safe-text.ts';
 import {emptyLine} from '../../source/screen/line-editor.ts';
 import {
 	current,

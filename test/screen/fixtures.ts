@@ -4,8 +4,8 @@ import {renderToString} from 'ink';
 import {createElement} from 'react';
 import {App} from '../../cli/tui/components/app.tsx';
 import type {MonitoredReplica, MonitorSnapshot} from '../../source/chat/admin/monitor/monitor-store.ts';
-import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
-import type {PendingMessage} from '../../source/chat/client/pending-messages.ts';
+import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
+import type {PendingMessage} from '../../source/chat/client/store/pending-messages.ts';
 import {Renames} from '../../source/chat/model/people/names.ts';
 import type {Status} from '../../source/chat/model/protocol/events.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
@@ -24,7 +24,7 @@ import {
 	type UpdateResult,
 	withCurrent,
 } from '../../source/screen/state.ts';
-import {filler, type Row, textOf, widthOf} from '../../source/screen/text-rows.ts';
+import {filler, type Row, textOf, widthOf} from '../../source/screen/text/text-rows.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {statusOf as firstStatusOf} from '../chat/client/fake-replica.ts';
 import {closeAfterTest} from '../support/cleanup.ts';

@@ -8,7 +8,7 @@ import {splitMessage} from '../../source/chat/model/text/split-message.ts';
 import {withoutHiddenLinks} from '../../source/screen/message-text/hidden-links.ts';
 import {renderText} from '../../source/screen/message-text/render-text.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import {type Row, rowWidth, textOf} from '../../source/screen/text-rows.ts';
+import {type Row, rowWidth, textOf} from '../../source/screen/text/text-rows.ts';
 import {toggleFold} from '../../source/screen/update/folding.ts';
 import {FakeTerminal} from '../cli/tui/fake-terminal.ts';
 import {onCleanup} from '../support/cleanup.ts';

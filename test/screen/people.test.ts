@@ -1,5 +1,5 @@
 import {describe, expect, test} from '@jest/globals';
-import type {ClientSnapshot} from '../../source/chat/client/client-store.ts';
+import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
 import {Renames} from '../../source/chat/model/people/names.ts';
 import type {Presence} from '../../source/chat/model/protocol/events.ts';
 import {messagesIn} from '../../source/screen/conversations.ts';

@@ -5,7 +5,7 @@
 import {setImmediate} from 'node:timers/promises';
 import {expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
-import type {PendingMessage} from '../../source/chat/client/pending-messages.ts';
+import type {PendingMessage} from '../../source/chat/client/store/pending-messages.ts';
 import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
 import {roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';

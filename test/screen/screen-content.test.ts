@@ -1,15 +1,15 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
-import {notRunning} from '../../source/chat/client/connection-failure.ts';
+import {notRunning} from '../../source/chat/client/connection/connection-failure.ts';
 import type {Status} from '../../source/chat/model/protocol/events.ts';
 import {firstViewOf} from '../../source/consensus/views.ts';
 import {beforeStart} from '../../source/screen/cluster-view.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import type {ScreenView} from '../../source/screen/screen-size.ts';
 import type {UiState} from '../../source/screen/state.ts';
-import {textOf, widthOf, wrapText} from '../../source/screen/text-rows.ts';
-import {nickTone} from '../../source/screen/theme.ts';
+import {textOf, widthOf, wrapText} from '../../source/screen/text/text-rows.ts';
+import {nickTone} from '../../source/screen/text/theme.ts';
 import {healthyState} from '../chat/client/fake-replica.ts';
 import {placesOf, viewEntered} from '../chat/client/fixtures.ts';
 import {

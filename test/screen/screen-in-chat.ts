@@ -1,4 +1,4 @@
-import {ConversationFile} from '../../cli/tui/conversation-file.ts';
+import {ConversationFile} from '../../cli/saved/conversation-file.ts';
 import {searchHistory} from '../../cli/tui/history-search.ts';
 import {MonitorStore} from '../../source/chat/admin/monitor/monitor-store.ts';
 import {partOf, searchedPart} from '../../source/screen/conversations.ts';

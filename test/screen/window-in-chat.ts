@@ -1,8 +1,8 @@
 import {setImmediate} from 'node:timers/promises';
-import {ClientStore} from '../../source/chat/client/client-store.ts';
 import {defaultClientLimits} from '../../source/chat/client/limits.ts';
-import {Outbox, type OutboxEntry} from '../../source/chat/client/outbox.ts';
-import type {Session} from '../../source/chat/client/session.ts';
+import {Outbox, type OutboxEntry} from '../../source/chat/client/session/outbox.ts';
+import type {Session} from '../../source/chat/client/session/session.ts';
+import {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {newNonce} from '../../source/chat/model/protocol/nonce.ts';
 import type {UiEvent} from '../../source/screen/state.ts';
 import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';

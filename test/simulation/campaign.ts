@@ -1,6 +1,6 @@
 import {availableParallelism} from 'node:os';
-import {coveragePoints} from './coverage.ts';
-import {faultKinds} from './fault-kinds.ts';
+import {coveragePoints} from './checkers/coverage.ts';
+import {faultKinds} from './faults/fault-kinds.ts';
 import {type ProfileName, profileNames, type RunConfig, type RunReport} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 

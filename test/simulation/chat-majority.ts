@@ -1,8 +1,8 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {type BareMajorityMoment, beginTransfer, withBareMajority} from './bare-majority.ts';
-import {heal} from './fault-injector.ts';
+import {heal} from './faults/fault-injector.ts';
+import {endEpoch} from './faults/void-decisions.ts';
 import type {Simulation} from './simulation.ts';
-import {endEpoch} from './void-decisions.ts';
 
 /** How the clients of a run use the chat. */
 type Workload = {

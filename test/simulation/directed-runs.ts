@@ -1,10 +1,10 @@
 import type {ReplicaId} from '../../source/consensus/index.ts';
 import {unitsPerTick} from '../../source/simulation/event-queue.ts';
-import {type FaultProfile, noFaults} from './fault-kinds.ts';
-import {obsoleteRequestOf, requireObsoleteDropped} from './obsolete-requests.ts';
+import {type FaultProfile, noFaults} from './faults/fault-kinds.ts';
+import {obsoleteRequestOf, requireObsoleteDropped} from './faults/obsolete-requests.ts';
+import {endEpoch} from './faults/void-decisions.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {Simulation, type SimulationOptions} from './simulation.ts';
-import {endEpoch} from './void-decisions.ts';
 
 /**
  * A short simulation of one specific fault. It fails if a client waits too long for a result, or if the view

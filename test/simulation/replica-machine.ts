@@ -9,7 +9,7 @@ import {UserError} from '../../source/common/errors.ts';
 import type {Replica, ReplicaId, Slot} from '../../source/consensus/index.ts';
 import {decodeChecksummed} from '../../source/replication/disk/checksummed-json.ts';
 import {type DiskFaultPlan, type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
-import {loseStorage} from './fault-schedule.ts';
+import {loseStorage} from './faults/fault-schedule.ts';
 import {dataDirectory, initialFiles, storageIdOf} from './founding.ts';
 import {RunningChatReplica} from './running-chat-replica.ts';
 import {type Crash, SimulatedMachine} from './simulated-machine.ts';

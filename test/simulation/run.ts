@@ -4,19 +4,19 @@ import {unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {bareMajorityMoments} from './bare-majority.ts';
 import {canDecide, requireBareMajority} from './chat-majority.ts';
-import {diskFaultChances} from './disk-faults.ts';
-import {displaceFiles} from './displaced-files.ts';
-import {deleteAcrossSections, requireErased} from './erased-texts.ts';
-import {FaultInjector, heal} from './fault-injector.ts';
-import {type FaultProfile, noFaults} from './fault-kinds.ts';
-import {InvariantViolation} from './invariant-checker.ts';
-import {requireObsoleteDropped} from './obsolete-requests.ts';
+import {displaceFiles} from './checkers/displaced-files.ts';
+import {deleteAcrossSections, requireErased} from './checkers/erased-texts.ts';
+import {InvariantViolation} from './checkers/invariant-checker.ts';
+import {diskFaultChances} from './faults/disk-faults.ts';
+import {FaultInjector, heal} from './faults/fault-injector.ts';
+import {type FaultProfile, noFaults} from './faults/fault-kinds.ts';
+import {requireObsoleteDropped} from './faults/obsolete-requests.ts';
+import {leaveVoidDecisions, minWindowSlots} from './faults/void-decisions.ts';
 import {PeopleSimulation} from './people/people-simulation.ts';
 import {ReconfigurationSimulation} from './reconfiguration/reconfiguration-simulation.ts';
 import {SimulatedClient} from './simulated-client.ts';
 import {defaultSettings, type Settings, Simulation} from './simulation.ts';
 import type {Trace} from './trace.ts';
-import {leaveVoidDecisions, minWindowSlots} from './void-decisions.ts';
 import type {World} from './world.ts';
 
 /**

@@ -1,6 +1,6 @@
 import {Client} from '../../source/chat/client/client.ts';
-import type {Session} from '../../source/chat/client/session.ts';
-import type {SubmitResult} from '../../source/chat/client/session-results.ts';
+import type {Session} from '../../source/chat/client/session/session.ts';
+import type {SubmitResult} from '../../source/chat/client/session/session-results.ts';
 import type {Credentials} from '../../source/chat/model/people/credentials.ts';
 import type {IndexedResult} from '../../source/chat/model/protocol/events.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../source/chat/model/protocol/identity.ts';

@@ -1,6 +1,6 @@
 import {type Image, SimulatedDisk} from '../../source/simulation/simulated-disk.ts';
 import {SimulatedProcess} from '../../source/simulation/simulated-process.ts';
-import {hostOf} from './faulty-links.ts';
+import {hostOf} from './faults/faulty-links.ts';
 import {tickMs} from './time-units.ts';
 import type {World} from './world.ts';
 

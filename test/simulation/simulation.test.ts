@@ -1,6 +1,6 @@
 import {describe, expect, test} from '@jest/globals';
 import {campaign} from './campaign.ts';
-import {coveragePoints} from './coverage.ts';
+import {coveragePoints} from './checkers/coverage.ts';
 import {drawOptions, profileNames, type RunReport, simulate} from './run.ts';
 import {simulateAll} from './worker-pool.ts';
 

@@ -2,12 +2,12 @@ import {setImmediate as nextTurn} from 'node:timers/promises';
 import {EventQueue, unitsPerTick} from '../../source/simulation/event-queue.ts';
 import {Random} from '../../source/simulation/random.ts';
 import {SimulatedNetwork} from '../../source/simulation/simulated-network.ts';
+import {TransferTracker} from './checkers/transfer-tracker.ts';
 import {SimulatedClientNetwork} from './client-network/simulated-client-network.ts';
-import type {FaultProfile} from './fault-kinds.ts';
-import {FaultyLinks} from './faulty-links.ts';
+import type {FaultProfile} from './faults/fault-kinds.ts';
+import {FaultyLinks} from './faults/faulty-links.ts';
 import {msPerUnit} from './time-units.ts';
 import {Trace} from './trace.ts';
-import {TransferTracker} from './transfer-tracker.ts';
 
 /** Wall-clock time at the start of a simulation, in Unix milliseconds. */
 const startTimeMs = 1_790_000_000_000;

@@ -3,7 +3,7 @@ import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {replicaPath} from '../../source/chat/storage/directory/paths.ts';
 import {writeProcessFile} from '../../source/chat/storage/directory/process-file.ts';
-import {lockDirectory} from '../../source/replication/disk/directory-lock.ts';
+import {lockDirectory} from '../../source/common/files/directory-lock.ts';
 import {waitForOwnerExit} from '../../source/supervisor/owner.ts';
 
 /** A fake replica that does only what a supervisor expects. Its trailing arguments select the behaviour. */

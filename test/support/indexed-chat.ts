@@ -1,6 +1,6 @@
 /** A chat's log on disk with a replica's reader, without sockets or consensus. It counts the bytes that are read. */
 import {join} from 'node:path';
-import type {ReadPart} from '../../source/chat/client/log-reads.ts';
+import type {ReadPart} from '../../source/chat/client/reading/log-reads.ts';
 import {defaults} from '../../source/chat/model/configuration/cluster.ts';
 import {clientDecoders} from '../../source/chat/model/protocol/client-codec.ts';
 import {nameKeyOf} from '../../source/chat/model/protocol/names.ts';

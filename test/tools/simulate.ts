@@ -1,5 +1,5 @@
 import {integer} from '../../source/chat/model/argument-types.ts';
-import {countOf} from '../../source/common/count-of.ts';
+import {countOf} from '../../source/common/text/count-of.ts';
 import {type CampaignReport, campaign, type ProfileReport} from '../simulation/campaign.ts';
 import {isReconfigurationProfile, type RunReport, simulate} from '../simulation/run.ts';
 import {parseCommandLine} from './command-line.ts';

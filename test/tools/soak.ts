@@ -2,7 +2,7 @@ import {appendFileSync, existsSync, mkdirSync, readFileSync} from 'node:fs';
 import {dirname} from 'node:path';
 import {formatTable} from '../../cli/table.ts';
 import {integer, oneOf, path} from '../../source/chat/model/argument-types.ts';
-import {countOf} from '../../source/common/count-of.ts';
+import {countOf} from '../../source/common/text/count-of.ts';
 import type {ScenarioOutcome} from '../../source/demo/harness/expectations.ts';
 import {runScenario, type ScenarioResult} from '../../source/demo/harness/runner.ts';
 import {LatencyHistogram} from '../../source/load/latency-histogram.ts';

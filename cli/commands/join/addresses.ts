@@ -5,9 +5,9 @@ import {addressOf, type ClusterConfig} from '../../../source/chat/model/configur
 import {readConfig, readConfigText} from '../../../source/chat/model/configuration/config.ts';
 import {inviteeConfig} from '../../../source/chat/model/people/invitation.ts';
 import type {ReplicaPlace} from '../../../source/chat/model/state/types.ts';
-import {withValues} from '../../../source/common/jsonc.ts';
+import {withValues} from '../../../source/common/files/jsonc.ts';
+import {writeUserFile} from '../../../source/common/files/user-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
-import {writeUserFile} from '../../../source/common/user-file.ts';
 import {programName} from '../../../source/program/program-name.ts';
 import {withCurrentReplicas} from '../../cluster/context.ts';
 import type {JoinPlan} from './plan.ts';

@@ -10,7 +10,7 @@ import {recordPerson} from '../../../source/chat/device/typed-texts.ts';
 import {identityOfInvitation} from '../../../source/chat/model/people/invitation.ts';
 import type {Identity} from '../../../source/chat/model/protocol/identity.ts';
 import {UserError} from '../../../source/common/errors.ts';
-import {flushParent, writeUserFile} from '../../../source/common/user-file.ts';
+import {flushParent, writeUserFile} from '../../../source/common/files/user-file.ts';
 import {secretOf} from '../../cluster/context.ts';
 import {type JoinPlan, separateAdvice} from './plan.ts';
 import {type CheckedKey, checkKey, DeniedError} from './requests.ts';

@@ -17,7 +17,7 @@ import {readConfig} from '../../../source/chat/model/configuration/config.ts';
 import type {DecodedInvitation} from '../../../source/chat/model/people/invitation.ts';
 import {includesName} from '../../../source/chat/model/people/names.ts';
 import {UsageError} from '../../../source/common/errors.ts';
-import {isPresent} from '../../../source/common/regular-file.ts';
+import {isPresent} from '../../../source/common/files/regular-file.ts';
 import {formatAddress} from '../../../source/common/sockets/address.ts';
 import {attempt} from '../../../source/common/system-errors.ts';
 import {programName} from '../../../source/program/program-name.ts';

@@ -1,7 +1,7 @@
 import {hostname} from 'node:os';
 import type {Client} from '../../../source/chat/client/client.ts';
-import {connectTimeoutAfter, ReplicaConnection} from '../../../source/chat/client/connection.ts';
-import type {OpenFailure} from '../../../source/chat/client/session-results.ts';
+import {connectTimeoutAfter, ReplicaConnection} from '../../../source/chat/client/connection/connection.ts';
+import type {OpenFailure} from '../../../source/chat/client/session/session-results.ts';
 import type {Invitation, ReplicaAddress} from '../../../source/chat/model/configuration/cluster.ts';
 import {type Credentials, helloOf} from '../../../source/chat/model/people/credentials.ts';
 import type {DecodedInvitation} from '../../../source/chat/model/people/invitation.ts';

@@ -13,8 +13,8 @@ import {withRenames} from '../../../source/screen/update/people.ts';
 import {withReadElsewhere} from '../../../source/screen/update/read-marks.ts';
 import {ringingAmong, withUnread} from '../../../source/screen/update/unread.ts';
 import {log} from '../../output.ts';
-import {ConversationFile} from '../../tui/conversation-file.ts';
-import {IgnoredFile} from '../../tui/ignored-file.ts';
+import {ConversationFile} from '../../saved/conversation-file.ts';
+import {IgnoredFile} from '../../saved/ignored-file.ts';
 
 /**
  * Returns a function that picks the messages that would ring in this device's window, by the rooms, levels and ignored

@@ -1,6 +1,6 @@
 /** Answers a viewer's questions about the time before its stream: the latest messages of a room, and which messages have changed. */
 import type {Client} from '../../../source/chat/client/client.ts';
-import {readAll} from '../../../source/chat/client/log-reads.ts';
+import {readAll} from '../../../source/chat/client/reading/log-reads.ts';
 import {encodeMessagePage} from '../../../source/chat/model/protocol/client-codec.ts';
 import {roomPattern} from '../../../source/chat/model/protocol/limits.ts';
 import {isAmendment} from '../../../source/chat/model/state/amendments.ts';

@@ -7,12 +7,12 @@ import {gzipSync} from 'node:zlib';
 import {viewerProof} from '../../../source/chat/admin/monitor/viewer-proof.ts';
 import type {ServerCertificate} from '../../../source/chat/model/configuration/certificate.ts';
 import {newWord} from '../../../source/chat/model/protocol/identity.ts';
-import {ConnectionQuota} from '../../../source/common/connection-quota.ts';
-import {fitConnections} from '../../../source/common/open-files.ts';
+import {ConnectionQuota} from '../../../source/common/sockets/connection-quota.ts';
 import {
 	createGuardedHttpServer,
 	replaceCertificate,
 } from '../../../source/common/sockets/guarded-http-server.ts';
+import {fitConnections} from '../../../source/common/sockets/open-files.ts';
 import {log} from '../../output.ts';
 
 export type WebServerOptions = {

@@ -1,7 +1,7 @@
 import {Box} from 'ink';
 import {useMemo} from 'react';
 import type {ScreenContent} from '../../../source/screen/screen-content.ts';
-import {themes} from '../../../source/screen/theme.ts';
+import {themes} from '../../../source/screen/text/theme.ts';
 import {
 	ChatPane,
 	Dialog,

@@ -2,7 +2,7 @@ import {Box} from 'ink';
 import {memo, use} from 'react';
 import type {HeaderContent} from '../../../source/screen/panes/header.ts';
 import type {PaneContent} from '../../../source/screen/panes/pane.ts';
-import type {Row} from '../../../source/screen/text-rows.ts';
+import type {Row} from '../../../source/screen/text/text-rows.ts';
 import {StyleContext, TextRow} from './text-row.tsx';
 
 /** A pane's content; undefined hides the pane. */

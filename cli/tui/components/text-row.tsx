@@ -2,9 +2,9 @@ import chalk, {type ForegroundColorName, type ModifierName} from 'chalk';
 import {Text} from 'ink';
 import {createContext, memo, use} from 'react';
 import type {Hyperlink} from '../../../source/chat/model/text/links.ts';
-import {toAscii} from '../../../source/screen/glyphs.ts';
-import {type Row, type Span, withFillers} from '../../../source/screen/text-rows.ts';
-import {type TextStyle, themes} from '../../../source/screen/theme.ts';
+import {toAscii} from '../../../source/screen/text/glyphs.ts';
+import {type Row, type Span, withFillers} from '../../../source/screen/text/text-rows.ts';
+import {type TextStyle, themes} from '../../../source/screen/text/theme.ts';
 
 /** Provides the theme and the ASCII-only flag to all components. */
 export const StyleContext = createContext({theme: themes.dark, isAscii: false});

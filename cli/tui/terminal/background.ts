@@ -1,4 +1,4 @@
-import type {Background} from '../../../source/screen/theme.ts';
+import type {Background} from '../../../source/screen/text/theme.ts';
 
 /** Asks the terminal for its background colour (OSC 11). Terminals that do not know the query ignore it. */
 export const backgroundRequest = '\u001b]11;?\u0007';

@@ -1,5 +1,5 @@
-import {rememberTexts} from '../../../source/screen/remember-texts.ts';
-import {measure, piecesOf, rememberPieces, styleOrLink} from '../../../source/screen/text-pieces.ts';
+import {rememberTexts} from '../../../source/screen/text/remember-texts.ts';
+import {measure, piecesOf, rememberPieces, styleOrLink} from '../../../source/screen/text/text-pieces.ts';
 import {withLineCache} from './ink-grid.ts';
 
 /** Caches a function of a styled row, for several frames of a large window. */

@@ -1,4 +1,4 @@
-import {measure, styleOrLink} from '../../../source/screen/text-pieces.ts';
+import {measure, styleOrLink} from '../../../source/screen/text/text-pieces.ts';
 
 type WriteOptions = {readonly transformers: ReadonlyArray<(line: string, index: number) => string>};
 type Write = readonly [x: number, text: string];

@@ -1,5 +1,5 @@
-import {graphemesOf, rememberPieces, styleOrLink} from '../../../source/screen/text-pieces.ts';
-import {filler, hasKnownWidth, widthOf} from '../../../source/screen/text-rows.ts';
+import {graphemesOf, rememberPieces, styleOrLink} from '../../../source/screen/text/text-pieces.ts';
+import {filler, hasKnownWidth, widthOf} from '../../../source/screen/text/text-rows.ts';
 import {withProperties} from './terminal-output.ts';
 
 /** The escape sequences that Ink uses to erase its previous frame and position the cursor. */

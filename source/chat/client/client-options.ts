@@ -5,11 +5,11 @@ import type {KnownReplicas, Profile, Redactions} from '../model/protocol/events.
 import type {ChatMessage} from '../model/state/types.ts';
 import type {ClientEnvironment} from './client-environment.ts';
 import type {ClientError} from './client-error.ts';
-import type {ConnectionStatus} from './client-store.ts';
 import type {ClientLimits} from './limits.ts';
-import type {LogReadsOptions} from './log-reads.ts';
-import type {OutboxFile} from './outbox.ts';
-import type {SubscriptionStart} from './subscription.ts';
+import type {LogReadsOptions} from './reading/log-reads.ts';
+import type {SubscriptionStart} from './reading/subscription.ts';
+import type {OutboxFile} from './session/outbox.ts';
+import type {ConnectionStatus} from './store/client-store.ts';
 
 export type ClientOptions = LogReadsOptions & {
 	readonly cluster: ClusterConfig;

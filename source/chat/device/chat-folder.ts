@@ -1,12 +1,12 @@
 import {hash, X509Certificate} from 'node:crypto';
 import {join, resolve} from 'node:path';
 import {UsageError, UserError} from '../../common/errors.ts';
-import {isLoopback} from '../../common/local-address.ts';
-import {isPresent, pathExists} from '../../common/regular-file.ts';
+import {isPresent, pathExists} from '../../common/files/regular-file.ts';
+import {refuseIgnoredData, userDirectory} from '../../common/files/user-directory.ts';
+import {createUserDirectory, followLinks} from '../../common/files/user-file.ts';
 import {pinOf} from '../../common/sockets/key-pin.ts';
+import {isLoopback} from '../../common/sockets/local-address.ts';
 import {attempt, lookupError} from '../../common/system-errors.ts';
-import {refuseIgnoredData, userDirectory} from '../../common/user-directory.ts';
-import {createUserDirectory, followLinks} from '../../common/user-file.ts';
 import type {ClusterConfig} from '../model/configuration/cluster.ts';
 import {certificateIn, parseConfig, readConfigFile} from '../model/configuration/config.ts';
 import {writeKnownReplicas} from '../model/configuration/known-replicas.ts';

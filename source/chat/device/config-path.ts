@@ -1,12 +1,12 @@
 import {readdirSync, readFileSync} from 'node:fs';
 import {basename, join} from 'node:path';
-import {decodeText} from '../../common/decode-text.ts';
 import {UsageError} from '../../common/errors.ts';
-import {isPresent, pathExists, refuseBrokenLinkAbove} from '../../common/regular-file.ts';
+import {decodeText} from '../../common/files/decode-text.ts';
+import {isPresent, pathExists, refuseBrokenLinkAbove} from '../../common/files/regular-file.ts';
+import {refuseTilde} from '../../common/files/tilde.ts';
+import {refuseIgnoredData, userDirectory} from '../../common/files/user-directory.ts';
+import {writeUserFile} from '../../common/files/user-file.ts';
 import {attempt, lookupError, unlessInaccessible, withPath} from '../../common/system-errors.ts';
-import {refuseTilde} from '../../common/tilde.ts';
-import {refuseIgnoredData, userDirectory} from '../../common/user-directory.ts';
-import {writeUserFile} from '../../common/user-file.ts';
 import {builtInConfigPath} from '../../program/installation.ts';
 import {programName} from '../../program/program-name.ts';
 

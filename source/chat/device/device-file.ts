@@ -2,8 +2,8 @@
 import {hash} from 'node:crypto';
 import {join, parse} from 'node:path';
 import {TooNewError} from '../../common/errors.ts';
-import {readSmallFile} from '../../common/small-file.ts';
-import {writeUserFile} from '../../common/user-file.ts';
+import {readSmallFile} from '../../common/files/small-file.ts';
+import {writeUserFile} from '../../common/files/user-file.ts';
 
 /** The format of all these files. It has no marker, but every later one must begin with `{"format":N`. */
 const latestFormat = 1;

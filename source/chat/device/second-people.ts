@@ -1,7 +1,7 @@
 import {dirname, join} from 'node:path';
-import {isPresent, pathExists} from '../../common/regular-file.ts';
+import {isPresent, pathExists} from '../../common/files/regular-file.ts';
+import {writeUserFile} from '../../common/files/user-file.ts';
 import {attempt} from '../../common/system-errors.ts';
-import {writeUserFile} from '../../common/user-file.ts';
 import {identityOfNick} from '../model/people/invitation.ts';
 import type {Renames} from '../model/people/names.ts';
 import {deviceIdOf, type Identity} from '../model/protocol/identity.ts';

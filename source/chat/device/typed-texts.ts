@@ -2,10 +2,10 @@
 
 import {readdirSync, readFileSync, statSync} from 'node:fs';
 import {basename, join} from 'node:path';
-import {decodeText} from '../../common/decode-text.ts';
-import {pathExists} from '../../common/regular-file.ts';
+import {decodeText} from '../../common/files/decode-text.ts';
+import {pathExists} from '../../common/files/regular-file.ts';
+import {writeUserFile} from '../../common/files/user-file.ts';
 import {attempt} from '../../common/system-errors.ts';
-import {writeUserFile} from '../../common/user-file.ts';
 import type {Identity} from '../model/protocol/identity.ts';
 import {type ChatContext, isDerivedName, shortHash} from './chat-folder.ts';
 

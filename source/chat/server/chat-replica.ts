@@ -1,7 +1,7 @@
 import {UserError} from '../../common/errors.ts';
 import {exitCodes} from '../../common/exit-codes.ts';
-import {joinWithAnd} from '../../common/join-with-and.ts';
 import {toUserError} from '../../common/system-errors.ts';
+import {joinWithAnd} from '../../common/text/join-with-and.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {programName} from '../../program/program-name.ts';
 import type {Disk, Divergence, Environment, ReplicaSetup, RunningReplica} from '../../replication/index.ts';

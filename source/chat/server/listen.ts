@@ -3,7 +3,7 @@ import {once} from 'node:events';
 import {createServer, type Server} from 'node:net';
 import {resolve} from 'node:path';
 import {toError, UserError} from '../../common/errors.ts';
-import {isLoopback} from '../../common/local-address.ts';
+import {isLoopback} from '../../common/sockets/local-address.ts';
 import {codeOf} from '../../common/system-errors.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {programName} from '../../program/program-name.ts';

@@ -4,12 +4,12 @@ import type {Socket} from 'node:net';
 import {urlToHttpOptions} from 'node:url';
 import {getProxyForUrl} from 'proxy-from-env';
 import {messageOf} from '../errors.ts';
-import {isLoopback} from '../local-address.ts';
 import {attempt, codeOf} from '../system-errors.ts';
 import {type Address, formatAddress} from './address.ts';
 import {type ConnectControl, connectDirectly, firstToConnect, startTls} from './connect.ts';
 import type {ConnectStep} from './connect-steps.ts';
 import {request} from './http-client.cjs';
+import {isLoopback} from './local-address.ts';
 
 /** The proxy's head start over a direct connection. */
 const directDelayMs = 500;

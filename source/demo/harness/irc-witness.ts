@@ -2,7 +2,7 @@ import {appendFileSync, readFileSync} from 'node:fs';
 import {delimiter, join, resolve} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {loadRoom} from '../../chat/model/state/rooms.ts';
-import {pathExists} from '../../common/regular-file.ts';
+import {pathExists} from '../../common/files/regular-file.ts';
 import {attempt} from '../../common/system-errors.ts';
 import type {Operation} from '../../load/operation-log.ts';
 import type {ClusterFiles} from './cluster-files.ts';

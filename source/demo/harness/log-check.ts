@@ -1,5 +1,5 @@
 import {readFileSync} from 'node:fs';
-import {pathExists} from '../../common/regular-file.ts';
+import {pathExists} from '../../common/files/regular-file.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {checkHistories, type HistoryReport, type Read} from '../../load/history-checker.ts';
 import type {Operation} from '../../load/operation-log.ts';

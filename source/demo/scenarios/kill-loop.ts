@@ -1,4 +1,4 @@
-import {countOf} from '../../common/count-of.ts';
+import {countOf} from '../../common/text/count-of.ts';
 import {singleClusterScenario} from '../harness/scenario.ts';
 import type {ScenarioCluster} from '../harness/scenario-cluster.ts';
 import {summaryOf} from '../scenario-names.ts';

@@ -1,7 +1,8 @@
 import {dirname} from 'node:path';
 import {UsageError} from '../../common/errors.ts';
+import type {LockOptions, Unlock} from '../../common/files/directory-lock.ts';
+import {maxSettingsBytes} from '../../common/files/small-file.ts';
 import type {Logger} from '../../common/logger.ts';
-import {maxSettingsBytes} from '../../common/small-file.ts';
 
 /** The file system interface through which a replica accesses its storage. Failures are system errors. */
 export type Disk = FileOperations &
@@ -43,13 +44,6 @@ type DirectoryGuards = {
 	/** Reserves a directory on a shared disk for this machine; undefined if another machine holds the lease. */
 	lease(directory: string, log: Logger): Promise<Lease | undefined>;
 };
-
-export type LockOptions = {
-	/** Set by a process that changes nothing, and so may go without a lock that it cannot get, as on read-only data. */
-	readonly isReader?: boolean;
-};
-
-export type Unlock = () => Promise<void>;
 
 export type Lease = {
 	/** Rejects with a UserError if another machine has taken the lease after a missed renewal. */

@@ -3,15 +3,15 @@ import {hostname} from 'node:os';
 import {join} from 'node:path';
 import {setTimeout as sleep} from 'node:timers/promises';
 import {UserError} from '../../common/errors.ts';
-import type {Logger} from '../../common/logger.ts';
-import {bootId} from '../../common/platform.ts';
 import {
 	ignoreUnlessSpecial,
 	openRegularDescriptor,
 	readToEnd,
 	withRegularFile,
-} from '../../common/regular-file.ts';
-import {readSmallFile} from '../../common/small-file.ts';
+} from '../../common/files/regular-file.ts';
+import {readSmallFile} from '../../common/files/small-file.ts';
+import type {Logger} from '../../common/logger.ts';
+import {bootId} from '../../common/platform.ts';
 import type {Lease} from './disk.ts';
 
 /**

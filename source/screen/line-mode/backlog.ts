@@ -1,4 +1,4 @@
-import {countOf} from '../../common/count-of.ts';
+import {countOf} from '../../common/text/count-of.ts';
 import {maxUnread} from '../update/unread.ts';
 
 /** How many messages /unread prints. */

@@ -11,7 +11,7 @@ import {
 	type SlashName,
 	slashNames,
 	usageOf,
-} from '../slash-commands.ts';
+} from '../slash-commands/slash-commands.ts';
 import {notifyLevels} from '../state.ts';
 import type {TypedLine} from './draft.ts';
 

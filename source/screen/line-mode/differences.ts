@@ -3,13 +3,13 @@
  * Line mode prints all conversations in one stream, has no keys, and can neither draw a dialog nor take back its output.
  */
 
-import {findOriginal} from '../../chat/client/message-history.ts';
+import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {labelOf} from '../../chat/model/people/names.ts';
 import {describeDenial} from '../../chat/model/protocol/event-text.ts';
 import {isGroup} from '../../chat/model/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import {opensConversation} from '../attention.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, roomLines, spacedLabel} from '../conversations.ts';
@@ -17,7 +17,7 @@ import {emptyLine} from '../line-editor.ts';
 import {describeRenames} from '../panes/participants.ts';
 import {parseQuery} from '../search-results.ts';
 import {describeChat} from '../slash-commands/chat.ts';
-import {exampleOf, type ParsedInput, usageOf} from '../slash-commands.ts';
+import {exampleOf, type ParsedInput, usageOf} from '../slash-commands/slash-commands.ts';
 import {
 	current,
 	initialUiState,

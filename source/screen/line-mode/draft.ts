@@ -1,7 +1,7 @@
 import type {Key} from '../key-names.ts';
 import {backspaceTarget, maxDraftLength, maxPasteLength, sanitizeInput} from '../line-editor.ts';
 import type {KeyboardEvent} from '../state.ts';
-import {widthOf} from '../text-rows.ts';
+import {widthOf} from '../text/text-rows.ts';
 
 /** A line that a person has entered in line mode. */
 export type TypedLine = {

@@ -1,5 +1,5 @@
 import type {Hyperlink} from '../../chat/model/text/links.ts';
-import type {Row} from '../text-rows.ts';
+import type {Row} from '../text/text-rows.ts';
 
 /**
  * Disables links whose URL is not fully visible in `rows`, because the hidden part could change the

@@ -4,11 +4,11 @@
  *
  * A crafted message is slow to lay out, so a stream of them, or a page of search results, can stall the screen.
  */
-import {safeText} from '../../common/safe-text.ts';
-import {glyphs} from '../glyphs.ts';
+import {safeText} from '../../common/text/safe-text.ts';
 import {formatHintKey, type KeyboardKind} from '../key-names.ts';
-import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text-rows.ts';
-import type {Tone} from '../theme.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {fill, type Row, rowWidth, span, widthOf, wrapText} from '../text/text-rows.ts';
+import type {Tone} from '../text/theme.ts';
 import {formattedLines, plainLines, type StyledLine, sliceLine, withMatches} from './styled-lines.ts';
 
 /**

@@ -1,9 +1,9 @@
 import {findLinks, type Hyperlink} from '../../chat/model/text/links.ts';
 import {type MarkdownLine, parseInline, parseLines} from '../../chat/model/text/markdown.ts';
 import {searchable} from '../../chat/model/text/searchable.ts';
-import {graphemesOf} from '../text-pieces.ts';
-import type {Row, Span} from '../text-rows.ts';
-import type {Tone} from '../theme.ts';
+import {graphemesOf} from '../text/text-pieces.ts';
+import type {Row, Span} from '../text/text-rows.ts';
+import type {Tone} from '../text/theme.ts';
 
 /** A styled part of a line, in UTF-16 code units. `end` is exclusive. */
 type StyleRange = {

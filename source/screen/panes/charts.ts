@@ -1,4 +1,4 @@
-import {glyphs} from '../glyphs.ts';
+import {glyphs} from '../text/glyphs.ts';
 
 /** Draws the last `width` values as one bar character each, scaled to the maximum. */
 export function sparkline(values: readonly number[], width: number): string {

@@ -1,11 +1,11 @@
-import {indexOfPosition, isMessage, isUnloaded} from '../../chat/client/message-history.ts';
+import {indexOfPosition, isMessage, isUnloaded} from '../../chat/client/store/message-history.ts';
 import {formatDate, type ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {formatHintKey} from '../key-names.ts';
 import {isCovered, messageArea, type PaneSizes} from '../layout.ts';
 import {withoutHiddenLinks} from '../message-text/hidden-links.ts';
 import {current, type UiState} from '../state.ts';
-import {fitHeight, type Row, rowWidth, span} from '../text-rows.ts';
+import {fitHeight, type Row, rowWidth, span} from '../text/text-rows.ts';
 import {conversationBar} from './conversation-list.ts';
 import {connectionProblemSpans} from './header.ts';
 import {unreadKey} from './hints.ts';

@@ -2,7 +2,7 @@ import {isUp, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf} from '../event-feed.ts';
 import type {ClusterPaneName, PaneSizes} from '../layout.ts';
 import type {UiState} from '../state.ts';
-import {type Row, span} from '../text-rows.ts';
+import {type Row, span} from '../text/text-rows.ts';
 import {eventRows} from './events.ts';
 import {eventsDuringLoad, loadRows} from './load.ts';
 import {lastSlot, logGrid} from './log-grid.ts';

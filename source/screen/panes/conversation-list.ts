@@ -1,14 +1,14 @@
 import {namesOf} from '../../chat/model/state/group-names.ts';
 import {mainRoom} from '../../chat/model/state/rooms.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, spacedLabel} from '../conversations.ts';
-import {glyphs} from '../glyphs.ts';
 import {offlineMembersIn, peopleIn} from '../presence.ts';
 import {type Conversation, current, type UiState} from '../state.ts';
-import {type Row, rowWidth, selectedRow, span, truncate, truncateName, widthOf} from '../text-rows.ts';
-import {nickTone} from '../theme.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {type Row, rowWidth, selectedRow, span, truncate, truncateName, widthOf} from '../text/text-rows.ts';
+import {nickTone} from '../text/theme.ts';
 import {windowOf} from './lists.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 import {participantsText} from './participants.ts';

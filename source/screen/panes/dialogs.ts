@@ -1,8 +1,8 @@
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {glyphs} from '../glyphs.ts';
-import type {MenuEntry} from '../menu.ts';
+import type {MenuEntry} from '../slash-commands/menu.ts';
 import {type DialogState, faultIn, type HeldInput, type ModeOf, type UiState} from '../state.ts';
+import {glyphs} from '../text/glyphs.ts';
 import {
 	fill,
 	fitWidth,
@@ -14,7 +14,7 @@ import {
 	truncate,
 	widthOf,
 	wrapText,
-} from '../text-rows.ts';
+} from '../text/text-rows.ts';
 import {maxHeldEvents, textOfEvents} from '../update/held-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';

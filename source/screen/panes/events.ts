@@ -1,7 +1,7 @@
 import {formatTime, formatTimeMs, type ScreenInput} from '../cluster-view.ts';
 import {type FeedEvent, sourceLabel} from '../event-feed.ts';
-import {fill, type Row, rowWidth, span, wrapText} from '../text-rows.ts';
-import type {Tone} from '../theme.ts';
+import {fill, type Row, rowWidth, span, wrapText} from '../text/text-rows.ts';
+import type {Tone} from '../text/theme.ts';
 import {firstRows} from './lists.ts';
 import type {Size} from './pane.ts';
 

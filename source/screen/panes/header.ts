@@ -1,4 +1,4 @@
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import {type ReplicaId, viewName} from '../../consensus/index.ts';
 import {
 	availableVoters,
@@ -15,11 +15,11 @@ import {
 	stateOf,
 	waitingText,
 } from '../cluster-view.ts';
-import {glyphs} from '../glyphs.ts';
 import {showsChat} from '../screen-size.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {type Row, rowWidth, sliceRow, span, truncate} from '../text-rows.ts';
-import {nickTone, type Tone} from '../theme.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {type Row, rowWidth, sliceRow, span, truncate} from '../text/text-rows.ts';
+import {nickTone, type Tone} from '../text/theme.ts';
 
 /** True until enough replicas have answered to know the state of the cluster. */
 const isStarting = ({client, monitor, info}: ScreenInput): boolean =>

@@ -1,11 +1,11 @@
-import {findOriginal} from '../../chat/client/message-history.ts';
+import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {promptOf} from '../audience.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {glyphs} from '../glyphs.ts';
 import {drawnText, type RowRange} from '../line-editor.ts';
 import {current, type ModeOf, type UiState} from '../state.ts';
-import {graphemesOf} from '../text-pieces.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {graphemesOf} from '../text/text-pieces.ts';
 import {
 	fill,
 	fitWidth,
@@ -16,8 +16,8 @@ import {
 	truncate,
 	truncateName,
 	widthOf,
-} from '../text-rows.ts';
-import {nickTone} from '../theme.ts';
+} from '../text/text-rows.ts';
+import {nickTone} from '../text/theme.ts';
 import {quotationOf} from './message-annotations.ts';
 import {createPane, type PaneContent} from './pane.ts';
 

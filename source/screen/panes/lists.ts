@@ -1,5 +1,5 @@
-import {glyphs} from '../glyphs.ts';
-import {fill, type Row, rowWidth, type Span, sliceRow, span, widthOf, wrapText} from '../text-rows.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {fill, type Row, rowWidth, type Span, sliceRow, span, widthOf, wrapText} from '../text/text-rows.ts';
 
 /** Returns at most `height` rows around the selected one. If rows are hidden, the last row counts them. */
 export function windowOf(rows: readonly Row[], selected: number, height: number): readonly Row[] {

@@ -1,9 +1,9 @@
 import {type LoadMetrics, latencyBucketsMs} from '../../load/load-metrics.ts';
 import {formatDuration, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {eventsOf, type FeedEvent} from '../event-feed.ts';
-import {glyphs} from '../glyphs.ts';
 import type {LoadState, UiState} from '../state.ts';
-import {fill, justify, type Row, rowWidth, span, widthOf} from '../text-rows.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {fill, justify, type Row, rowWidth, span, widthOf} from '../text/text-rows.ts';
 import {barChart, downsample} from './charts.ts';
 import type {Size} from './pane.ts';
 

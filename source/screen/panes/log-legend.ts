@@ -1,5 +1,5 @@
-import {glyphs} from '../glyphs.ts';
-import {type Row, rowWidth, span} from '../text-rows.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {type Row, rowWidth, span} from '../text/text-rows.ts';
 
 /**
  * How each state of a slot on a replica is shown, in the order of the legend, which uses the shorter `legend`. Green

@@ -1,12 +1,12 @@
-import type {ClientSnapshot} from '../../chat/client/client-store.ts';
-import {findOriginal} from '../../chat/client/message-history.ts';
+import type {ClientSnapshot} from '../../chat/client/store/client-store.ts';
+import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {emojiByName, groupReactions} from '../../chat/model/state/amendments.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {linesWithoutFences} from '../../chat/model/text/markdown.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import {safeLine} from '../../common/safe-text.ts';
-import {glyphs} from '../glyphs.ts';
-import {type Row, rowWidth, span, widthOf} from '../text-rows.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
+import {glyphs} from '../text/glyphs.ts';
+import {type Row, rowWidth, span, widthOf} from '../text/text-rows.ts';
 
 /** If more people than this add the same reaction, a count is shown instead of their nicks. */
 const maxNamed = 3;

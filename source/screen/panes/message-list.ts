@@ -1,9 +1,14 @@
-import {indexOfPosition, isOmission, isUnloaded, type Omission} from '../../chat/client/message-history.ts';
+import {
+	indexOfPosition,
+	isOmission,
+	isUnloaded,
+	type Omission,
+} from '../../chat/client/store/message-history.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {bestMatch, isFoldRow} from '../message-text/render-text.ts';
 import type {Anchor, UiState} from '../state.ts';
-import type {Row} from '../text-rows.ts';
+import type {Row} from '../text/text-rows.ts';
 import {MessageRows} from './messages.ts';
 
 /** A virtualized list, laid out upwards from the scroll position and only as far as it is visible. */

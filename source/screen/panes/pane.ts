@@ -1,5 +1,5 @@
-import {fitHeight, fitWidth, type Row, rowWidth, sliceRow, span} from '../text-rows.ts';
-import type {Tone} from '../theme.ts';
+import {fitHeight, fitWidth, type Row, rowWidth, sliceRow, span} from '../text/text-rows.ts';
+import type {Tone} from '../text/theme.ts';
 
 /** A size in terminal columns and rows. */
 export type Size = {readonly width: number; readonly height: number};

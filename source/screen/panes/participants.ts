@@ -1,4 +1,4 @@
-import type {ClientSnapshot} from '../../chat/client/client-store.ts';
+import type {ClientSnapshot} from '../../chat/client/store/client-store.ts';
 import {includesName, labelOf, toConversationName} from '../../chat/model/people/names.ts';
 import type {Presence} from '../../chat/model/protocol/events.ts';
 import {annotatedText} from '../../chat/model/state/amendments.ts';
@@ -6,7 +6,7 @@ import {namesOf} from '../../chat/model/state/group-names.ts';
 import {foldName, mainRoom} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import {formatDate, formatTime, type SessionInfo} from '../cluster-view.ts';
 import {adviceOnDeparted, departedFrom, offlineMembersIn, peopleIn} from '../presence.ts';
 import type {Reader} from '../state.ts';

@@ -1,15 +1,15 @@
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {searchable} from '../../chat/model/text/searchable.ts';
-import {countOf} from '../../common/count-of.ts';
-import {safeLine} from '../../common/safe-text.ts';
+import {countOf} from '../../common/text/count-of.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
-import {glyphs} from '../glyphs.ts';
 import {historyMatches} from '../input-history.ts';
 import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
 import {parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
 import type {SearchState, UiState} from '../state.ts';
+import {glyphs} from '../text/glyphs.ts';
 import {
 	fill,
 	fitWidth,
@@ -20,8 +20,8 @@ import {
 	span,
 	truncateName,
 	widthOf,
-} from '../text-rows.ts';
-import {nickTone, type Tone} from '../theme.ts';
+} from '../text/text-rows.ts';
+import {nickTone, type Tone} from '../text/theme.ts';
 import {isComplete} from '../update/search.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 

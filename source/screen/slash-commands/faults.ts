@@ -1,10 +1,10 @@
 import {probability} from '../../chat/model/argument-types.ts';
 import type {ReplicaId} from '../../consensus/index.ts';
 import {isUp, type ScreenInput, stateOf} from '../cluster-view.ts';
-import {type Fault, refusalOf} from '../fault-dialogs.ts';
 import {confirmFault} from '../update/confirmations.ts';
 import {choice, replicaChoices, wholeNumber} from './arguments.ts';
 import type {CommandContext, SlashArgument, SlashCommand} from './command.ts';
+import {type Fault, refusalOf} from './fault-dialogs.ts';
 
 const replicas: SlashArgument = {
 	name: 'replicas',

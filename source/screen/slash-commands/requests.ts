@@ -1,4 +1,4 @@
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import {conversationOf} from '../conversations.ts';
 import {type Effect, startedLoad, type UpdateResult} from '../state.ts';
 import {isRunning} from '../update/confirmations.ts';

@@ -1,5 +1,5 @@
-import {safeLine} from '../../common/safe-text.ts';
-import {suggestion} from '../../common/suggestion.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
+import {suggestion} from '../../common/text/suggestion.ts';
 import {scenarioNames} from '../../demo/scenario-names.ts';
 import {programName} from '../../program/program-name.ts';
 import {irregularSlots} from '../panes/log-grid.ts';

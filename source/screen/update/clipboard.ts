@@ -1,8 +1,8 @@
-import {indexOfPosition} from '../../chat/client/message-history.ts';
+import {indexOfPosition} from '../../chat/client/store/message-history.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import {linesWithoutFences} from '../../chat/model/text/markdown.ts';
-import {countOf} from '../../common/count-of.ts';
-import {type SafeText, safeLine, safeText} from '../../common/safe-text.ts';
+import {countOf} from '../../common/text/count-of.ts';
+import {type SafeText, safeLine, safeText} from '../../common/text/safe-text.ts';
 import {replicaOf, type ScreenInput} from '../cluster-view.ts';
 import {messagesIn} from '../conversations.ts';
 import {messageArea} from '../layout.ts';

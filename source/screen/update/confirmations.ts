@@ -1,7 +1,13 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
-import {applicablePart, confirmationOf, describeFault, type Fault, isElsewhere} from '../fault-dialogs.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {showsChat} from '../screen-size.ts';
+import {
+	applicablePart,
+	confirmationOf,
+	describeFault,
+	type Fault,
+	isElsewhere,
+} from '../slash-commands/fault-dialogs.ts';
 import {
 	type ConfirmedAction,
 	current,

@@ -1,7 +1,7 @@
 import {includesName} from '../../chat/model/people/names.ts';
 import {namesSeveral} from '../../chat/model/state/group-names.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import {safeLine} from '../../common/safe-text.ts';
+import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
 import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';

@@ -1,8 +1,8 @@
 import type {ScreenInput} from '../cluster-view.ts';
-import {completionsFor} from '../completion.ts';
 import {historyMatches} from '../input-history.ts';
 import {layoutOf} from '../layout.ts';
 import {type Edit, edits, moveRow, replaceRange, withText} from '../line-editor.ts';
+import {completionsFor} from '../slash-commands/completion.ts';
 import {
 	current,
 	type InMode,

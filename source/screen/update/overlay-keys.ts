@@ -1,9 +1,15 @@
 import {idLimitOf, type ScreenInput} from '../cluster-view.ts';
 import {historyMatches} from '../input-history.ts';
 import {backspaceTarget} from '../line-editor.ts';
-import {entriesOf, isNamed} from '../menu.ts';
 import type {KeyScope} from '../slash-commands/command.ts';
-import {commandOf, exampleOf, parseInput, selectionAdvice, slashArgumentsOf} from '../slash-commands.ts';
+import {entriesOf, isNamed} from '../slash-commands/menu.ts';
+import {
+	commandOf,
+	exampleOf,
+	parseInput,
+	selectionAdvice,
+	slashArgumentsOf,
+} from '../slash-commands/slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {heldKeys} from './held-input.ts';

@@ -1,5 +1,5 @@
 /** Keeps the messages up to date that a search or the log view has read without loading them. */
-import {keptAmendments} from '../../chat/client/message-history.ts';
+import {keptAmendments} from '../../chat/client/store/message-history.ts';
 import {allWithRedactions, amend} from '../../chat/model/state/amendments.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';
 import type {ScreenInput} from '../cluster-view.ts';

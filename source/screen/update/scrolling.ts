@@ -1,4 +1,9 @@
-import {findOriginal, indexOfPosition, isOmission, isUnloaded} from '../../chat/client/message-history.ts';
+import {
+	findOriginal,
+	indexOfPosition,
+	isOmission,
+	isUnloaded,
+} from '../../chat/client/store/message-history.ts';
 import {repliedPosition} from '../../chat/model/state/amendments.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf, entriesIn, searchedPart} from '../conversations.ts';

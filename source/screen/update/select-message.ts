@@ -1,4 +1,4 @@
-import {isUnloaded} from '../../chat/client/message-history.ts';
+import {isUnloaded} from '../../chat/client/store/message-history.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn} from '../conversations.ts';
 import {messageArea} from '../layout.ts';

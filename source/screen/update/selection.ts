@@ -1,4 +1,4 @@
-import {indexOfPosition, isUnloaded, messageAt} from '../../chat/client/message-history.ts';
+import {indexOfPosition, isUnloaded, messageAt} from '../../chat/client/store/message-history.ts';
 import {
 	emojiByName,
 	hasReachedEditLimit,
@@ -10,7 +10,7 @@ import {type ChatMessage, type EmojiName, emojiNames} from '../../chat/model/sta
 import type {ScreenInput} from '../cluster-view.ts';
 import {entriesIn, isAuthor, isRemovedDevice} from '../conversations.ts';
 import type {ParsedValues} from '../slash-commands/command.ts';
-import {isOffered, type SlashName} from '../slash-commands.ts';
+import {isOffered, type SlashName} from '../slash-commands/slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {copyMessage} from './clipboard.ts';
 import {toggleFold} from './folding.ts';

@@ -1,6 +1,6 @@
 /** Counts unread messages and mentions, and decides which message the user is notified of. */
 
-import {messageAt} from '../../chat/client/message-history.ts';
+import {messageAt} from '../../chat/client/store/message-history.ts';
 import {groupKey, isGroup} from '../../chat/model/state/group-names.ts';
 import {isPrivate} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';

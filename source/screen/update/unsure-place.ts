@@ -1,13 +1,13 @@
 /** Keeps `UiState.unsure`: whether the user may believe that they are writing in another conversation. */
 
-import {findOriginal} from '../../chat/client/message-history.ts';
+import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {isPrivate} from '../../chat/model/state/rooms.ts';
 import {foldCase} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {spacedLabel} from '../conversations.ts';
 import {withLineInHistory} from '../input-history.ts';
 import {edits, type Line, maxDraftLength} from '../line-editor.ts';
-import {nameOf, type ParsedInput} from '../slash-commands.ts';
+import {nameOf, type ParsedInput} from '../slash-commands/slash-commands.ts';
 import {current, type InMode, leaveMode, type UiState, withCurrent} from '../state.ts';
 import {findPrivateCommand} from './doubts.ts';
 import {knownNicks} from './people.ts';

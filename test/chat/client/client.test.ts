@@ -2,7 +2,7 @@
 import {describe, expect, jest, test} from '@jest/globals';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
-import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
+import type {SubmitResult} from '../../../source/chat/client/session/session-results.ts';
 import type {ClientMessage} from '../../../source/chat/model/state/types.ts';
 import {
 	type FakeBehavior,

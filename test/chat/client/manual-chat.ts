@@ -1,6 +1,10 @@
-import {ClientStore} from '../../../source/chat/client/client-store.ts';
-import type {Outbox} from '../../../source/chat/client/outbox.ts';
-import {Session, type SessionClient, type SessionOptions} from '../../../source/chat/client/session.ts';
+import type {Outbox} from '../../../source/chat/client/session/outbox.ts';
+import {
+	Session,
+	type SessionClient,
+	type SessionOptions,
+} from '../../../source/chat/client/session/session.ts';
+import {ClientStore} from '../../../source/chat/client/store/client-store.ts';
 import type {MessageRange} from '../../../source/chat/model/protocol/events.ts';
 import {newNonce} from '../../../source/chat/model/protocol/nonce.ts';
 import {groupsLogVersion} from '../../../source/chat/model/state/log-version.ts';

@@ -3,7 +3,7 @@ import {describe, expect, test} from '@jest/globals';
 import {shortHash} from '../../../source/chat/device/chat-folder.ts';
 import {personDirectory, recordPerson} from '../../../source/chat/device/typed-texts.ts';
 import {createIdentity, deviceIdOf} from '../../../source/chat/model/protocol/identity.ts';
-import {writeUserFile} from '../../../source/common/user-file.ts';
+import {writeUserFile} from '../../../source/common/files/user-file.ts';
 import {personOf} from '../../support/person-of.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 

@@ -10,7 +10,7 @@ import {beforeAll, expect, test} from '@jest/globals';
 import {generate} from 'selfsigned';
 import {WebSocket} from 'ws';
 import {Client} from '../../../source/chat/client/client.ts';
-import {ReplicaConnection} from '../../../source/chat/client/connection.ts';
+import {ReplicaConnection} from '../../../source/chat/client/connection/connection.ts';
 import {ensureCertificate} from '../../../source/chat/model/configuration/certificate.ts';
 import type {ClusterConfig} from '../../../source/chat/model/configuration/cluster.ts';
 import {newSecret, writeSecretFile} from '../../../source/chat/model/configuration/cluster-secret.ts';

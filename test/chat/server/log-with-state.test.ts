@@ -4,8 +4,8 @@ import {join} from 'node:path';
 import {expect, test} from '@jest/globals';
 import {restoreBackup} from '../../../source/chat/admin/backup/restore.ts';
 import {verifyStorage} from '../../../source/chat/admin/backup/verify.ts';
-import {isUnloaded} from '../../../source/chat/client/message-history.ts';
-import type {SubscriptionStart} from '../../../source/chat/client/subscription.ts';
+import type {SubscriptionStart} from '../../../source/chat/client/reading/subscription.ts';
+import {isUnloaded} from '../../../source/chat/client/store/message-history.ts';
 import {frequentSnapshots, type InProcessCluster, startCluster, until} from './test-cluster.ts';
 
 let cluster: InProcessCluster;

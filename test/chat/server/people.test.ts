@@ -1,7 +1,7 @@
 /** @stall-free-clock */
 import {describe, expect, test} from '@jest/globals';
-import {ConversationFile} from '../../../cli/tui/conversation-file.ts';
-import {ClientStore} from '../../../source/chat/client/client-store.ts';
+import {ConversationFile} from '../../../cli/saved/conversation-file.ts';
+import {ClientStore} from '../../../source/chat/client/store/client-store.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/model/people/credentials.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';
 import {privately, targetOf} from '../../../source/chat/model/state/rooms.ts';

@@ -9,8 +9,8 @@ import {
 } from '../../../source/chat/admin/monitor/recording.ts';
 import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
-import {readMentions} from '../../../source/chat/client/mentions.ts';
-import type {Session} from '../../../source/chat/client/session.ts';
+import {readMentions} from '../../../source/chat/client/reading/mentions.ts';
+import type {Session} from '../../../source/chat/client/session/session.ts';
 import {annotatedText} from '../../../source/chat/model/state/amendments.ts';
 import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import type {ChatMessage, EmojiName} from '../../../source/chat/model/state/types.ts';

@@ -1,7 +1,7 @@
 import {existsSync, mkdirSync, utimesSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {beforeEach, describe, expect, test} from '@jest/globals';
-import {lockDirectory} from '../../../source/replication/index.ts';
+import {lockDirectory} from '../../../source/common/files/directory-lock.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {failure, success} from '../results.ts';
 import {TestDirectory} from '../test-process.ts';

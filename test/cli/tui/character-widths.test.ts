@@ -1,8 +1,8 @@
 import {writeFileSync} from 'node:fs';
 import {beforeAll, expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
-import {safeLine} from '../../../source/common/safe-text.ts';
-import {hostile} from '../../common/hostile-text.ts';
+import {safeLine} from '../../../source/common/text/safe-text.ts';
+import {hostile} from '../../common/text/hostile-text.ts';
 import {
 	applyEvents,
 	chatMessageOf,

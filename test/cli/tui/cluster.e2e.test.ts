@@ -8,7 +8,7 @@ import {shellQuote} from '../../../source/common/platform.ts';
 import {parseLog} from '../../../source/load/history-checker.ts';
 import {runLoad} from '../../../source/load/load-generator.ts';
 import {Supervisor} from '../../../source/supervisor/supervisor.ts';
-import {hostile} from '../../common/hostile-text.ts';
+import {hostile} from '../../common/text/hostile-text.ts';
 import {TcpProxies} from '../../soak/harness/tcp-proxies.ts';
 import {closeAfterTest, onCleanup} from '../../support/cleanup.ts';
 import {TestTerminal} from '../../support/terminal.ts';

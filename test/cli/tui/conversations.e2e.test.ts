@@ -1,7 +1,7 @@
 import {readdirSync, readFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect} from '@jest/globals';
-import {userDirectory} from '../../../source/common/user-directory.ts';
+import {userDirectory} from '../../../source/common/files/user-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {Tmux, testInTmux} from '../../support/tmux.ts';
 import {binCommand, TestDirectory, waitUntil} from '../test-process.ts';

@@ -1,6 +1,6 @@
 import {expect, test} from '@jest/globals';
 import {readOlderUnread} from '../../../cli/tui/older-unread.ts';
-import type {ReadPart} from '../../../source/chat/client/log-reads.ts';
+import type {ReadPart} from '../../../source/chat/client/reading/log-reads.ts';
 import {createTest} from '../../../source/chat/model/state/message-filter.ts';
 import {chatMessageOf, createScreen, screenInputOf} from '../../screen/fixtures.ts';
 import {IndexedChat} from '../../support/indexed-chat.ts';

@@ -2,7 +2,7 @@ import {setTimeout as sleep} from 'node:timers/promises';
 import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
-import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
+import type {ClientSnapshot} from '../../../source/chat/client/store/client-store.ts';
 import type {Effect} from '../../../source/screen/state.ts';
 import {chatMessageOf, createScreen, screenInputOf} from '../../screen/fixtures.ts';
 import {onCleanup} from '../../support/cleanup.ts';

@@ -1,6 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
 import {screenOutput} from '../../../cli/tui/terminal/screen-output.ts';
-import {widthOf} from '../../../source/screen/text-rows.ts';
+import {widthOf} from '../../../source/screen/text/text-rows.ts';
 
 test.each([
 	['a pictograph', '👍'],

@@ -1,7 +1,7 @@
 import {afterEach, beforeAll, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {refusedOf, startFakeCluster, statusOf} from '../../chat/client/fake-replica.ts';
-import {hostile} from '../../common/hostile-text.ts';
+import {hostile} from '../../common/text/hostile-text.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {testWithProc} from '../../support/tools.ts';
 import {TestDirectory} from '../test-process.ts';

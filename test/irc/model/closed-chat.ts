@@ -1,5 +1,5 @@
 import {Client} from '../../../source/chat/client/client.ts';
-import type {OpenFailure} from '../../../source/chat/client/session-results.ts';
+import type {OpenFailure} from '../../../source/chat/client/session/session-results.ts';
 import {type Credentials, newCredentials} from '../../../source/chat/model/people/credentials.ts';
 import {identityOfInvitation} from '../../../source/chat/model/people/invitation.ts';
 import {deviceIdOf, invitationHashOf, newWord} from '../../../source/chat/model/protocol/identity.ts';

@@ -1,4 +1,4 @@
-import type {Session} from '../../../source/chat/client/session.ts';
+import type {Session} from '../../../source/chat/client/session/session.ts';
 import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {pollUntil} from '../../support/wait.ts';

@@ -5,7 +5,7 @@ import {protocolVersion} from '../../../source/chat/model/protocol/events.ts';
 import type {ChatPeerMessage} from '../../../source/chat/model/protocol/messages.ts';
 import {chatCodecs} from '../../../source/chat/model/protocol/peer-codec.ts';
 import {firstLogVersion} from '../../../source/chat/model/state/log-version.ts';
-import {AccessLog} from '../../../source/common/access-log.ts';
+import {AccessLog} from '../../../source/common/sockets/access-log.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import {PeerTransport, type SideChannel} from '../../../source/replication/peers/peer-transport.ts';
 import {systemHost} from '../../../source/replication/system-environment.ts';

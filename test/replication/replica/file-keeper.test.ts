@@ -9,7 +9,7 @@ import {Lifecycle} from '../../../source/replication/replica/lifecycle.ts';
 import {Random} from '../../../source/simulation/random.ts';
 import {SimulatedDisk} from '../../../source/simulation/simulated-disk.ts';
 import {SimulatedNodes} from '../../node/simulated-nodes.ts';
-import {noFaults} from '../../simulation/fault-kinds.ts';
+import {noFaults} from '../../simulation/faults/fault-kinds.ts';
 import {SimulatedClient} from '../../simulation/simulated-client.ts';
 import {Simulation} from '../../simulation/simulation.ts';
 import {msPerUnit} from '../../simulation/time-units.ts';

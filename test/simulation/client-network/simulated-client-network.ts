@@ -7,11 +7,11 @@ import {
 import type {EndpointLimits} from '../../../source/chat/server/endpoint/limits.ts';
 import {loadReadMarks} from '../../../source/chat/storage/directory/read-marks-file.ts';
 import type {ReplicaDirectory} from '../../../source/chat/storage/directory/replica-directory.ts';
-import {AccessLog} from '../../../source/common/access-log.ts';
 import type {Logger} from '../../../source/common/logger.ts';
+import {AccessLog} from '../../../source/common/sockets/access-log.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
 import type {World} from '../world.ts';
 import {ClientHost} from './client-host.ts';
 import {ClientPort} from './client-port.ts';

@@ -1,5 +1,8 @@
 import type {Channel, ChannelListener, DialQuery} from '../../../source/chat/client/client-environment.ts';
-import {type ConnectionFailure, notRunning} from '../../../source/chat/client/connection-failure.ts';
+import {
+	type ConnectionFailure,
+	notRunning,
+} from '../../../source/chat/client/connection/connection-failure.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {World} from '../world.ts';
 import type {ClientHost} from './client-host.ts';

@@ -1,10 +1,10 @@
-import {isUnloaded} from '../../../source/chat/client/message-history.ts';
+import {isUnloaded} from '../../../source/chat/client/store/message-history.ts';
 import type {ReadRequest} from '../../../source/chat/model/protocol/events.ts';
 import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import type {Random} from '../../../source/simulation/random.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
-import {scheduleFault} from '../fault-schedule.ts';
+import {scheduleFault} from '../faults/fault-schedule.ts';
 import type {Community} from './community.ts';
 import {intrude, monitor, skipHello} from './strangers.ts';
 import {chooseReplica, type Seat} from './terminal.ts';

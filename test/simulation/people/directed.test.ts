@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Random} from '../../../source/simulation/random.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
-import {heal} from '../fault-injector.ts';
+import {heal} from '../faults/fault-injector.ts';
 import {PeopleSimulation} from './people-simulation.ts';
 import type {Terminal} from './terminal.ts';
 

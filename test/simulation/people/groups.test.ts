@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Random} from '../../../source/simulation/random.ts';
-import type {CoveragePoint} from '../coverage.ts';
-import {heal} from '../fault-injector.ts';
+import type {CoveragePoint} from '../checkers/coverage.ts';
+import {heal} from '../faults/fault-injector.ts';
 import {type RunReport, simulate} from '../run.ts';
 import {PeopleSimulation} from './people-simulation.ts';
 import type {Seat} from './terminal.ts';

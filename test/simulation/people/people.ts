@@ -1,4 +1,4 @@
-import type {OutboxEntry} from '../../../source/chat/client/outbox.ts';
+import type {OutboxEntry} from '../../../source/chat/client/session/outbox.ts';
 import type {Credentials} from '../../../source/chat/model/people/credentials.ts';
 import {deviceIdOf} from '../../../source/chat/model/protocol/identity.ts';
 import type {Slot} from '../../../source/consensus/index.ts';

@@ -1,4 +1,4 @@
-import type {ClientSnapshot} from '../../../source/chat/client/client-store.ts';
+import type {ClientSnapshot} from '../../../source/chat/client/store/client-store.ts';
 import type {ReadRequest} from '../../../source/chat/model/protocol/events.ts';
 import {loadRoom} from '../../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';

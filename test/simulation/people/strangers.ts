@@ -1,10 +1,10 @@
 import {Client} from '../../../source/chat/client/client.ts';
-import {ReplicaConnection} from '../../../source/chat/client/connection.ts';
+import {ReplicaConnection} from '../../../source/chat/client/connection/connection.ts';
 import {helloOf} from '../../../source/chat/model/people/credentials.ts';
 import {protocolVersion} from '../../../source/chat/model/protocol/events.ts';
 import type {ReplicaId} from '../../../source/consensus/index.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
 import {clusterSecret} from '../founding.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
 import type {Simulation} from '../simulation.ts';
 import {chooseReplica} from './terminal.ts';
 import {demand, type Transcript} from './transcript.ts';

@@ -1,4 +1,4 @@
-import type {SubmitResult} from '../../../source/chat/client/session-results.ts';
+import type {SubmitResult} from '../../../source/chat/client/session/session-results.ts';
 import {maxEditsPerMessage} from '../../../source/chat/model/state/amendments.ts';
 import type {
 	ChatMessage,
@@ -7,7 +7,7 @@ import type {
 	Target,
 } from '../../../source/chat/model/state/types.ts';
 import type {Slot} from '../../../source/consensus/index.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
 import {type Device, isAttachedAt, type Person} from './people.ts';
 
 /** `known` is the person whom the sender knows by the nick. Without one, the nick's owner is meant. */

@@ -1,5 +1,5 @@
-import type {Row} from '../faulty-links.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
+import type {Row} from '../faults/faulty-links.ts';
 
 /**
  * Allowance per peer: every peer may send the first page of a transfer, and a page holds at least one

@@ -19,7 +19,7 @@ import {openReplicaDirectory} from '../../../source/chat/storage/directory/repli
 import {releasedError} from '../../../source/replication/disk/release-marker.ts';
 import {isReleasedError} from '../../../source/replication/index.ts';
 import type {ClientHost} from '../client-network/client-host.ts';
-import {hostOf} from '../faulty-links.ts';
+import {hostOf} from '../faults/faulty-links.ts';
 import {clusterSecret, dataDirectory, initialFiles} from '../founding.ts';
 import type {Crash} from '../simulated-machine.ts';
 import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';

@@ -1,4 +1,4 @@
-import {noFaults} from '../fault-kinds.ts';
+import {noFaults} from '../faults/fault-kinds.ts';
 import {defaultSettings} from '../simulation.ts';
 import {type ReconfigurationOptions, ReconfigurationSimulation} from './reconfiguration-simulation.ts';
 import type {ReplicaHost} from './replica-host.ts';

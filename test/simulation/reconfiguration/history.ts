@@ -1,4 +1,4 @@
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
 
 /** Returns a command without its padding. */
 export const titleOf = (command: string): string => command.split(':', 1)[0]!;

@@ -1,4 +1,4 @@
-import type {JoinChannel, JoinResponse} from '../../../source/node/join.ts';
+import type {JoinChannel, JoinResponse} from '../../../source/node/joining/join.ts';
 import {parseAddress} from '../../../source/node/options.ts';
 import type {SimulatedProcess} from '../../../source/simulation/simulated-process.ts';
 

@@ -1,5 +1,5 @@
 import {type Configuration, epochOf, type ReplicaId} from '../../../source/consensus/index.ts';
-import type {Row} from '../faulty-links.ts';
+import type {Row} from '../faults/faulty-links.ts';
 import type {ReplicaHost} from './replica-host.ts';
 
 /** Learns from the machines' messages which voters may still decide a slot. */

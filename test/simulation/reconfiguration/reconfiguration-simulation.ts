@@ -4,8 +4,8 @@ import type {Settings as LibrarySettings} from '../../../source/replication/sett
 import {unitsPerTick} from '../../../source/simulation/event-queue.ts';
 import {textOfBytes} from '../../support/text-of-bytes.ts';
 import {type BareMajorityMoment, beginTransfer, withBareMajority} from '../bare-majority.ts';
-import {type FaultProfile, noFaults} from '../fault-kinds.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
+import {type FaultProfile, noFaults} from '../faults/fault-kinds.ts';
 import {type Settings, toLibrarySettings} from '../simulation.ts';
 import {World} from '../world.ts';
 import {CatchUpTraffic} from './catch-up-traffic.ts';

@@ -1,6 +1,6 @@
 import type {Image} from '../../../source/simulation/simulated-disk.ts';
-import type {Row} from '../faulty-links.ts';
-import {InvariantViolation} from '../invariant-checker.ts';
+import {InvariantViolation} from '../checkers/invariant-checker.ts';
+import type {Row} from '../faults/faulty-links.ts';
 import {type Crash, SimulatedMachine} from '../simulated-machine.ts';
 import type {ReconfigurationSimulation} from './reconfiguration-simulation.ts';
 

@@ -1,6 +1,5 @@
 import {type FileHandle, realpath, stat} from 'node:fs/promises';
 import {dirname, resolve} from 'node:path';
-import {countOf} from '../../../common/count-of.ts';
 import {messageOf, StorageError, UsageError} from '../../../common/errors.ts';
 import {
 	isPresent,
@@ -8,8 +7,9 @@ import {
 	openRegular,
 	pathExists,
 	withRegularFile,
-} from '../../../common/regular-file.ts';
+} from '../../../common/files/regular-file.ts';
 import {isSystemError, unlessMissing} from '../../../common/system-errors.ts';
+import {countOf} from '../../../common/text/count-of.ts';
 import {type Configuration, majorityOf, type ReplicaId, type Slot} from '../../../consensus/index.ts';
 import {programName} from '../../../program/program-name.ts';
 import type {LogPoint, ReplicaIdentity} from '../../../replication/index.ts';

@@ -1,4 +1,4 @@
-import {withRegularFile} from '../../../common/regular-file.ts';
+import {withRegularFile} from '../../../common/files/regular-file.ts';
 import {logStart} from '../../../replication/index.ts';
 import type {LogLine} from '../../model/state/log-lines.ts';
 import type {NameTableState} from '../../model/state/name-table.ts';

@@ -1,5 +1,5 @@
 import {rename} from 'node:fs/promises';
-import {openRegular} from '../../../common/regular-file.ts';
+import {openRegular} from '../../../common/files/regular-file.ts';
 import {logStart} from '../../../replication/index.ts';
 import {type Contact, contactsIn, maxContacts} from '../../model/state/contacts.ts';
 import {encodeLogLine} from '../../model/state/log-lines.ts';

@@ -1,9 +1,10 @@
 import {lstat, readdir, rm, stat} from 'node:fs/promises';
 import {join, resolve} from 'node:path';
 import {UsageError, UserError} from '../../../common/errors.ts';
-import {isPresent} from '../../../common/regular-file.ts';
+import {lockName, waitForLock} from '../../../common/files/directory-lock.ts';
+import {isPresent} from '../../../common/files/regular-file.ts';
 import {codeOf} from '../../../common/system-errors.ts';
-import {createPrivateDirectory, lockName, lostAndFound, waitForLock} from '../../../replication/index.ts';
+import {createPrivateDirectory, lostAndFound} from '../../../replication/index.ts';
 import {secretPath} from '../../model/configuration/cluster-secret.ts';
 import {
 	createDataDirectory,

@@ -7,9 +7,10 @@
 import {mkdir, realpath, rename, rm} from 'node:fs/promises';
 import {dirname, join} from 'node:path';
 import {UserError} from '../../../common/errors.ts';
-import {isPresent, pathExists} from '../../../common/regular-file.ts';
+import {isLocked, withLock} from '../../../common/files/directory-lock.ts';
+import {isPresent, pathExists} from '../../../common/files/regular-file.ts';
 import {isSystemError, unlessMissing} from '../../../common/system-errors.ts';
-import {createPrivateDirectory, isLocked, systemDisk, withLock} from '../../../replication/index.ts';
+import {createPrivateDirectory, systemDisk} from '../../../replication/index.ts';
 import {
 	readSecretFile,
 	type SecretLocation,

@@ -1,7 +1,7 @@
 import {generateKeyPairSync, type KeyObject, X509Certificate} from 'node:crypto';
 import {join} from 'node:path';
 import {UsageError} from '../../../common/errors.ts';
-import {isPresent, refuseSpecialFile} from '../../../common/regular-file.ts';
+import {isPresent, refuseSpecialFile} from '../../../common/files/regular-file.ts';
 import {pemOf} from '../../../common/sockets/self-signed.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import {builtInConfigPath} from '../../../program/installation.ts';

@@ -1,13 +1,13 @@
 import {constants} from 'node:fs';
 import {copyFile, rename} from 'node:fs/promises';
 import {resolve} from 'node:path';
-import {countOf} from '../../../common/count-of.ts';
 import {UsageError, UserError} from '../../../common/errors.ts';
-import {isLoopback} from '../../../common/local-address.ts';
-import {localTime} from '../../../common/local-time.ts';
-import {withRegularFile} from '../../../common/regular-file.ts';
+import {withRegularFile} from '../../../common/files/regular-file.ts';
 import {formatAddress} from '../../../common/sockets/address.ts';
+import {isLoopback} from '../../../common/sockets/local-address.ts';
 import {detailsOf, isDiskError, toUserError} from '../../../common/system-errors.ts';
+import {countOf} from '../../../common/text/count-of.ts';
+import {localTime} from '../../../common/text/local-time.ts';
 import {noVoters, type ReplicaId} from '../../../consensus/index.ts';
 import {nextHash, systemDisk, systemHost, writeAtomically} from '../../../replication/index.ts';
 import {addressOf, type ClusterConfig, withLowerCaseHost} from '../../model/configuration/cluster.ts';

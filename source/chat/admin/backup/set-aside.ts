@@ -2,9 +2,9 @@
 
 import {readdir, rename} from 'node:fs/promises';
 import {basename, dirname, join} from 'node:path';
-import {countOf} from '../../../common/count-of.ts';
-import {localTime} from '../../../common/local-time.ts';
-import {isPresent} from '../../../common/regular-file.ts';
+import {isPresent} from '../../../common/files/regular-file.ts';
+import {countOf} from '../../../common/text/count-of.ts';
+import {localTime} from '../../../common/text/local-time.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {
 	createPrivateDirectory,

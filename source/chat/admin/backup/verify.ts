@@ -1,12 +1,12 @@
 import {join} from 'node:path';
 import {TooNewError, UsageError} from '../../../common/errors.ts';
-import {openRegular, pathExists} from '../../../common/regular-file.ts';
+import {isLocked} from '../../../common/files/directory-lock.ts';
+import {openRegular, pathExists} from '../../../common/files/regular-file.ts';
 import {attempt, isMissing, toUserError} from '../../../common/system-errors.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
 import type {FileReader, LogPoint, RecoveredJournal} from '../../../replication/index.ts';
 import {
 	checkReplicaIdentity,
-	isLocked,
 	JournalLengths,
 	logStart,
 	olderCopyError,

@@ -7,7 +7,8 @@ import {access, constants, rm} from 'node:fs/promises';
 import {dirname, join, resolve} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import {UserError} from '../../../common/errors.ts';
-import {parseJsonc, withValues} from '../../../common/jsonc.ts';
+import {withLock} from '../../../common/files/directory-lock.ts';
+import {parseJsonc, withValues} from '../../../common/files/jsonc.ts';
 import {attempt, codeOf} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {
@@ -17,7 +18,6 @@ import {
 	readReplicaIdentity,
 	systemDisk,
 	systemHost,
-	withLock,
 	writeAtomically,
 } from '../../../replication/index.ts';
 import {findServerKey} from '../../model/configuration/certificate.ts';

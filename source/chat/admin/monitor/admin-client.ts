@@ -1,8 +1,8 @@
 import {formatAddress} from '../../../common/sockets/address.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {ClientErrorCode} from '../../client/client-error.ts';
-import {connectTimeoutAfter, ReplicaConnection} from '../../client/connection.ts';
-import {isRefusal} from '../../client/connection-failure.ts';
+import {connectTimeoutAfter, ReplicaConnection} from '../../client/connection/connection.ts';
+import {isRefusal} from '../../client/connection/connection-failure.ts';
 import {addressOf, type ClusterConfig} from '../../model/configuration/cluster.ts';
 import {administratorHandshake} from '../../model/people/credentials.ts';
 import {

@@ -1,10 +1,10 @@
-import {countOf} from '../../../common/count-of.ts';
 import {formatAddress} from '../../../common/sockets/address.ts';
+import {countOf} from '../../../common/text/count-of.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
-import {type ConnectionFailure, isRefusal} from '../../client/connection-failure.ts';
-import {RoundTrip} from '../../client/round-trip.ts';
-import {Store} from '../../client/store.ts';
+import {type ConnectionFailure, isRefusal} from '../../client/connection/connection-failure.ts';
+import {RoundTrip} from '../../client/connection/round-trip.ts';
+import {Store} from '../../client/store/store.ts';
 import type {ReplicaEvent, Status} from '../../model/protocol/events.ts';
 import {minBytesPerMs} from '../../model/protocol/slow-links.ts';
 import type {ReplicaPlace} from '../../model/state/types.ts';

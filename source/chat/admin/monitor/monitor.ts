@@ -2,9 +2,13 @@ import {formatAddress} from '../../../common/sockets/address.ts';
 import {setBackMs, steadyTime} from '../../../common/steady-time.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
 import {ClientError} from '../../client/client-error.ts';
-import {connectTimeoutAfter, ReplicaConnection, type ServerEvent} from '../../client/connection.ts';
-import {type ConnectionFailure, isRefusal} from '../../client/connection-failure.ts';
-import {needsOwnAccount} from '../../client/own-account.ts';
+import {
+	connectTimeoutAfter,
+	ReplicaConnection,
+	type ServerEvent,
+} from '../../client/connection/connection.ts';
+import {type ConnectionFailure, isRefusal} from '../../client/connection/connection-failure.ts';
+import {needsOwnAccount} from '../../client/connection/own-account.ts';
 import {
 	addressOf,
 	type ClusterConfig,

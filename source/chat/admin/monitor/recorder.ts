@@ -1,7 +1,7 @@
 import {Client} from '../../client/client.ts';
 import type {ClientOptions} from '../../client/client-options.ts';
-import type {ClientStore} from '../../client/client-store.ts';
-import {isOmittedFrom} from '../../client/message-history.ts';
+import type {ClientStore} from '../../client/store/client-store.ts';
+import {isOmittedFrom} from '../../client/store/message-history.ts';
 import {Monitor} from './monitor.ts';
 import type {MonitorStore} from './monitor-store.ts';
 import {type DemoText, earlierEntries, RecordingEncoder, recordedPart} from './recording.ts';

@@ -1,8 +1,13 @@
 import * as v from 'valibot';
 import {steadyTime} from '../../../common/steady-time.ts';
 import {attempt} from '../../../common/system-errors.ts';
-import {type ClientSnapshot, ClientStore} from '../../client/client-store.ts';
-import {type ChatPart, indexOfPosition, isMessage, isOmittedFrom} from '../../client/message-history.ts';
+import {type ClientSnapshot, ClientStore} from '../../client/store/client-store.ts';
+import {
+	type ChatPart,
+	indexOfPosition,
+	isMessage,
+	isOmittedFrom,
+} from '../../client/store/message-history.ts';
 import {decodeMessagePage, encodeMessagePage} from '../../model/protocol/client-codec.ts';
 import type {MessagePage, ReplicaEvent} from '../../model/protocol/events.ts';
 import {maxCount} from '../../model/protocol/limits.ts';

@@ -1,6 +1,6 @@
 import {createPrivateKey, type KeyObject, sign, verify, X509Certificate} from 'node:crypto';
 import {UsageError, type UserError} from '../../../common/errors.ts';
-import {withValues} from '../../../common/jsonc.ts';
+import {withValues} from '../../../common/files/jsonc.ts';
 import {deriveKey, pemOf} from '../../../common/sockets/self-signed.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import {programName} from '../../../program/program-name.ts';

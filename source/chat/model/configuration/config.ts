@@ -1,13 +1,13 @@
 import {X509Certificate} from 'node:crypto';
 import {isIP} from 'node:net';
 import * as v from 'valibot';
-import {decodeText} from '../../../common/decode-text.ts';
 import {UsageError} from '../../../common/errors.ts';
-import {parseJsonc} from '../../../common/jsonc.ts';
-import {isLoopback} from '../../../common/local-address.ts';
-import {FileTooLongError, maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
-import {suggestion} from '../../../common/suggestion.ts';
+import {decodeText} from '../../../common/files/decode-text.ts';
+import {parseJsonc} from '../../../common/files/jsonc.ts';
+import {FileTooLongError, maxSettingsBytes, readSmallFile} from '../../../common/files/small-file.ts';
+import {isLoopback} from '../../../common/sockets/local-address.ts';
 import {attempt} from '../../../common/system-errors.ts';
+import {suggestion} from '../../../common/text/suggestion.ts';
 import {builtInConfigPath, readBundledFile} from '../../../program/installation.ts';
 import {programName} from '../../../program/program-name.ts';
 import {maxReplicaId, nickPattern, nickRule} from '../protocol/limits.ts';

@@ -1,10 +1,10 @@
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
-import {decodeText} from '../../../common/decode-text.ts';
-import {ignoreUnlessSpecial, openRegularSync} from '../../../common/regular-file.ts';
-import {maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
+import {decodeText} from '../../../common/files/decode-text.ts';
+import {ignoreUnlessSpecial, openRegularSync} from '../../../common/files/regular-file.ts';
+import {maxSettingsBytes, readSmallFile} from '../../../common/files/small-file.ts';
+import {writeUserFile} from '../../../common/files/user-file.ts';
 import {attempt, isMissingPath, isSystemError, lookupError, withPath} from '../../../common/system-errors.ts';
-import {writeUserFile} from '../../../common/user-file.ts';
 import {serverDecoders} from '../protocol/client-codec.ts';
 import type {KnownReplicas} from '../protocol/events.ts';
 import {type ClusterConfig, withReplicas} from './cluster.ts';

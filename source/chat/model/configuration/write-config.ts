@@ -1,8 +1,8 @@
 import {messageOf, UsageError, UserError} from '../../../common/errors.ts';
-import {pathExists} from '../../../common/regular-file.ts';
-import {rewriteJsonFile} from '../../../common/rewrite-file.ts';
+import {pathExists} from '../../../common/files/regular-file.ts';
+import {rewriteJsonFile} from '../../../common/files/rewrite-file.ts';
+import {createFile, flushParentOrRemove, followLinks} from '../../../common/files/user-file.ts';
 import {attempt, codeOf} from '../../../common/system-errors.ts';
-import {createFile, flushParentOrRemove, followLinks} from '../../../common/user-file.ts';
 import {certificateIn} from './config.ts';
 
 /**

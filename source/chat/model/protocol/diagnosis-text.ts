@@ -1,4 +1,4 @@
-import {joinWithAnd} from '../../../common/join-with-and.ts';
+import {joinWithAnd} from '../../../common/text/join-with-and.ts';
 import {type ReplicaId, viewName} from '../../../consensus/index.ts';
 import type {Outage, Warning} from './diagnosis.ts';
 import {describeFounding, describeFullDisks, describeSlowSync} from './event-text.ts';

@@ -1,6 +1,6 @@
-import {countOf} from '../../../common/count-of.ts';
-import {joinWithAnd} from '../../../common/join-with-and.ts';
 import type {LogLevel} from '../../../common/logger.ts';
+import {countOf} from '../../../common/text/count-of.ts';
+import {joinWithAnd} from '../../../common/text/join-with-and.ts';
 import type {
 	PendingWork,
 	ReplicaId,

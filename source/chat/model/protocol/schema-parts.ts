@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import {isCount} from '../../../common/checks.ts';
-import {safeLine} from '../../../common/safe-text.ts';
+import {safeLine} from '../../../common/text/safe-text.ts';
 import {checkedNamePattern, maxCount} from './limits.ts';
 
 /** A schema that rebuilds a `T` from untrusted JSON, without the keys that it does not know. */

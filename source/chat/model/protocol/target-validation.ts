@@ -1,6 +1,6 @@
 import {isCount} from '../../../common/checks.ts';
 import {rememberLast} from '../../../common/remember-last.ts';
-import {safeLine} from '../../../common/safe-text.ts';
+import {safeLine} from '../../../common/text/safe-text.ts';
 import {maxPeople, namesOf, recipientPattern} from '../state/group-names.ts';
 import {foldName, mainRoom} from '../state/rooms.ts';
 import {emojiNames, type Target} from '../state/types.ts';

@@ -1,4 +1,4 @@
-import {type SafeText, sanitize} from '../../../common/safe-text.ts';
+import {type SafeText, sanitize} from '../../../common/text/safe-text.ts';
 import {maxNickLength, replaceInvalid} from './name-characters.ts';
 
 /**

@@ -1,4 +1,4 @@
-import {networksOf} from '../../../common/local-address.ts';
+import {networksOf} from '../../../common/sockets/local-address.ts';
 import type {ResultRow} from '../../model/protocol/events.ts';
 import {estimatePageBytes, minPageBytes, Receipts} from '../../model/protocol/slow-links.ts';
 import {chooseVersion} from '../../model/protocol/versions.ts';

@@ -1,5 +1,5 @@
-import type {AccessLog} from '../../../common/access-log.ts';
 import {isRandomId} from '../../../common/checks.ts';
+import type {AccessLog} from '../../../common/sockets/access-log.ts';
 import type {ReplicaId, Slot} from '../../../consensus/index.ts';
 import {type Cancel, type ClusterIdentity, type Host, proofOf, randomId} from '../../../replication/index.ts';
 import {challengeHandshake} from '../../model/protocol/authentication.ts';

@@ -1,6 +1,6 @@
 import {X509Certificate} from 'node:crypto';
 import type {IncomingMessage} from 'node:http';
-import {isLoopback} from '../../../common/local-address.ts';
+import {isLoopback} from '../../../common/sockets/local-address.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import type {Durations, ReplicaLatency} from '../../../replication/index.ts';
 import {isMetricsToken} from '../../model/protocol/authentication.ts';

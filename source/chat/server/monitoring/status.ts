@@ -1,5 +1,5 @@
-import {countOf} from '../../../common/count-of.ts';
 import type {Logger} from '../../../common/logger.ts';
+import {countOf} from '../../../common/text/count-of.ts';
 import type {Slot} from '../../../consensus/index.ts';
 import {viewName} from '../../../consensus/index.ts';
 import type {Clock} from '../../../replication/index.ts';

@@ -1,17 +1,16 @@
 import {readdir, rename, rm, writeFile} from 'node:fs/promises';
 import {join, resolve} from 'node:path';
 import {UsageError, UserError} from '../../../common/errors.ts';
-import {isLoopback} from '../../../common/local-address.ts';
-import {isPresent, isSymbolicLink, pathExists} from '../../../common/regular-file.ts';
+import {lockName, withLock} from '../../../common/files/directory-lock.ts';
+import {isPresent, isSymbolicLink, pathExists} from '../../../common/files/regular-file.ts';
+import {isLoopback} from '../../../common/sockets/local-address.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {programName} from '../../../program/program-name.ts';
 import {
 	createPrivateDirectory,
 	ensureDataDirectory,
-	lockName,
 	systemDisk,
 	systemHost,
-	withLock,
 } from '../../../replication/index.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';
 import {

@@ -1,8 +1,8 @@
 import {statSync} from 'node:fs';
 import {UsageError} from '../../../common/errors.ts';
-import {isLoopback} from '../../../common/local-address.ts';
+import {isPresent} from '../../../common/files/regular-file.ts';
 import {shellQuote} from '../../../common/platform.ts';
-import {isPresent} from '../../../common/regular-file.ts';
+import {isLoopback} from '../../../common/sockets/local-address.ts';
 import {attempt} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {systemDisk} from '../../../replication/index.ts';

@@ -1,12 +1,18 @@
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {UsageError} from '../../../common/errors.ts';
+import {isLocked, withLock} from '../../../common/files/directory-lock.ts';
+import {
+	ignoreUnlessSpecial,
+	isPresent,
+	readToEnd,
+	withRegularFile,
+} from '../../../common/files/regular-file.ts';
+import {rewriteJsonFile} from '../../../common/files/rewrite-file.ts';
 import {bootId, commandLineOf, isZombie, pidNamespace} from '../../../common/platform.ts';
-import {ignoreUnlessSpecial, isPresent, readToEnd, withRegularFile} from '../../../common/regular-file.ts';
-import {rewriteJsonFile} from '../../../common/rewrite-file.ts';
 import {codeOf, toUserError} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
-import {isLeased, isLocked, systemDisk, withLock} from '../../../replication/index.ts';
+import {isLeased, systemDisk} from '../../../replication/index.ts';
 import {replicaIds, replicaPath} from './paths.ts';
 
 /**

@@ -1,4 +1,4 @@
-import {ignoreUnlessSpecial} from '../../../common/regular-file.ts';
+import {ignoreUnlessSpecial} from '../../../common/files/regular-file.ts';
 import {
 	type Disk,
 	decodeChecksummed,

@@ -1,9 +1,10 @@
 import {join} from 'node:path';
 import {StorageError, storageLostError, UsageError, UserError} from '../../../common/errors.ts';
+import type {Unlock} from '../../../common/files/directory-lock.ts';
 import type {Logger} from '../../../common/logger.ts';
 import {isDiskError, isInaccessible} from '../../../common/system-errors.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
-import type {Disk, Host, Unlock} from '../../../replication/index.ts';
+import type {Disk, Host} from '../../../replication/index.ts';
 import {
 	checkReplicaIdentity,
 	createStorage,

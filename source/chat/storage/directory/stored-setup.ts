@@ -6,13 +6,13 @@
 import {join} from 'node:path';
 import {isDeepStrictEqual} from 'node:util';
 import * as v from 'valibot';
-import {decodeText} from '../../../common/decode-text.ts';
 import {UsageError} from '../../../common/errors.ts';
+import {decodeText} from '../../../common/files/decode-text.ts';
+import {openRegularSync} from '../../../common/files/regular-file.ts';
+import {maxSettingsBytes, readSmallFile} from '../../../common/files/small-file.ts';
+import {writeUserFile} from '../../../common/files/user-file.ts';
 import {shellQuote} from '../../../common/platform.ts';
-import {openRegularSync} from '../../../common/regular-file.ts';
-import {maxSettingsBytes, readSmallFile} from '../../../common/small-file.ts';
 import {attempt} from '../../../common/system-errors.ts';
-import {writeUserFile} from '../../../common/user-file.ts';
 import type {ReplicaId} from '../../../consensus/index.ts';
 import {builtInConfigPath} from '../../../program/installation.ts';
 import {programName} from '../../../program/program-name.ts';

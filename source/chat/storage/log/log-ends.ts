@@ -1,6 +1,6 @@
 /** Finds the first and the last messages of a chat.jsonl, without replaying it. */
 
-import {withRegularFile} from '../../../common/regular-file.ts';
+import {withRegularFile} from '../../../common/files/regular-file.ts';
 import {readAt} from '../../../replication/index.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 

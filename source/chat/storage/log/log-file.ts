@@ -2,7 +2,7 @@ import {stat} from 'node:fs/promises';
 import {dirname} from 'node:path';
 import {TooNewError, UserError} from '../../../common/errors.ts';
 import {exitCodes} from '../../../common/exit-codes.ts';
-import {openRegular} from '../../../common/regular-file.ts';
+import {openRegular} from '../../../common/files/regular-file.ts';
 import {unlessMissing, withPath} from '../../../common/system-errors.ts';
 import type {Slot} from '../../../consensus/index.ts';
 import {

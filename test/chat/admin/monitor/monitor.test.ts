@@ -6,7 +6,7 @@ import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {Monitor, type MonitorOptions} from '../../../../source/chat/admin/monitor/monitor.ts';
 import {formatAgreement, logVerdictOf} from '../../../../source/chat/admin/monitor/monitor-report.ts';
 import {MonitorStore} from '../../../../source/chat/admin/monitor/monitor-store.ts';
-import {notRunning} from '../../../../source/chat/client/connection-failure.ts';
+import {notRunning} from '../../../../source/chat/client/connection/connection-failure.ts';
 import type {Status} from '../../../../source/chat/model/protocol/events.ts';
 import {closeAfterTest, onCleanup} from '../../../support/cleanup.ts';
 import {type FakeBehavior, startFakeCluster, statusOf, until} from '../../client/fake-replica.ts';

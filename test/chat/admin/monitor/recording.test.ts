@@ -7,8 +7,8 @@ import {
 	RecordedCluster,
 	RecordingEncoder,
 } from '../../../../source/chat/admin/monitor/recording.ts';
-import {ClientStore} from '../../../../source/chat/client/client-store.ts';
-import {notRunning} from '../../../../source/chat/client/connection-failure.ts';
+import {notRunning} from '../../../../source/chat/client/connection/connection-failure.ts';
+import {ClientStore} from '../../../../source/chat/client/store/client-store.ts';
 import type {Target} from '../../../../source/chat/model/state/types.ts';
 import {onCleanup} from '../../../support/cleanup.ts';
 import {rangeOf} from '../../../support/message-range.ts';

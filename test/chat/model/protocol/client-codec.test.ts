@@ -5,8 +5,8 @@ import type {IndexedResult, MessagePage} from '../../../../source/chat/model/pro
 import {maxCount, maxTextBytes} from '../../../../source/chat/model/protocol/limits.ts';
 import {encodeRequest} from '../../../../source/chat/model/state/request-codec.ts';
 import type {ClientRequest, SubmittedRequest} from '../../../../source/chat/model/state/types.ts';
-import {safeLine} from '../../../../source/common/safe-text.ts';
-import {hostile} from '../../../common/hostile-text.ts';
+import {safeLine} from '../../../../source/common/text/safe-text.ts';
+import {hostile} from '../../../common/text/hostile-text.ts';
 
 const client = fc.stringMatching(/^[0-9a-f]{32}$/);
 const digest = fc.stringMatching(/^[0-9a-f]{64}$/);

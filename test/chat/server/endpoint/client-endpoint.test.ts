@@ -15,7 +15,7 @@ import {sessionIdOf} from '../../../../source/chat/model/protocol/nonce.ts';
 import {Members, noMembers} from '../../../../source/chat/model/state/members.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
 import type {EndpointLimits} from '../../../../source/chat/server/endpoint/limits.ts';
-import {AccessLog} from '../../../../source/common/access-log.ts';
+import {AccessLog} from '../../../../source/common/sockets/access-log.ts';
 import {createSocketServer} from '../../../../source/common/sockets/socket-server.ts';
 import {systemHost} from '../../../../source/replication/index.ts';
 import {ManualClock} from '../../../replication/manual-clock.ts';

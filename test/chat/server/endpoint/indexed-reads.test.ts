@@ -1,7 +1,7 @@
 import {statSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
-import {readAll} from '../../../../source/chat/client/log-reads.ts';
+import {readAll} from '../../../../source/chat/client/reading/log-reads.ts';
 import {filterOfConversation} from '../../../../source/chat/model/people/conversation-filter.ts';
 import {Renames} from '../../../../source/chat/model/people/names.ts';
 import {repliedPosition} from '../../../../source/chat/model/state/amendments.ts';

@@ -27,8 +27,8 @@ import {
 	replaceStorage,
 } from '../../../../source/chat/storage/directory/replica-directory.ts';
 import {UserError} from '../../../../source/common/errors.ts';
+import {lockName} from '../../../../source/common/files/directory-lock.ts';
 import {encodeChecksummed} from '../../../../source/replication/disk/checksummed-json.ts';
-import {lockName} from '../../../../source/replication/disk/directory-lock.ts';
 import {systemDisk} from '../../../../source/replication/index.ts';
 import {recoverJournal} from '../../../../source/replication/journal/recovery.ts';
 import {onCleanup} from '../../../support/cleanup.ts';
@@ -143,7 +143,7 @@ describe('openReplicaDirectory', () => {
 	test('grants the lock to exactly one of several competing processes', async () => {
 		const script = `
 			import {once} from 'node:events';
-			import {lockDirectory} from './source/replication/disk/directory-lock.ts';
+			import {lockDirectory} from './source/common/files/directory-lock.ts';
 			console.log('ready');
 			await once(process.stdin, 'data');
 			console.log((await lockDirectory(process.argv[1])) ? 'locked' : 'refused');

@@ -1,6 +1,6 @@
 import {UsageError} from '../../../../common/errors.ts';
 import type {Logger} from '../../../../common/logger.ts';
-import {describeFileLimit, maxOpenFiles} from '../../../../common/open-files.ts';
+import {describeFileLimit, maxOpenFiles} from '../../../../common/sockets/open-files.ts';
 import type {ClusterConfig} from '../../../model/configuration/cluster.ts';
 
 /** Descriptors for storage, peers and Node itself: about twice what a cluster of seven needs. */

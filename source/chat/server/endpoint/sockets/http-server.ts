@@ -1,10 +1,10 @@
 import type {IncomingMessage, RequestListener, Server} from 'node:http';
 import {Server as EncryptedServer} from 'node:https';
 import type {Socket} from 'node:net';
-import type {AccessLog} from '../../../../common/access-log.ts';
-import {ConnectionQuota} from '../../../../common/connection-quota.ts';
-import {networksOf} from '../../../../common/local-address.ts';
+import type {AccessLog} from '../../../../common/sockets/access-log.ts';
+import {ConnectionQuota} from '../../../../common/sockets/connection-quota.ts';
 import {createGuardedHttpServer} from '../../../../common/sockets/guarded-http-server.ts';
+import {networksOf} from '../../../../common/sockets/local-address.ts';
 import type {WorkScheduler} from '../work-scheduler.ts';
 import type {ConnectionLimits} from './connection-limits.ts';
 

@@ -1,5 +1,5 @@
 import type {Socket} from 'socket.io';
-import type {ConnectionQuota} from '../../../../common/connection-quota.ts';
+import type {ConnectionQuota} from '../../../../common/sockets/connection-quota.ts';
 import {admitStream, closeEngineConnection} from '../../../../common/sockets/socket-server.ts';
 import {limitTlsRecords} from '../../../../common/sockets/tls-records.ts';
 import type {ServerToClient} from '../../../model/protocol/events.ts';

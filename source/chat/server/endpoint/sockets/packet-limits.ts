@@ -1,6 +1,6 @@
 import * as ws from 'ws';
 import {UsageError} from '../../../../common/errors.ts';
-import {networksOf} from '../../../../common/local-address.ts';
+import {networksOf} from '../../../../common/sockets/local-address.ts';
 import {type EngineConnection, maxPartsOf} from '../../../../common/sockets/socket-server.ts';
 import type {ConnectionUsage, SocketListener} from '../client-network.ts';
 import type {WorkScheduler} from '../work-scheduler.ts';

@@ -1,6 +1,6 @@
 import type {Server as HttpServer} from 'node:http';
 import type {Server} from 'socket.io';
-import type {ConnectionQuota} from '../../../../common/connection-quota.ts';
+import type {ConnectionQuota} from '../../../../common/sockets/connection-quota.ts';
 import {
 	closeEngineConnection,
 	createSocketServer,

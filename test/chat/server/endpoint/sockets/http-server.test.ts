@@ -7,7 +7,7 @@ import {
 	scheduleHandshakes,
 } from '../../../../../source/chat/server/endpoint/sockets/http-server.ts';
 import {WorkScheduler} from '../../../../../source/chat/server/endpoint/work-scheduler.ts';
-import {networksOf} from '../../../../../source/common/local-address.ts';
+import {networksOf} from '../../../../../source/common/sockets/local-address.ts';
 import {systemHost} from '../../../../../source/replication/index.ts';
 import {onCleanup} from '../../../../support/cleanup.ts';
 import {testWithAddresses} from '../../../../support/tools.ts';

@@ -1,7 +1,7 @@
 import {once} from 'node:events';
 import {type AddressInfo, connect, createServer} from 'node:net';
 import {expect, test} from '@jest/globals';
-import {ReplicaConnection} from '../../../../../source/chat/client/connection.ts';
+import {ReplicaConnection} from '../../../../../source/chat/client/connection/connection.ts';
 import {helloOf, newCredentials} from '../../../../../source/chat/model/people/credentials.ts';
 import {onCleanup} from '../../../../support/cleanup.ts';
 import {startEndpoint} from '../fixtures.ts';
