@@ -1,3 +1,4 @@
+import {dirname} from 'node:path';
 import {describe, expect, test} from '@jest/globals';
 import {codeOf, filesIn, importsOf, textOf} from './source-files.ts';
 
@@ -176,6 +177,12 @@ test('the replication library and the node know nothing of the chat or its comma
 	expect(found).toEqual([]);
 });
 
+test('no folder has many more than thirty files', () => {
+	const folders = Map.groupBy(filesIn('source', 'cli', 'web', 'bench', 'docs', 'test'), dirname);
+	const crowded = [...folders].filter(([folder, files]) => files.length > 33 && folder !== 'cli/commands');
+	expect(crowded.map(([folder]) => folder)).toEqual([]);
+});
+
 test('no name is exported twice', () => {
 	const declaration = /^export (?:abstract |async )?(?:class|const|function\*?|let|type) (\w+)/gm;
 	const exported = program.flatMap(path => {
@@ -198,14 +205,15 @@ test('replicas take time, randomness and files from their environment, so that t
 	expect(users).toEqual([
 		// This file reads the clock only to report the progress of a long read.
 		'source/chat/storage/log/log-file.ts',
-		// These implement the real environment.
+		// This file only recognizes the dates in a state.
+		'source/node/encoding/suits-binary.ts',
+		// This file implements the real environment.
 		'source/node/joining/http-join-channel.ts',
 		// This file only formats a timestamp from the log.
 		'source/node/recovery.ts',
 		// This file guards only the real entry points, `startNode` and `recoverCluster`.
 		'source/node/state-users.ts',
-		// This file only recognizes the dates in a state.
-		'source/node/encoding/suits-binary.ts',
+		// These implement the real environment.
 		'source/replication/disk/lease.ts',
 		'source/replication/disk/private-files.ts',
 		'source/replication/disk/system-disk.ts',
@@ -219,7 +227,7 @@ test('clients and endpoints reach the system only through adapters, so that the 
 		/(?<![.#])\b(?:Date|Math\.random|performance|process|crypto|set(?:Timeout|Interval|Immediate)|AbortSignal\.timeout)\b|\bnewWord\(\)/;
 	const importedNames = /^import \{[^}]*\b(?:random(?:Bytes|Int|UUID)|newNonce|systemHost|systemDisk)\b/m;
 	const modules =
-		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!address|connect-steps|key-pin)/;
+		/^(?:node:(?:fs|net|tls|http|timers)|(?:socket|engine)\.io|ws$)|\/sockets\/(?!access-log|address|connect-steps|key-pin|local-address)/;
 	const parts = [
 		'client',
 		'model/people',
@@ -314,8 +322,10 @@ describe('processes', () => {
 });
 
 describe('the screen', () => {
-	/** These files carry out actions through a client. */
-	const outer = ['source/screen/user-actions.ts', 'source/screen/line-mode/line-screen.ts'];
+	/** These files act or search through a client. */
+	const outer = ['user-actions.ts', 'unread-searches.ts', 'line-mode/line-screen.ts'].map(
+		name => `source/screen/${name}`,
+	);
 	const inner = within('source/screen').filter(path => !outer.includes(path));
 	/** The other files that the screen may import: data types, formatters and the program name. */
 	const shown = [
