@@ -26,8 +26,8 @@ export type NameOwner = {
 
 /** The holders of a name's key. */
 export type NameHolders = {
-	/** A member, an operator or a guest. It is `unknown` if a replica of protocol 20 has found no member. */
-	readonly owner: NameOwner | 'nobody' | 'unknown';
+	/** A member, an operator or a guest. */
+	readonly owner: NameOwner | 'nobody';
 	/** The open invitations, other than links. */
 	readonly invitations: readonly OpenInvitation[];
 };
@@ -43,7 +43,7 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 			if (replica === null) return 'no replica answers';
 			const admin = await openAdminClient({...context, cluster: client.cluster}, 'members');
 			const answer = await admin.execute(replica, {kind: 'listMembers', name});
-			if (answer.ok && answer.list) holders = holdersIn(answer.list, answer.owner, name);
+			if (answer.ok && answer.list) holders = holdersIn(answer.list, answer.owner ?? null, name);
 			return answer.ok || flags.force ? undefined : answer.reason;
 		});
 		if (holders || flags.force) return holders;
@@ -54,24 +54,17 @@ export async function findHolders(context: Context, name: string): Promise<NameH
 	});
 }
 
-/** Interprets a replica's answer. `reported` is the name's owner, which protocol 20 does not send. */
+/** Interprets a replica's answer. `person` is the name's owner. */
 export function holdersIn(
 	{members, invitations}: MemberList,
-	reported: PersonNames | null | undefined,
+	person: PersonNames | null,
 	name: string,
 ): NameHolders {
 	const key = nameKeyOf(name);
 	const hasKey = (other: string) => nameKeyOf(other) === key;
 	const named = invitations.filter(({kind}) => kind !== 'link' && kind !== 'recovery');
 	const matching = named.filter(each => hasKey(each.name!));
-	const member = members.find(each => nicksOf(each).some(hasKey));
-	const person = reported ?? member;
-	if (!person?.nick) {
-		// An invitation to write reserves its name, which therefore has no owner.
-		const isFree = reported === null || matching.some(({kind}) => kind !== 'read');
-		return {owner: isFree ? 'nobody' : 'unknown', invitations: matching};
-	}
-
+	if (!person?.nick) return {owner: 'nobody', invitations: matching};
 	const spellings = Map.groupBy(new Set(named.map(each => each.name!)), nameKeyOf);
 	const alsoInvited = nicksOf(person)
 		.filter(each => !hasKey(each))
@@ -79,7 +72,12 @@ export function holdersIn(
 		.filter(each => each !== undefined);
 	const owned = nicksOf(person).find(hasKey) ?? person.nick;
 	return {
-		owner: {nick: person.nick, owned, isMember: member !== undefined, alsoInvited},
+		owner: {
+			nick: person.nick,
+			owned,
+			isMember: members.some(each => nicksOf(each).some(hasKey)),
+			alsoInvited,
+		},
 		invitations: matching,
 	};
 }
@@ -90,7 +88,7 @@ export const ownerIn = (holders: Partial<NameHolders> | undefined): NameOwner | 
 export const describeOwner = ({nick, owned}: NameOwner): string =>
 	owned === nick ? nick : `${nick} (formerly ${owned})`;
 
-/** Applies `requireForce` if any of `affected` is not called `name`, or is unknown. */
+/** Applies `requireForce` if any of `affected` is not called `name`. */
 export function refuseOthers(context: Context, name: string, affected: Partial<NameHolders>): void {
 	const {invitations = []} = affected;
 	const owner = ownerIn(affected);
@@ -104,12 +102,6 @@ export function refuseOthers(context: Context, name: string, affected: Partial<N
 			context,
 			`this affects ${joinWithAnd([...others])}, because look-alikes and former nicks count as the same name`,
 			'correct the name',
-		);
-	else if (affected.owner === 'unknown')
-		requireForce(
-			context,
-			`no member is named ${name}, and the replica is too old to tell whether this affects an operator or a guest`,
-			'ask an upgraded replica with --via ID',
 		);
 }
 

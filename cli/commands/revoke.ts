@@ -73,6 +73,5 @@ const canAdminister = async (context: Context): Promise<boolean> =>
 
 function describeRemoval(name: string, {owner}: NameHolders): string {
 	if (owner === 'nobody') return `nobody is named ${name}`;
-	if (owner === 'unknown') return `no member was named ${name}; any guest with that name has lost it`;
 	return `${describeOwner(owner)} ${owner.isMember ? 'is no longer a member' : 'was not a member, but has lost their names'}`;
 }

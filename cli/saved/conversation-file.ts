@@ -4,7 +4,7 @@ import type {Correspondents} from '../../source/chat/client/store/correspondents
 import {decodeDevices} from '../../source/chat/model/protocol/client-codec.ts';
 import {roomPattern} from '../../source/chat/model/protocol/limits.ts';
 import {type Schema, validItems} from '../../source/chat/model/protocol/schema-parts.ts';
-import {namesOf, namesSeveral} from '../../source/chat/model/state/group-names.ts';
+import {namesOf} from '../../source/chat/model/state/group-names.ts';
 import {mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {isCount, isRandomId} from '../../source/common/checks.ts';
 import {safeLine} from '../../source/common/text/safe-text.ts';
@@ -93,11 +93,12 @@ const schemas = {
 
 type Content = v.InferOutput<typeof schemas.whole>;
 
-/** Joins the contents of the two files. A window of protocol 20 may have rewritten the first, even for another cluster. */
+/** Adds the groups that an earlier release has saved in a file of their own, possibly for another cluster. */
 function withGroups(main: Content | undefined, groups: Content | undefined): Content | undefined {
 	if (!main || !groups) return main ?? groups;
 	const conversations = [...main.conversations];
-	for (const group of groups.conversations.filter(({name}) => namesSeveral(name)))
+	const isMissing = (name: string) => !main.conversations.some(each => each.name === name);
+	for (const group of groups.conversations.filter(({name}) => isMissing(name)))
 		conversations.splice(
 			Math.max(1, groups.order.indexOf(group.name)),
 			0,
@@ -162,7 +163,7 @@ function mergeHistories(
 export class ConversationFile {
 	readonly problem: Promise<string>;
 	readonly #file: StateFile<Content>;
-	/** Groups have a file of their own, because a window of protocol 20 would drop them with their drafts. */
+	/** Where earlier releases have saved the groups. The next `write` moves them to the main file. */
 	readonly #groupFile: StateFile<Content>;
 	readonly #correspondents: Correspondents;
 	/** This window's conversations as it last read or saved them. */
@@ -171,11 +172,6 @@ export class ConversationFile {
 	#ownLevels: UiState['notifyLevels'] = new Map();
 	/** The id of the cluster that the saved positions refer to. */
 	#cluster: string | undefined;
-	/**
-	 * The positions (`after`, `through`] that only a window without groups has counted, or null. They stay on record until
-	 * the owner has counted their groups' messages, and clears this.
-	 */
-	uncountedGroups: {readonly after: number; readonly through: number} | null = null;
 
 	constructor(path: string, correspondents: Correspondents) {
 		this.#correspondents = correspondents;
@@ -188,18 +184,13 @@ export class ConversationFile {
 	changeCluster(id: string): boolean {
 		const previous = this.#cluster ?? id;
 		this.#cluster = id;
-		if (previous !== id) this.uncountedGroups = null;
 		return previous !== id;
 	}
 
 	/** Restores the correspondents. Returns the rest of the state, or undefined if the file is missing or invalid. */
 	read(): SavedConversations | undefined {
-		const groups = this.#groupFile.read();
-		const content = withGroups(this.#file.read(), groups);
+		const content = withGroups(this.#file.read(), this.#groupFile.read());
 		if (!content) return undefined;
-		const after = (groups?.cluster === content.cluster && groups?.countedPosition) || 0;
-		const through = content.countedPosition ?? 0;
-		if (after < through) this.uncountedGroups = {after, through};
 		const {cluster, correspondents, order: _, ...saved} = content;
 		if (correspondents) this.#correspondents.restore(correspondents);
 		this.#own = saved.conversations;
@@ -218,7 +209,8 @@ export class ConversationFile {
 		renames,
 		savedMentions,
 	}: SavedConversations & Pick<UiState, 'lastPosition' | 'renames'>): void {
-		const saved = withGroups(this.#file.read(), this.#groupFile.read());
+		const groups = this.#groupFile.read();
+		const saved = withGroups(this.#file.read(), groups);
 		// A draft must not refer to a position in another cluster.
 		const others = (saved?.conversations ?? []).map(each =>
 			saved?.cluster === this.#cluster ? each : {...each, line: {...each.line, reference: null}},
@@ -237,24 +229,17 @@ export class ConversationFile {
 			this.#correspondents.restore({user, people: elsewhere});
 		}
 
-		const contentOf = (list: readonly Conversation[]) => ({
-			cluster: this.#cluster,
-			correspondents: this.#correspondents.save(list.map(({name}) => name)),
-			position: countedPosition ?? lastPosition,
-			conversations: list.map(toSaved),
-		});
-		const groups = merged.filter(({name}) => namesSeveral(name));
-		this.#groupFile.write({
-			...contentOf(groups),
-			...(this.uncountedGroups && {position: this.uncountedGroups.after}),
-			order: merged.map(({name}) => name),
-		});
-		this.#file.write({
-			...contentOf(merged.filter(each => !groups.includes(each))),
+		const counted = {cluster: this.#cluster, position: countedPosition ?? lastPosition};
+		const isSaved = this.#file.write({
+			...counted,
+			correspondents: this.#correspondents.save(merged.map(({name}) => name)),
+			conversations: merged.map(toSaved),
 			devices,
 			...(savedMentions.length > 0 && {mentioning: savedMentions}),
 			notifyLevels: [...new Map([...savedLevels, ...changedLevels])],
 		});
+		// An open window of the previous release would miss a deletion, and take its groups for saved.
+		if (groups && isSaved) this.#groupFile.write(counted);
 	}
 }
 

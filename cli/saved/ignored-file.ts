@@ -10,10 +10,7 @@ const schemas = {whole: v.object({people: v.array(entry)}), salvaged: v.object({
 type Content = v.InferOutput<typeof schemas.salvaged>;
 const pollMs = 2000;
 
-/**
- * Persists the people whom a device ignores in one chat, for all of its windows. They are not in state.json, from which
- * a window of protocol 20 would drop them.
- */
+/** Persists the people whom a device ignores in one chat, for all of its windows. */
 export class IgnoredFile {
 	readonly problem: Promise<string>;
 	readonly #path: string;

@@ -10,7 +10,6 @@ import {
 	positiveInteger,
 	validItems,
 } from '../../source/chat/model/protocol/schema-parts.ts';
-import {namesSeveral} from '../../source/chat/model/state/group-names.ts';
 import {clientTargetSchema} from '../../source/chat/model/state/request-schemas.ts';
 import {messageOf, TooNewError} from '../../source/common/errors.ts';
 import {decodeText} from '../../source/common/files/decode-text.ts';
@@ -39,7 +38,7 @@ type LockedFile = OutboxFile & {readonly unlock: Unlock};
 
 /**
  * Opens a window's outbox, which takes over the messages of all closed windows if it `adopts`. It is a file
- * `N.json` in `directory`, with `N.groups.json` for groups, guarded by `N.lock`. Problems go to `onProblem`, and if the directory is unusable,
+ * `N.json` in `directory`, guarded by `N.lock`, which also covers a stored `N.groups.json`. Problems go to `onProblem`, and if the directory is unusable,
  * the result is undefined. Rejects with a TooNewError if a newer release has left a file there.
  */
 export async function openOutbox(
@@ -96,8 +95,7 @@ async function claimFile(
 			// A process that is killed while writing leaves texts in a temporary file.
 			for (const name of names)
 				if (pair.some(each => name.startsWith(`${each}.`))) rmSync(join(directory, name), {force: true});
-			const read = (name: string) => readFile(join(directory, name), onProblem);
-			files.push(joinFiles(await read(pair[0]), await read(pair[1])));
+			for (const name of pair) files.push(await readFile(join(directory, name), onProblem));
 		}
 
 		const own = files.shift()!;
@@ -107,16 +105,6 @@ async function claimFile(
 		for (const unlock of unlocks) await unlock();
 	}
 }
-
-/** Keeps messages to groups apart, because a window of protocol 20 would set their whole file aside as damaged. */
-const joinFiles = (main: OutboxFile, groups: OutboxFile): OutboxFile => ({
-	entries: [...main.entries, ...groups.entries],
-	write(entries) {
-		const isToGroup = ({target}: OutboxEntry) => namesSeveral(target?.room);
-		main.write(entries.filter(entry => !isToGroup(entry)));
-		groups.write(entries.filter(isToGroup));
-	},
-});
 
 async function readFile(path: string, onProblem: (line: string) => void): Promise<OutboxFile> {
 	const bytes =

@@ -14,7 +14,7 @@ type Schemas<Content> = {
 };
 
 /**
- * A JSON file that the TUI can do without. It is overwritten only if it was understood, or a copy is kept. Only the
+ * A JSON file that a screen can do without. It is overwritten only if it was understood, or a copy is kept. Only the
  * constructor throws, and only the first problem is reported.
  */
 export class StateFile<Content> {
@@ -47,20 +47,24 @@ export class StateFile<Content> {
 			this.#mayWrite = true;
 			return this.#decode(this.#schemas.whole) ?? this.#salvage(bytes);
 		} catch (error) {
+			this.#text = '';
 			this.#mayWrite = codeOf(error) === 'ENOENT';
 			if (!this.#mayWrite) this.#report('read', error);
 			return undefined;
 		}
 	}
 
-	write(content: object): void {
+	/** Returns whether the file has this content now. */
+	write(content: object): boolean {
 		const text = `${JSON.stringify(content)}\n`;
-		if (text === this.#text || !this.#mayWrite) return;
+		if (!this.#mayWrite) return false;
 		try {
-			writeUserFile(this.#path, text, {flush: false});
+			if (text !== this.#text) writeUserFile(this.#path, text, {flush: false});
 			this.#text = text;
+			return true;
 		} catch (error) {
 			this.#report('write', error);
+			return false;
 		}
 	}
 

@@ -1,4 +1,3 @@
-import {readMatching} from '../../source/chat/client/reading/log-reads.ts';
 import {
 	latestMentionsOf,
 	maxMentions,
@@ -8,8 +7,7 @@ import {
 } from '../../source/chat/client/reading/mentions.ts';
 import {latestMatches, searchTogether} from '../../source/chat/client/reading/shared-search.ts';
 import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
-import {isGroup} from '../../source/chat/model/state/group-names.ts';
-import {mainRoom, privately} from '../../source/chat/model/state/rooms.ts';
+import {mainRoom} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {addressesRoom} from '../../source/chat/model/text/addressing.ts';
 import {isIgnored} from '../../source/screen/attention.ts';
@@ -48,10 +46,3 @@ export async function readOlderUnread(
 	await searchTogether(read, [...mentions, ...others], through);
 	return positions.unreadIn(latestMentionsOf(mentions), ...others.map(({found}) => found));
 }
-
-/** Reads the messages of the user's groups in the range (`after`, `through`], oldest first. */
-export const readGroupMessages = (
-	{read}: Pick<ClientStore, 'read'>,
-	{after, through}: {readonly after: number; readonly through: number},
-): Promise<readonly ChatMessage[]> =>
-	readMatching(read, {room: privately, after, before: through + 1, by: 1, limit: through - after}, isGroup);

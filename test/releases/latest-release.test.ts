@@ -1,5 +1,5 @@
 import {execFileSync} from 'node:child_process';
-import {cpSync, readFileSync, rmSync} from 'node:fs';
+import {cpSync, globSync, readFileSync, rmSync} from 'node:fs';
 import {join} from 'node:path';
 import {expect, jest} from '@jest/globals';
 import {checkHistories} from '../../source/load/history-checker.ts';
@@ -15,7 +15,7 @@ import {buildRelease, obstacleTo} from './previous-release.ts';
 
 jest.setTimeout(600_000);
 
-const commit = '9368517e';
+const commit = 'fa553be6';
 const ids = [0, 1, 2];
 
 /** Replaces an installed program with the files of this checkout's package, as npm does. */
@@ -29,7 +29,7 @@ function installOver(installed: string): void {
 testWithTools(['git', 'tar', 'npm'], obstacleTo(commit))(
 	`\`roll\` upgrades a chat from ${commit} under load, with open windows and a gateway`,
 	async () => {
-		const release = buildRelease(commit, 'cli/executable/bundle-commands.ts');
+		const release = buildRelease(commit, 'cli/build/package.ts');
 		const oldProgram = join(release, 'cli/bin.js');
 		const installed = temporaryDirectory();
 		cpSync(release, installed, {recursive: true});
@@ -91,5 +91,45 @@ testWithTools(['git', 'tar', 'npm'], obstacleTo(commit))(
 		expect(`${logOf(0)}`.match(/(?<="text":")[\w ]+ at \d+\./g)!.sort()).toEqual(texts.sort());
 		for (const text of texts.filter(each => !each.startsWith('irc')))
 			expect([text, irc.text.split(text).length - 1]).toEqual([text, 1]);
+	},
+);
+
+testWithTools(['git', 'tar'], obstacleTo(commit))(
+	`windows of ${commit} and of this build keep each other's drafts for groups`,
+	async () => {
+		const oldProgram = [process.execPath, join(buildRelease(commit, 'cli/build/package.ts'), 'cli/bin.js')];
+		const directory = await TestDirectory.create(0);
+		await directory.start(['replica', '0']).untilListening();
+		for (const nick of ['bob', 'cyd', 'dee']) await directory.run(['send', '--nick', nick, 'main', 'hello']);
+		const environment = {XDG_DATA_HOME: temporaryDirectory()};
+		async function open(program?: readonly string[]): Promise<TestTerminal> {
+			const options = {cwd: directory.path, environment, ...(program && {program})};
+			const terminal = new TestTerminal(['--nick', 'ann'], options);
+			await terminal.waitUntil(/online/);
+			return terminal;
+		}
+
+		async function draft(terminal: TestTerminal, names: string, text: string): Promise<void> {
+			await terminal.type(`/msg ${names}\r`);
+			await terminal.waitUntil(new RegExp(`@${names.replace(',', ', ')} ann>`));
+			await terminal.type(text);
+			const files = () => globSync(join(environment.XDG_DATA_HOME, '**/{state,groups}.json'));
+			await waitUntil(() => files().some(path => readFileSync(path).includes(text)), 'the saved draft');
+		}
+
+		const old = await open(oldProgram);
+		await draft(old, 'bob,cyd', 'from the old window');
+		const current = await open();
+		await draft(current, 'bob,dee', 'from the new window');
+		for (const terminal of [current, old]) {
+			terminal.kill('SIGHUP');
+			await terminal.waitForExit();
+		}
+
+		const next = await open();
+		await next.type('/msg bob,cyd\r');
+		await next.waitUntil(/ann> from the old window/);
+		await next.type('\u0015/msg bob,dee\r');
+		await next.waitUntil(/ann> from the new window/);
 	},
 );

@@ -41,8 +41,8 @@ const addedPaths: Partial<Record<Format, readonly string[]>> = {
 	state: ['.mentioning', '.mentioning[]', '.conversations[].doubt'],
 };
 
-/** The oldest set whose programs still work with this build's replicas, and so may share a device with it. */
-const previousSet = setsFrom(latestLogVersion - 1)[0]!;
+/** The set of the previous release, which may share a device with this build. */
+const previousSet = 'fa553be6';
 
 const valuesIn = (root: string, device: string, format: Format) =>
 	parseValues(readFileSync(findFile(join(root, 'devices', device), patterns[format]), 'utf8'));

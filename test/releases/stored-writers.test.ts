@@ -111,7 +111,7 @@ test.each(storedSets())(
 	set => expectSameEntries(nodeCodecs.values, join(copySet(set), 'node-directory/node/journal')),
 );
 
-// A replica of an earlier version can no longer take part, so it need not read what is added to its log.
+// A log keeps its version while a voter is down, and a build of that version must still be able to open it.
 const joinableSets = setsFrom(latestLogVersion - 1);
 
 test.each(joinableSets)(

@@ -1,4 +1,4 @@
-import {readFile, rm, writeFile} from 'node:fs/promises';
+import {mkdir, readFile, rename, rm, writeFile} from 'node:fs/promises';
 import {describe, expect, test} from '@jest/globals';
 import {ConversationFile} from '../../cli/saved/conversation-file.ts';
 import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
@@ -431,6 +431,25 @@ describe('after a restart', () => {
 		expect(drafts()).toEqual(['#dev two']);
 	});
 
+	test('ConversationFile moves the groups of groups.json into its own file, but only once that is written', async () => {
+		const directory = temporaryDirectory();
+		const openFile = () => new ConversationFile(`${directory}/state.json`, new ClientStore().correspondents);
+		const drafts = () =>
+			openFile()
+				.read()!
+				.conversations.map(({name, line}) => `${name} ${line.text}`);
+		const group = {...newConversation('@ann,bob'), line: {...emptyLine, text: 'secret'}};
+		openFile().write({...alice, conversations: [group]});
+		await rename(`${directory}/state.json`, `${directory}/groups.json`);
+		await mkdir(`${directory}/state.json`);
+		openFile().write(alice);
+		expect(drafts()).toEqual(['#main ', '@ann,bob secret']);
+		await rm(`${directory}/state.json`, {recursive: true});
+		openFile().write(alice);
+		expect(drafts()).toEqual(['#main ', '#ops ', '@ann,bob secret']);
+		expect(await readFile(`${directory}/groups.json`, 'utf8')).not.toContain('secret');
+	});
+
 	test('ConversationFile restores the rooms, unless the file is corrupt', async () => {
 		const directory = temporaryDirectory();
 		const fileOf = (nick: string) =>
@@ -462,7 +481,6 @@ describe('after a restart', () => {
 		const reopened = fileOf('alice');
 		reopened.read();
 		expect([reopened.changeCluster('second'), reopened.changeCluster('second')]).toEqual([true, false]);
-		await rm(`${directory}/groups.json`);
 		for (const text of ['{', '{"position":-1,"conversations":[]}']) {
 			await writeFile(`${directory}/alice`, text);
 			expect(file.read()).toBeUndefined();

@@ -328,7 +328,7 @@ export class Client {
 	 * Reads all private messages once for each user, without keeping them. The next call repeats a failed read.
 	 *
 	 * That is slow in a very long log. It precedes the first message to a name that may have changed hands, which
-	 * is every name once `maxGivenUp` is exceeded, or if a release of protocol 20 has restored the chat.
+	 * is every name once `maxGivenUp` is exceeded, or if the chat was restored under log version 20.
 	 */
 	#readPrivateMessages(user: object): Promise<unknown> {
 		const all = {room: privately, after: 0, before: Number.POSITIVE_INFINITY, by: 1, limit: 1000} as const;

@@ -13,7 +13,7 @@ import {UsageError} from '../errors.ts';
 
 type Path = ReadonlyArray<string | number>;
 
-/** A ticket from protocol 20 has the text of a file together with its byte order mark. */
+/** An older ticket has the text of a file together with its byte order mark. */
 const withoutMark = (text: string): string => text.replace(/^\uFEFF/, '');
 /** Replaces comments with spaces, which keeps all positions. */
 const withoutComments = (text: string, trailingCommas = false): string =>

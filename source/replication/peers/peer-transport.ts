@@ -58,8 +58,8 @@ type Replicas = Pick<ReplicaSet, 'peers' | 'nextId'>;
 
 /** Events that an application exchanges between replicas without replicating them. */
 export type SideChannel = {
-	/** Returns the events to send to a peer that has just connected with this protocol version. */
-	greeting(peer: ReplicaId, version: number): ReadonlyArray<readonly [event: string, data: unknown]>;
+	/** Returns the events to send to a peer that has just connected. */
+	greeting(peer: ReplicaId): ReadonlyArray<readonly [event: string, data: unknown]>;
 	/** Returns false if the event is unknown, or if its untrusted data is malformed. */
 	receive(peer: ReplicaId, event: unknown, data: unknown): boolean;
 	/** Called when the peer is no longer connected. */
@@ -393,19 +393,18 @@ export class PeerTransport<Message> implements Transport<Message> {
 		}
 
 		answer('welcome', 'server', this.#storage);
-		this.#addReceiver(peer, connection, hello.version);
+		this.#addReceiver(peer, connection);
 		return peer;
 	}
 
-	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection, version: number): void {
+	#addReceiver(peer: Peer<Message>, receiver: IncomingConnection): void {
 		const previous = peer.receiver;
 		peer.receiver = receiver;
 		// Only one incoming connection is allowed per peer, and the old one may be dead but not yet closed.
 		previous?.destroy();
 		receiver.admit(['replicas', `replica:${peer.id}`]);
 		receiver.send('peerReport', this.#report);
-		for (const [event, data] of this.sideChannel?.greeting(peer.id, version) ?? [])
-			receiver.send(event, data);
+		for (const [event, data] of this.sideChannel?.greeting(peer.id) ?? []) receiver.send(event, data);
 		peer.wasConnected = true;
 		peer.connection.retryNow();
 	}

@@ -560,7 +560,7 @@ describe('Client', () => {
 	const connectionOf = (client: Client) => client.store.getSnapshot().connection;
 
 	test('avoids replicas of an unsupported protocol, and says so if there are no others', async () => {
-		const older = {version: 19};
+		const older = {version: 20};
 		const updated = await startFakeCluster(3, [older, {}, {}]);
 		const session = createClient({cluster: updated.cluster}).session('alice');
 		expect(await session.submit('hello')).toMatchObject({status: 'ok'});
@@ -575,7 +575,7 @@ describe('Client', () => {
 		expect(connectionOf(client)).toMatchObject({
 			isDenied: true,
 			description: expect.stringMatching(
-				/^replica 2 speaks protocol 19, but at least 20 is needed: update it/,
+				/^replica 2 speaks protocol 20, but at least 21 is needed: update it/,
 			),
 		});
 	});

@@ -263,6 +263,8 @@ export class FakeReplica {
 				proof: null,
 				serviceState: this.serviceState,
 				hasFaultInjection: true,
+				time: Date.now(),
+				foundings: [],
 				...(this.behavior.mayLag && {mayLag: true}),
 			});
 			if (hello.role === 'client') socket.emit('roster', {slot: 0, people: [], members: []});

@@ -150,27 +150,6 @@ describe('a chat that nobody has opened', () => {
 		},
 	);
 
-	test('makes a program of the previous release say that it needs an upgrade', async () => {
-		const {port} = await startChat('own');
-		const failure = await new Promise<ConnectionFailure>((onClosed, reject) => {
-			new ReplicaConnection({
-				// That release asks for no proof unless it has the secret.
-				environment: {
-					...systemClientEnvironment,
-					dial: (address, _, listener) =>
-						systemClientEnvironment.dial(address, {version: oldestProtocolVersion}, listener),
-				},
-				address: {id: 0, host: '127.0.0.1', bind: '127.0.0.1', port},
-				connectTimeoutMs: 30_000,
-				hello: challenge => helloOf('client', newCredentials(), challenge),
-				onWelcome: () => reject(new Error('it was admitted')),
-				onServerEvent: () => {},
-				onClosed,
-			});
-		});
-		expect(failure).toMatchObject({kind: 'denied', reason: expect.stringContaining('upgrade paxos-chat')});
-	});
-
 	test('is not reached through a forwarded port', async () => {
 		const {port} = await startChat('own');
 		await expectOtherPorts(new Place('own', await forward(port, '127.0.0.1', 0)), ['export']);

@@ -11,10 +11,9 @@ const list: MemberList = {
 };
 
 test.each([
-	['r0b', {nick: 'bob', owned: 'rob', isMember: true, alsoInvited: []}],
-	['zed', 'nobody'],
-	['guests', 'unknown'],
-	['lan', 'unknown'],
-])('if the replica names no owner, the owner of %s is %j', (name, owner) => {
-	expect(holdersIn(list, undefined, name).owner).toEqual(owner);
+	['r0b', list.members[0], {nick: 'bob', owned: 'rob', isMember: true, alsoInvited: []}],
+	['lan', {nick: 'lan', formerNicks: []}, {nick: 'lan', owned: 'lan', isMember: false, alsoInvited: []}],
+	['zed', null, 'nobody'],
+])('holdersIn describes the owner of %s', (name, person, owner) => {
+	expect(holdersIn(list, person, name).owner).toEqual(owner);
 });

@@ -93,5 +93,5 @@ test("a level that line mode saves reaches the TUI, and changes nothing else of 
 	save('#ci');
 	expect(JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8'))).toMatchObject(rest);
 	expect([...tui().read()!.notifyLevels.keys()]).toEqual(['#ops', '#ci']);
-	expect(readdirSync(directory).sort()).toEqual(['groups.json', 'state.json']);
+	expect(readdirSync(directory).sort()).toEqual(['state.json']);
 });

@@ -108,16 +108,20 @@ describe('openOutbox', () => {
 			expect(readFileSync(join(directory, name), 'utf8')).toBe(text);
 	});
 
-	test('keeps messages to groups out of the file that the previous release reads', async () => {
+	test('adopts the messages to groups that the previous release has kept in files of their own', async () => {
 		const {directory, open, dataFiles} = setUp();
-		const [toPair, toGroup] = [entryOf('pair'), {...entryOf('group'), target: {room: '@ann,bob'}}];
-		const [first, second] = [await open(), await open()];
-		first.write([toPair]);
-		second.write([toGroup]);
-		for (const file of [first, second]) await file.unlock();
-		expect((await open()).entries).toEqual([toPair, toGroup]);
-		expect(dataFiles()).toEqual(['1.groups.json', '1.json']);
-		expect(JSON.parse(readFileSync(join(directory, '1.json'), 'utf8'))).toEqual([toPair]);
+		const toGroup = (text: string) => ({...entryOf(text), target: {room: '@ann,bob'}});
+		const files = {
+			'1.json': entryOf('pair'),
+			'1.groups.json': toGroup('one'),
+			'2.groups.json': toGroup('two'),
+		};
+		for (const [name, entry] of Object.entries(files))
+			writeFileSync(join(directory, name), JSON.stringify([entry]));
+		expect((await open(false)).entries).toEqual([]);
+		expect((await open()).entries).toEqual(Object.values(files));
+		expect(dataFiles()).toEqual(['1.json']);
+		expect(JSON.parse(readFileSync(join(directory, '1.json'), 'utf8'))).toEqual(Object.values(files));
 	});
 
 	test('keeps the other messages of a file with one bad entry', async () => {

@@ -94,7 +94,7 @@ describe('StateFile', () => {
 	});
 });
 
-test('a group keeps its draft, its place and its people while another release rewrites state.json', () => {
+test('a group from groups.json keeps its draft, its rank in the list and its people', () => {
 	const path = join(temporaryDirectory(), 'state.json');
 	const [user, bob] = ['a'.repeat(32), 'b'.repeat(32)];
 	const [before, after] = [new ClientStore().correspondents, new ClientStore().correspondents];
@@ -106,11 +106,12 @@ test('a group keeps its draft, its place and its people while another release re
 	new ConversationFile(path, before).write(
 		initialUiState({nick: 'ann', view: 'chat', theme: 'dark', conversations}),
 	);
-	const text = readFileSync(path, 'utf8');
-	expect(text).not.toContain('bob');
-	writeFileSync(path, text.replace('for #ops', 'changed'));
+	const {correspondents, conversations: [main, group, ops]} = JSON.parse(readFileSync(path, 'utf8'));
+	const order = conversations.map(({name}) => name);
+	writeFileSync(path, JSON.stringify({position: 0, conversations: [main, ops]}));
+	writeFileSync(join(dirname(path), 'groups.json'), JSON.stringify({position: 0, correspondents, conversations: [group], order}));
 	const saved = new ConversationFile(path, after).read()!;
-	expect(saved.conversations.map(({line}) => line.text)).toEqual(['for #main', 'for @bob,eve', 'changed']);
+	expect(saved.conversations.map(({line}) => line.text)).toEqual(['for #main', 'for @bob,eve', 'for #ops']);
 	expect(after.get(user, '@bob')).toBe(bob);
 });
 

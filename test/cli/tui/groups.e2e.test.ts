@@ -53,29 +53,3 @@ test('three people talk in a group that a fourth cannot find, and a draft outlas
 	again.write('/msg bob,carl_long\r');
 	await again.waitUntil(/@bob, carl_long ann> unfinished/);
 });
-
-test.each([
-	['has saved no groups', false],
-	['has saved groups earlier', true],
-])(
-	"a group's message is announced after a window without groups has passed it, if the device %s",
-	async (_, hasFile) => {
-		const directory = await TestDirectory.create(0);
-		await directory.start(['replica', '0']).untilListening();
-		const environment = {XDG_DATA_HOME: temporaryDirectory()};
-		const open = () => new TestTerminal(['--nick', 'bob'], {cwd: directory.path, environment});
-		const first = open();
-		await first.waitUntil(/bob>/);
-		first.write('hello\r');
-		await first.waitUntil(/✓ hello/);
-		first.kill('SIGHUP');
-		await first.waitForExit();
-		await directory.run(['send', '--nick', 'carl', 'main', 'hi']);
-		await directory.run(['send', '--nick', 'ann', '@bob,carl', 'the secret']);
-
-		const [path] = globSync(join(environment.XDG_DATA_HOME, '**/state.json'));
-		writeFileSync(path!, JSON.stringify({...JSON.parse(readFileSync(path!, 'utf8')), position: 3}));
-		if (!hasFile) rmSync(join(dirname(path!), 'groups.json'), {force: true});
-		expect(await open().waitUntil(/@ann, carl/)).toMatch(/@ann, carl +1!/);
-	},
-);

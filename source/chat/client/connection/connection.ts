@@ -5,12 +5,7 @@ import type {ReplicaAddress} from '../../model/configuration/cluster.ts';
 import {accountKeyPath} from '../../model/configuration/replica-path.ts';
 import {type Credentials, signedPersonOf, unprovenSecret} from '../../model/people/credentials.ts';
 import {challengeHandshake, clusterIdOf} from '../../model/protocol/authentication.ts';
-import {
-	ChangeReceiver,
-	changesBetween,
-	decodeIdleChanges,
-	listChangesVersion,
-} from '../../model/protocol/changes.ts';
+import {ChangeReceiver, changesBetween, decodeIdleChanges} from '../../model/protocol/changes.ts';
 import {serverDecoders} from '../../model/protocol/client-codec.ts';
 import {denialIn, describeDenial, describeDifferentSecret} from '../../model/protocol/event-text.ts';
 import {
@@ -24,7 +19,7 @@ import {
 	type Welcome,
 } from '../../model/protocol/events.ts';
 import {Receipts} from '../../model/protocol/slow-links.ts';
-import {confirmationVersion, describeMismatch, isSupported} from '../../model/protocol/versions.ts';
+import {describeMismatch, isSupported} from '../../model/protocol/versions.ts';
 import type {EncodedRequest} from '../../model/state/request-codec.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {Channel, ClientEnvironment} from '../client-environment.ts';
@@ -57,8 +52,6 @@ export type ReplicaConnectionOptions = {
 	readonly needsOwnAccount?: boolean;
 	/** Builds the hello that answers the replica's challenge. */
 	readonly hello: (challenge: Challenge) => Hello;
-	/** Builds the hello of the monitor connection on which `confirm` asks a replica of protocol 20. */
-	readonly monitorHello?: (challenge: Challenge) => Hello;
 	/** Returns a reason to reject the replica, if any. Called after the challenge and after the welcome. */
 	readonly validateReplica?: (challenge: Challenge, welcome: Welcome | null) => string | undefined;
 	readonly onWelcome: (welcome: Welcome) => void;
@@ -78,7 +71,6 @@ const otherSecret: ConnectionFailure = {
 	reason: 'is running, but has a different secret',
 };
 
-const monitorRetryMs = 1000;
 const maxConnectTimeoutMs = 4000;
 /** Replaces `maxConnectTimeoutMs` for a proxy, which needs time for a lookup of its own. */
 const maxProxyTimeoutMs = 15_000;
@@ -102,7 +94,7 @@ export class ReplicaConnection {
 	hasReplicaFailed = false;
 	/**
 	 * The cluster's Unix time minus the client's monotonic time, known from the welcome on. It errs on the high side, by
-	 * the time that the hello took. With protocol 20, the client's wall clock stands in for the cluster's.
+	 * the time that the hello took.
 	 */
 	clockOffsetMs = 0;
 	readonly pageSize = new PageSize();
@@ -123,12 +115,10 @@ export class ReplicaConnection {
 	/** Set once the replica has proved that it knows this key, and so that this account runs it. */
 	#accountKey: Buffer | undefined;
 	#step: ConnectStep = {name: 'tcp'};
-	/** Cancels the handshake timeout or, after the welcome, the next attempt of `#confirmAsMonitor`. */
+	/** Cancels the handshake timeout. */
 	#cancelTimer: Cancel | undefined;
 	/** When the hello was sent. Until then a welcome is ignored, because the replica may not be authenticated yet. */
 	#helloSentAt: number | null = null;
-	/** The connection that serves `confirm` with protocol 20. */
-	#monitor: ReplicaConnection | undefined;
 	#state: 'dialing' | 'open' | 'closed' = 'dialing';
 
 	constructor(options: ReplicaConnectionOptions) {
@@ -245,40 +235,17 @@ export class ReplicaConnection {
 	#sendPresence(people: unknown): void {
 		const before = this.#sentPresence;
 		this.#sentPresence = people;
-		if (before && this.challenge!.version >= listChangesVersion)
-			this.#channel.send('presenceChanges', changesBetween(before, people, true));
+		if (before) this.#channel.send('presenceChanges', changesBetween(before, people));
 		else this.#channel.send('presence', people);
 	}
 
 	/** Requests a linearizable read, which is answered with the event `confirmed` unless the connection ends. */
 	confirm(): void {
-		if (this.challenge!.version >= confirmationVersion) this.emit('confirm', {round: 0});
-		else this.#confirmAsMonitor();
-	}
-
-	/** A replica of protocol 20 confirms reads only to monitors, but admits every client as one. */
-	#confirmAsMonitor(): void {
-		const {onBytes: _, ...options} = this.#options;
-		const monitor: ReplicaConnection = new ReplicaConnection({
-			...options,
-			connectTimeoutMs: maxConnectTimeoutMs,
-			hello: options.monitorHello!,
-			onWelcome: () => monitor.emit('confirm', {round: 0}),
-			onServerEvent: event => {
-				if (event.name !== 'confirmed') return;
-				monitor.close();
-				options.onServerEvent(event);
-			},
-			onClosed: () => {
-				this.#cancelTimer = this.#environment.clock.schedule(() => this.#confirmAsMonitor(), monitorRetryMs);
-			},
-		});
-		this.#monitor = monitor;
+		this.emit('confirm', {round: 0});
 	}
 
 	close(): void {
 		this.#state = 'closed';
-		this.#monitor?.close();
 		this.#cancelTimer?.();
 		this.#channel.close();
 	}
@@ -321,8 +288,7 @@ export class ReplicaConnection {
 		if (!isSupported(version)) this.fail(`replica ${id} ${describeMismatch(version)}`, 'otherVersion');
 		else if (id !== address.id) this.fail(`replica ${id} answers at this address`);
 		else if (this.#secret) this.#authenticate(challenge, this.#secret);
-		else if (this.#options.needsOwnAccount && !this.isOwnAccount)
-			this.#end(unprovenAccount(challenge, address.port));
+		else if (this.#options.needsOwnAccount && !this.isOwnAccount) this.#end(unprovenAccount(address.port));
 		else this.#sendHello(challenge);
 	}
 
@@ -339,7 +305,7 @@ export class ReplicaConnection {
 	#authenticate(challenge: Challenge, secret: Buffer): void {
 		// The advice for another secret is to use or stop that chat, which only its own account can do.
 		if (this.hasOtherSecret && challenge.account && !this.isOwnAccount)
-			this.#end(unprovenAccount(challenge, this.#options.address.port));
+			this.#end(unprovenAccount(this.#options.address.port));
 		else if (this.hasOtherSecret) this.#end(otherSecret);
 		else if (isValidProof(challenge.proof, secret, 'server', challengeHandshake(challenge, this.#nonce)))
 			this.#sendHello(challenge);
@@ -370,9 +336,7 @@ export class ReplicaConnection {
 			return;
 		}
 
-		const {clock} = this.#environment;
-		this.clockOffsetMs =
-			welcome.time === undefined ? clock.time() - clock.now() : welcome.time - this.#helloSentAt;
+		this.clockOffsetMs = welcome.time - this.#helloSentAt;
 		this.#state = 'open';
 		this.#cancelTimer?.();
 		this.#options.onWelcome(welcome);

@@ -3,8 +3,6 @@
 import {isLoopback} from '../../../common/sockets/local-address.ts';
 import type {ClusterConfig} from '../../model/configuration/cluster.ts';
 import type {Credentials} from '../../model/people/credentials.ts';
-import type {Challenge} from '../../model/protocol/events.ts';
-import {accountProofVersion} from '../../model/protocol/versions.ts';
 import type {ConnectionFailure} from './connection-failure.ts';
 
 /** Whether a replica must prove that this account runs it, because the user has nothing else to go by. */
@@ -16,12 +14,7 @@ export const needsOwnAccount = (
 	replicas.every(({host, certificate}) => isLoopback(host) && certificate === undefined);
 
 /** Returns the failure for the replica at `port`, which has not proved that this account runs it. */
-export function unprovenAccount({version}: Challenge, port: number): ConnectionFailure {
-	if (version < accountProofVersion)
-		return {
-			kind: 'otherVersion',
-			reason: `the chat on these ports runs an older version, which cannot prove whose it is: upgrade and restart its replicas, or use a cluster.json with other ports`,
-		};
+export function unprovenAccount(port: number): ConnectionFailure {
 	// Rounding gives the same advice for all replicas of a chat.
 	const first = port < 65_000 ? port - (port % 100) + 100 : 7200;
 	const replicas = [0, 1, 2].map(id => ({id, host: '127.0.0.1', port: first + id}));

@@ -215,7 +215,6 @@ export class ReplicaSelector {
 				...(withGroups && {withGroups: true}),
 				...(!withGuests && {withoutGuests: true}),
 			}),
-			monitorHello: challenge => helloOf('monitor', credentials, challenge, address.certificate),
 			validateReplica: (challenge, welcome) => {
 				const verdict = this.#judge(challenge, welcome);
 				isOtherFounding = welcome !== null && verdict === 'belongs to another cluster';

@@ -7,7 +7,6 @@ import {
 	type NumberedRead,
 	type ReadRequest,
 } from '../../model/protocol/events.ts';
-import {isInPeriod} from '../../model/state/period.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import {ClientError} from '../client-error.ts';
 import type {ReplicaConnection} from '../connection/connection.ts';
@@ -204,8 +203,7 @@ export async function readAll(
 	// Pages double while `passes` rejects their messages, or a small limit would take thousands of requests.
 	const readPage: ReadPart = rest => read({...rest, limit: Math.max(rest.limit, rejectedCount)});
 	for await (const {after, end, messages} of readParts(readPage, wanted)) {
-		// Replicas of protocol 20 ignore the period.
-		const found = messages.filter(message => isInPeriod(message, wanted) && passes(message));
+		const found = messages.filter(passes);
 		const known = all?.messages ?? [];
 		rejectedCount += messages.length - found.length;
 		if (wanted.by < 0) all = {after, end: all?.end ?? end, messages: [...found, ...known]};

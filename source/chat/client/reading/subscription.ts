@@ -11,8 +11,7 @@ import {emptyRange, type ReadPart, readParts} from './log-reads.ts';
  * - `'now'` starts at the next new message, and delivers nothing until a majority has confirmed where the chat
  *   ends; `connect` and the store's `connection` do not wait for that. After a start during an outage,
  *   timestamps tell the messages written since then from older ones, which is only as exact as the replicas'
- *   clocks agree. Replicas of protocol 20 do not report their time, so with them the client's own clock counts
- *   too.
+ *   clocks agree.
  */
 export type SubscriptionStart =
 	| {readonly after: number; readonly cluster?: string | undefined}

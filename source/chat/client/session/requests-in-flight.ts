@@ -1,7 +1,5 @@
 import {assert} from '../../../consensus/index.ts';
-import {type IndexedResult, type IndexedResults, throttledReasons} from '../../model/protocol/events.ts';
-import {namesSeveral} from '../../model/state/group-names.ts';
-import {groupsLogVersion} from '../../model/state/log-version.ts';
+import {type IndexedResults, throttledReasons} from '../../model/protocol/events.ts';
 import {type EncodedRequest, encodeRequest} from '../../model/state/request-codec.ts';
 import type {ClientMessage} from '../../model/state/types.ts';
 import type {ClientEnvironment} from '../client-environment.ts';
@@ -215,30 +213,17 @@ export class RequestsInFlight {
 			batch.filter(({index}) => index === null),
 		);
 		const rows: Array<EncodedRequest<number>> = [];
-		const refusals: IndexedResult[] = [];
-		const hasGroups = connection.challenge!.version >= groupsLogVersion;
 		for (const entry of batch) {
 			const {session, index} = entry;
 			// Skip sessions whose result arrived after they were queued.
 			if (session.request === null) continue;
 			assert(index !== null, 'a session is attached before its request is sent');
-			const {request} = session;
-			// An older replica would close the connection, and the session would retry forever.
-			if (!hasGroups && request.type === 'message' && namesSeveral(request.target?.room))
-				refusals.push({
-					status: 'refused',
-					reason: 'groupsUnsupported',
-					sessionIndex: index,
-					session: request.session,
-					sequence: request.sequence,
-				});
-			else rows.push(encodeRequest(index, request));
+			rows.push(encodeRequest(index, session.request));
 			entry.sentAt ??= this.#ticker.now;
 			if (session.onSent(connection.id)) this.retries++;
 		}
 
 		connection.submit(rows);
-		this.onResults(refusals);
 	}
 
 	#attach(connection: ReplicaConnection, entries: readonly Entry[]): void {

@@ -69,7 +69,7 @@ export type ClientSnapshot = {
 	readonly members: readonly string[];
 	/** The nicks of everybody else who owns one, such as operators. */
 	readonly guests: readonly string[];
-	/** Whether `members` and `guests` are complete. That needs `withGuests`, and a replica later than 9368517e. */
+	/** Whether `members` and `guests` are complete. That needs `withGuests`. */
 	readonly hasAllNicks?: boolean;
 	/** The person that this client acts as, with their names and devices. Null until a replica has answered. */
 	readonly profile: Profile | null;

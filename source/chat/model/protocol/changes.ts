@@ -12,9 +12,6 @@ export const changeEvents = {
 export type ChangingEvent = keyof typeof changeEvents;
 export type ChangeEvent = (typeof changeEvents)[ChangingEvent];
 
-/** The first protocol version in which lists travel as changes. Before it, only the fields of a status do. */
-export const listChangesVersion = 21;
-
 type Fields = Readonly<Record<string, unknown>>;
 /** A part of a changed list: a slice of the earlier list, or a new item. */
 type Part = [start: number, end: number] | {readonly item: unknown};
@@ -31,11 +28,11 @@ const hasFields = (value: unknown): value is Fields =>
 
 /**
  * Describes a JSON value by how it differs from an earlier one: an object by its changed fields, a list by its
- * `parts` if `splitsLists` is set and they are shorter, and anything else by itself. Returns undefined if the whole
+ * `parts` if they are shorter, and anything else by itself. Returns undefined if the whole
  * value has to be sent, because a field was added or removed, or a list has become an object.
  */
-export function changesBetween(before: unknown, after: unknown, splitsLists: boolean): unknown {
-	if (Array.isArray(before) && Array.isArray(after) && splitsLists) {
+export function changesBetween(before: unknown, after: unknown): unknown {
+	if (Array.isArray(before) && Array.isArray(after)) {
 		const changes = {parts: partsOf(before, after)};
 		return JSON.stringify(changes).length < JSON.stringify(after).length ? changes : after;
 	}
@@ -45,7 +42,7 @@ export function changesBetween(before: unknown, after: unknown, splitsLists: boo
 	if (JSON.stringify(Object.keys(before)) !== JSON.stringify(Object.keys(after))) return undefined;
 	const changes = Object.entries(after)
 		.filter(([key, value]) => JSON.stringify(before[key]) !== JSON.stringify(value))
-		.map(([key, value]) => [key, changesBetween(before[key], value, splitsLists)]);
+		.map(([key, value]) => [key, changesBetween(before[key], value)]);
 	return changes.some(([, change]) => change === undefined) ? undefined : Object.fromEntries(changes);
 }
 

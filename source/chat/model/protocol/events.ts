@@ -84,7 +84,7 @@ export type MessageRange = {
 	readonly slot?: SlotReport;
 	/**
 	 * The only person whom the request's `name` has ever stood for, or null if there is none. Absent if it may have
-	 * changed hands, and with protocol 20.
+	 * changed hands.
 	 */
 	readonly onlyOwner?: string | null;
 	/** The revoked people who have owned the request's `name`, as far as the replica knows any. */

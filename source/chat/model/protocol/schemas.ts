@@ -213,7 +213,7 @@ export const clientEvents = {
 			...signedPerson,
 			/** Proof that the client knows the cluster secret, or null if it does not. */
 			proof: v.nullable(digest),
-			/** Opts in to private messages with more than two readers. Replicas of protocol 20 ignore it. */
+			/** Opts in to private messages with more than two readers. */
 			withGroups: v.exactOptional(v.literal(true)),
 			/** Says that pages may have the short form of message-runs.ts. */
 			takesRuns: v.exactOptional(v.literal(true)),
@@ -248,7 +248,7 @@ export const clientEvents = {
 	received,
 	read: object({
 		...rangeRequest,
-		/** A `Period`. Replicas of protocol 20 ignore it, so clients apply it too. */
+		/** A `Period`. */
 		since: v.exactOptional(count),
 		until: v.exactOptional(count),
 		...conversations,
@@ -267,13 +267,13 @@ export const clientEvents = {
 	}),
 	/** Replaces the list of users on this connection. Only a gateway has more than one. */
 	presence: clientPeople,
-	/** How that list differs from the one last sent on this connection; see changes.ts. Not in protocol 20. */
+	/** How that list differs from the one last sent on this connection; see changes.ts. */
 	presenceChanges: v.unknown(),
 	/** Publishes the user's read positions. */
 	readMarks,
 	/** Requests the log hash after a slot. */
 	hash: object({slot: count}),
-	/** Requests a linearizable read, superseding an unanswered one. With protocol 20, only monitors may send it. */
+	/** Requests a linearizable read, superseding an unanswered one. */
 	confirm: object({round: count}),
 	/** Runs a fault or operator command. Only administrators may send it. */
 	faultCommand: variant('kind', [
@@ -318,13 +318,13 @@ export const serverEvents = {
 		profile: v.exactOptional(profile),
 		/** Whether the replica may lack decisions, because it has no quorum or a live peer is ahead of it. */
 		mayLag: v.exactOptional(v.boolean()),
-		/** The time in Unix milliseconds, by the clock that stamps messages. Protocol 20 leaves it out. */
-		time: v.exactOptional(count),
+		/** The time in Unix milliseconds, by the clock that stamps messages. */
+		time: count,
 		/**
 		 * Null until the replica has applied its cluster's founding. It disconnects its clients when it gets its first
-		 * slot, so that they ask again. Protocol 20 leaves this out, and serves only chats that have none.
+		 * slot, so that they ask again.
 		 */
-		foundings: v.exactOptional(v.nullable(foundingsSchema)),
+		foundings: v.nullable(foundingsSchema),
 	}),
 	/** Rejects the connection, with a `Denial` code or a human-readable reason. */
 	refused: reason,
@@ -391,7 +391,7 @@ export const serverEvents = {
 			ok: v.literal(true),
 			slot: v.exactOptional(positiveInteger),
 			list: v.exactOptional(memberList),
-			/** The owner of the name's key, whether a member or not, or null. Protocol 20 leaves it out. */
+			/** The owner of the name's key, whether a member or not, or null. Sent if the command has a `name`. */
 			owner: v.exactOptional(v.nullable(object(personNames))),
 		}),
 		v.object({

@@ -16,7 +16,7 @@ export const spellingLogVersion = 20;
 /** From this version on, no change is executed twice, and a revocation detaches every key of the person. */
 export const lastingChangesLogVersion = 21;
 
-/** From this version and protocol on, a private message may name several people. */
+/** From this version on, a private message may name several people. */
 export const groupsLogVersion = 21;
 
 /** The oldest released version. It is never raised, because every log from this version on stays readable. */

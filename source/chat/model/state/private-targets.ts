@@ -73,7 +73,7 @@ function createMeaningTest(
 	return (index, person) => (!owners || owners[index] === person) && (meant?.[index] || person) === person;
 }
 
-/** Says which name is at fault, unless it is the only one. Protocol 20 can decode only a bare denial. */
+/** Says which name is at fault, unless it is the only one. */
 export const objectTo = (name: string, denial: Denial, names: readonly unknown[]): Objection =>
 	names.length > 1 ? {denial, name} : denial;
 

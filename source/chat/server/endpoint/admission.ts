@@ -5,7 +5,7 @@ import {challengeHandshake} from '../../model/protocol/authentication.ts';
 import type {EndpointHello, OtherHello} from '../../model/protocol/client-codec.ts';
 import {paths, type SignedPerson, secretDiffers} from '../../model/protocol/events.ts';
 import {deviceIdOf, invitationHashOf, isValidSignature} from '../../model/protocol/identity.ts';
-import {accountProofVersion} from '../../model/protocol/versions.ts';
+import {isSupported} from '../../model/protocol/versions.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ClientRequest, Denial, SubmittedRequest} from '../../model/state/types.ts';
@@ -97,6 +97,8 @@ export class Admission {
 	identify(hello: EndpointHello | OtherHello, challenge: SentChallenge): Visitor | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
+		// A program that does not know a denial stops retrying, and tells its user to upgrade.
+		if (!isSupported(version)) return 'needsUpgrade';
 		if (hello.version !== version)
 			return `replica ${id} uses protocol ${version}, not ${hello.version}: update the older one`;
 		if (!('proof' in hello)) return `replicas connect to ${paths.peers}`;
@@ -126,11 +128,7 @@ export class Admission {
 		});
 		// A denial would stop the client from retrying.
 		if (this.#cannotJudge(known)) return `replica ${id} is catching up, and cannot check invitations yet`;
-		const refusal = this.refusalOf(known);
-		// Protocol 20 cannot prove an account. It does not know this code, and so tells its user to upgrade.
-		if (refusal === 'notMember' && this.#options.accountKey && version < accountProofVersion)
-			return 'needsUpgrade';
-		return refusal ?? known;
+		return this.refusalOf(known) ?? known;
 	}
 
 	/** The proof is per person, not per connection, because a gateway also carries people from elsewhere. */

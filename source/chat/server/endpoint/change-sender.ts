@@ -1,16 +1,11 @@
-import {
-	type ChangingEvent,
-	changeEvents,
-	changesBetween,
-	listChangesVersion,
-} from '../../model/protocol/changes.ts';
+import {type ChangingEvent, changeEvents, changesBetween} from '../../model/protocol/changes.ts';
 import type {PayloadOf} from './client-network.ts';
 
 /** How many earlier payloads one `send` compares with, which bounds its CPU time. Other receivers get it whole. */
 const maxComparisons = 16;
 
-/** A connection to a client or a peer, with its protocol version. */
-export type Receiver<Id> = {readonly version: number; readonly socket: {readonly id: Id}};
+/** A connection to a client or a peer. */
+export type Receiver<Id> = {readonly socket: {readonly id: Id}};
 type NameOf<Event extends ChangingEvent> = Event | (typeof changeEvents)[Event];
 type Network<Event extends ChangingEvent, Id> = {
 	publish(ids: readonly Id[], event: NameOf<Event>, data: PayloadOf<NameOf<Event>>): void;
@@ -52,15 +47,10 @@ export class ChangeSender<Event extends ChangingEvent, Payload = PayloadOf<Event
 		const behind = receivers.filter(each => this.#sent.get(each) !== payload);
 		let comparisons = 0;
 		let characters = 0;
-		for (const [version, peers] of Map.groupBy(behind, each => each.version)) {
-			const splitsLists = version >= listChangesVersion;
-			const takesChanges = splitsLists || this.#event === 'status';
-			for (const [sent, group] of Map.groupBy(peers, each => this.#sent.get(each))) {
-				const isCompared = sent && takesChanges && comparisons++ < maxComparisons;
-				const changes = isCompared ? changesBetween(sent, payload, splitsLists) : undefined;
-				if (changes === undefined) whole.push(...group);
-				else characters += this.#publish(group, changeEvents[this.#event], changes);
-			}
+		for (const [sent, group] of Map.groupBy(behind, each => this.#sent.get(each))) {
+			const changes = sent && comparisons++ < maxComparisons ? changesBetween(sent, payload) : undefined;
+			if (changes === undefined) whole.push(...group);
+			else characters += this.#publish(group, changeEvents[this.#event], changes);
 		}
 
 		for (const receiver of behind) this.#sent.set(receiver, payload);

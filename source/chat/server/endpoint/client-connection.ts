@@ -2,8 +2,6 @@ import {networksOf} from '../../../common/sockets/local-address.ts';
 import type {ResultRow} from '../../model/protocol/events.ts';
 import {estimatePageBytes, minPageBytes, Receipts} from '../../model/protocol/slow-links.ts';
 import {chooseVersion} from '../../model/protocol/versions.ts';
-import {areGroup} from '../../model/state/group-names.ts';
-import {groupsLogVersion} from '../../model/state/log-version.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
 import type {Admission, Visitor} from './admission.ts';
@@ -125,12 +123,9 @@ export class ClientConnection implements ConnectionUsage {
 		return target?.readers === undefined || this.isAmong(target.readers);
 	}
 
-	/** Whether a private message with these readers is for one of this connection's people, in a form that it accepts. */
+	/** Whether a private message with these readers is for one of this connection's people. */
 	isAmong(readers: readonly string[]): boolean {
-		return (
-			(this.version >= groupsLogVersion || !areGroup(readers)) &&
-			readers.some(person => this.findPerson(person))
-		);
+		return readers.some(person => this.findPerson(person));
 	}
 
 	get isSlow(): boolean {

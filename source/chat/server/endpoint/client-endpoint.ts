@@ -211,9 +211,9 @@ export class ClientEndpoint {
 	);
 	/** The `SideChannel` for the presence and read marks that replicas exchange outside consensus. */
 	readonly peerEvents = {
-		greeting: (peer: ReplicaId, version: number) =>
+		greeting: (peer: ReplicaId) =>
 			[
-				['people', this.#presence.greetingFor(peer, version)],
+				['people', this.#presence.greetingFor(peer)],
 				['readMarks', this.readMarks.all],
 			] as const,
 		receive: (peer: ReplicaId, event: unknown, data: unknown): boolean => {

@@ -77,8 +77,8 @@ export class PresenceExchange {
 	}
 
 	/** Returns the list with which a peer's new connection must be greeted. */
-	greetingFor(peer: ReplicaId, version: number): PeerPeople {
-		const receiver = {version, socket: {id: peer}};
+	greetingFor(peer: ReplicaId): PeerPeople {
+		const receiver = {socket: {id: peer}};
 		this.#peers.set(peer, receiver);
 		this.#peerSender.setSent(receiver, this.#own);
 		return this.#own;

@@ -72,7 +72,14 @@ describe("an impostor on a replica's port, without TLS", () => {
 	test('cannot skip the check by sending its welcome early', async () => {
 		const {cluster, impostor} = await startWithImpostor((_, recorded) => async socket => {
 			socket.emit('challenge', withoutProof(recorded));
-			socket.emit('welcome', {id: 0, proof: null, serviceState: healthyState, hasFaultInjection: false});
+			socket.emit('welcome', {
+				id: 0,
+				proof: null,
+				serviceState: healthyState,
+				hasFaultInjection: false,
+				time: 0,
+				foundings: [],
+			});
 			// The second challenge is ignored.
 			return recorded;
 		});

@@ -30,13 +30,6 @@ test.each([-1, 1] as const)(
 	},
 );
 
-test('a period holds even if the replica ignores it', async () => {
-	const messages = messagesFrom(1, 4).map((message, index) => ({...message, at: [20, 10, 30, 29][index]!}));
-	const read: ReadPart = async ({after}) => ({after, end: 4, messages: messages.slice(after)});
-	const found = await readMatching(read, {after: 0, by: 1, limit: 9, since: 20, until: 30});
-	expect(found).toMatchObject([{position: 1}, {position: 4}]);
-});
-
 describe('a read that outlasts outages', () => {
 	/** Sends the read on ten connections, each of which ends as `end` makes it. Returns its outcome so far. */
 	async function outcomeAfter(end: (connection: {hasReplicaFailed: boolean}, reads: LogReads) => void) {

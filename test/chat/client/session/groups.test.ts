@@ -114,17 +114,6 @@ describe('a message to several people', () => {
 			{room: '@cyd', person: personOf('cyd')},
 		]);
 	});
-
-	test('is never sent to a replica of protocol 20', async () => {
-		const {cluster, replicas} = await startFakeCluster(1, [{version: 20}]);
-		const session = createClient({cluster, withGroups: true}).session('alice');
-		const results = [session.submit('secret', {room: '@bob,cyd'}), session.submit('public')];
-		expect(await Promise.all(results)).toMatchObject([
-			{status: 'failed', denial: 'groupsUnsupported'},
-			{status: 'ok', sequence: 1},
-		]);
-		expect(JSON.stringify(replicas[0]!.submissions)).not.toContain('secret');
-	});
 });
 
 describe('a replica', () => {

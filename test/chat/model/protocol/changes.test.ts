@@ -21,8 +21,8 @@ describe('changesBetween', () => {
 		const field = fc.oneof(leaf, list, fc.record({parts: list}, {noNullPrototype: true}));
 		const value = fc.oneof(list, fc.record({x: field, y: list}, {noNullPrototype: true}));
 		fc.assert(
-			fc.property(value, value, fc.boolean(), (before, after, splitsLists) => {
-				const changes = changesBetween(before, after, splitsLists);
+			fc.property(value, value, (before, after) => {
+				const changes = changesBetween(before, after);
 				fc.pre(changes !== undefined);
 				expect(JSON.stringify(receive(before, changes))).toBe(JSON.stringify(after));
 				expect(JSON.stringify(changes).length).toBeLessThanOrEqual(JSON.stringify(after).length);
@@ -43,7 +43,7 @@ describe('changesBetween', () => {
 					rest.toSpliced(to, 0, long('new')),
 					moved,
 				])
-					expect(JSON.stringify(changesBetween(before, after, true)).length).toBeLessThan(110);
+					expect(JSON.stringify(changesBetween(before, after)).length).toBeLessThan(110);
 			}),
 		);
 	});

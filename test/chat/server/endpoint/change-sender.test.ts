@@ -1,13 +1,13 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {ChangeReceiver, listChangesVersion} from '../../../../source/chat/model/protocol/changes.ts';
+import {ChangeReceiver} from '../../../../source/chat/model/protocol/changes.ts';
 import type {Status} from '../../../../source/chat/model/protocol/events.ts';
 import {ChangeSender} from '../../../../source/chat/server/endpoint/change-sender.ts';
 
 /** Creates a network whose connections record what arrives, and the payload that they end with. */
 function createNetwork() {
 	const sockets = new Map<string, {emit: (event: string, data: unknown) => void}>();
-	function connect(version: number) {
+	function connect() {
 		const receiver = new ChangeReceiver();
 		const seen = {events: [] as Array<readonly [string, unknown]>, payload: undefined as unknown};
 		const emit = (event: string, data: unknown) => {
@@ -16,7 +16,7 @@ function createNetwork() {
 		};
 		const socket = {id: String(sockets.size), emit};
 		sockets.set(socket.id, socket);
-		return {version, socket, seen};
+		return {socket, seen};
 	}
 
 	function publish(ids: readonly string[], event: string, data: unknown): void {
@@ -37,7 +37,7 @@ describe('ChangeSender', () => {
 	test('brings each connection up to date, whenever it has joined and whatever it has missed', () => {
 		const step = fc.record({
 			rooms: fc.array(fc.nat(12).map(roomOf)),
-			joiners: fc.array(fc.constantFrom(listChangesVersion - 1, listChangesVersion), {maxLength: 3}),
+			joiners: fc.nat(3),
 			isGreeted: fc.boolean(),
 			skipped: fc.array(fc.nat(20), {maxLength: 30, size: 'max'}),
 		});
@@ -47,7 +47,7 @@ describe('ChangeSender', () => {
 				const sender = new ChangeSender('rooms', network);
 				const connections: Array<ReturnType<typeof network.connect>> = [];
 				for (const {isGreeted, joiners, rooms, skipped} of steps) {
-					for (const joiner of joiners.map(network.connect)) {
+					for (const joiner of Array.from({length: joiners}, network.connect)) {
 						connections.push(joiner);
 						if (isGreeted) sender.greet(joiner, rooms);
 					}
@@ -59,9 +59,6 @@ describe('ChangeSender', () => {
 					);
 					expect(sender.send(receivers, rooms)).toBe(0);
 				}
-
-				const old = connections.filter(({version}) => version < listChangesVersion);
-				expect(old.flatMap(({seen}) => seen.events).filter(([event]) => event !== 'rooms')).toEqual([]);
 			}),
 		);
 	});
@@ -69,7 +66,7 @@ describe('ChangeSender', () => {
 	test('sends the whole list to the remaining connections if too many have different ones', () => {
 		const network = createNetwork();
 		const sender = new ChangeSender('rooms', network);
-		const connections = Array.from({length: 20}, () => network.connect(listChangesVersion));
+		const connections = Array.from({length: 20}, network.connect);
 		for (const [index, connection] of connections.entries())
 			sender.greet(connection, [roomOf(0), roomOf(index)]);
 		const rooms = [roomOf(0), roomOf(99)];
@@ -78,15 +75,14 @@ describe('ChangeSender', () => {
 		for (const {seen} of connections) expect(seen.payload).toEqual(rooms);
 	});
 
-	test('sends a monitor of the previous protocol the changed fields, with whole lists', () => {
+	test('sends a monitor the changed fields, and the parts of their lists', () => {
 		const network = createNetwork();
 		const sender = new ChangeSender('status', network);
-		const monitors = [listChangesVersion - 1, listChangesVersion].map(network.connect);
+		const monitors = [network.connect()];
 		const holes = Array.from({length: 50}, (_, index) => index + 1);
 		sender.send(monitors, {id: 1, holes} as unknown as Status);
 		sender.send(monitors, {id: 1, holes: holes.slice(1)} as unknown as Status);
 		expect(monitors.map(({seen}) => seen.events[1])).toEqual([
-			['statusChanges', {holes: holes.slice(1)}],
 			['statusChanges', {holes: {parts: [[1, 50]]}}],
 		]);
 	});

@@ -95,13 +95,13 @@ describe('ClientEndpoint: handshake', () => {
 		expect(new Set(nonces).size).toBe(10);
 	});
 
-	test('welcomes a client of the previous protocol', async () => {
+	test('answers a client of protocol 20 in its protocol, with a denial that makes it ask for an upgrade', async () => {
 		const {port} = await startEndpoint();
-		const client = new TestClient(port, {query: {version: protocolVersion - 1}});
+		const client = new TestClient(port, {query: {version: 20}});
 		const challenge = await client.next('challenge');
-		expect(challenge.version).toBe(protocolVersion - 1);
+		expect(challenge.version).toBe(20);
 		client.socket.emit('hello', helloOf('client', {...newCredentials(), secret}, challenge));
-		expect(await client.next('welcome')).toMatchObject({id: 1});
+		expect(await client.next('refused')).toBe('needsUpgrade');
 	});
 
 	test.each([protocolVersion - 2, protocolVersion + 1])('refuses protocol version %i', async version => {

@@ -1,7 +1,6 @@
 /** @stall-free-clock */
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../../source/chat/model/people/credentials.ts';
-import {listChangesVersion} from '../../../../source/chat/model/protocol/changes.ts';
 import {decodePeerPeople, serverDecoders} from '../../../../source/chat/model/protocol/client-codec.ts';
 import type {PeerPeople, Presence} from '../../../../source/chat/model/protocol/events.ts';
 import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';
@@ -301,19 +300,14 @@ describe('PresenceTable', () => {
 
 describe('PresenceExchange', () => {
 	test('sends presence lists to subscribers and peers', async () => {
-		const sent: PeerPeople[] = [];
-		const {port, endpoint} = await startEndpoint({
-			handlers: {sendToPeers: (_event, people) => sent.push(people as PeerPeople)},
-		});
+		const {port, endpoint} = await startEndpoint();
 		const {peerEvents} = endpoint;
-		peerEvents.greeting(0, listChangesVersion - 1);
 		const [reader, silent] = [await connectClient(port), await connectClient(port)];
 		reader.socket.emit('subscribe', {after: 0});
 		expect((await reader.next('people')).people).toEqual([]);
 		silent.socket.emit('presence', [here('alice')]);
 		expect(await reader.next('people')).toEqual({people: [here('alice')], isComplete: false});
-		expect(sent.at(-1)).toEqual({connected: [here('alice')], lost: []});
-		expect(peerEvents.greeting(0, listChangesVersion)).toContainEqual(['people', sent.at(-1)]);
+		expect(peerEvents.greeting(0)).toContainEqual(['people', {connected: [here('alice')], lost: []}]);
 		expect(peerEvents.receive(0, 'people', {connected: 'bob'})).toBe(false);
 		expect(peerEvents.receive(0, 'people', {connected: [here('bob')], lost: []})).toBe(true);
 		expect(nicksOf((await reader.next('people')).people)).toBe('alice bob');
@@ -322,7 +316,7 @@ describe('PresenceExchange', () => {
 		expect([reader.unreadCount('people'), silent.unreadCount('people')]).toEqual([0, 0]);
 	});
 
-	test('sends each peer the changes since its greeting, or whole lists if it is older', async () => {
+	test('sends each peer the changes since its greeting', async () => {
 		const sent: unknown[] = [];
 		const {port, endpoint} = await startEndpoint({handlers: {sendToPeers: (...event) => sent.push(event)}});
 		const gateway = await connectClient(port, {...newCredentials(), secret});
@@ -330,16 +324,12 @@ describe('PresenceExchange', () => {
 		await gateway.next('people');
 		gateway.socket.emit('presence', [here('ann'), here('bob')]);
 		await gateway.next('people');
-		endpoint.peerEvents.greeting(1, listChangesVersion);
-		endpoint.peerEvents.greeting(2, listChangesVersion - 1);
+		endpoint.peerEvents.greeting(1);
 		const parts = [[0, 2], {item: here('cy')}];
 		gateway.socket.emit('presenceChanges', {parts});
 		const {people} = await gateway.next('people');
 		expect(nicksOf(people)).toBe('ann bob cy');
-		expect(sent).toEqual([
-			['peopleChanges', {connected: {parts}}, 1],
-			['people', {connected: people, lost: []}, 2],
-		]);
+		expect(sent).toEqual([['peopleChanges', {connected: {parts}}, 1]]);
 	});
 
 	test('takes changes only to a list that the same peer has sent on its connection', async () => {

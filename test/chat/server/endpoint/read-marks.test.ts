@@ -172,7 +172,7 @@ test('sends all read marks to a peer that connects', async () => {
 	const marks = [['0a'.repeat(16), marksOf('#main 5')]];
 	expect(peerEvents.receive(0, 'readMarks', [['ann']])).toBe(false);
 	expect(peerEvents.receive(0, 'readMarks', marks)).toBe(true);
-	expect(peerEvents.greeting(0, protocolVersion)).toContainEqual(['readMarks', marks]);
+	expect(peerEvents.greeting(0)).toContainEqual(['readMarks', marks]);
 });
 
 test('limits the marks of a client to values that later marks can exceed', async () => {
