@@ -202,9 +202,11 @@ export function findCandidates(
 	for (const {head, scanners} of prefilter) {
 		head.lastIndex = 0;
 		while (head.test(lines)) {
-			if (!scanners.some(scanner => scanner.mayMatch(bytes, head.lastIndex))) continue;
-			const start = lines.lastIndexOf('\n', head.lastIndex - 1) + 1;
-			head.lastIndex = lines.indexOf('\n', head.lastIndex) + 1 || lines.length;
+			const text = head.lastIndex;
+			// Finding the end of the line is many times faster than letting the pattern pass over the text.
+			head.lastIndex = lines.indexOf('\n', text) + 1 || lines.length;
+			if (!scanners.some(scanner => scanner.mayMatch(bytes, text))) continue;
+			const start = lines.lastIndexOf('\n', text - 1) + 1;
 			found.set(positionOfLine(lines, start), [start, head.lastIndex]);
 		}
 	}
