@@ -29,10 +29,10 @@ export type LinkTerms = v.InferOutput<typeof termsSchema>;
 /** `word` is the secret behind the link, which viewers never see. */
 export type WebLink = LinkTerms & {readonly word: string};
 
-type Place = Pick<Context, 'folder'>;
-const keyPath = ({folder}: Place): string => join(folder.path, 'web-key');
-const termsPath = ({folder}: Place): string => join(folder.path, 'web-link.json');
-const portPath = ({folder}: Place): string => join(folder.path, 'web-port');
+type WithFolder = Pick<Context, 'folder'>;
+const keyPath = ({folder}: WithFolder): string => join(folder.path, 'web-key');
+const termsPath = ({folder}: WithFolder): string => join(folder.path, 'web-link.json');
+const portPath = ({folder}: WithFolder): string => join(folder.path, 'web-port');
 
 const linkOf = (key: Buffer, terms: LinkTerms): WebLink => ({
 	...terms,
@@ -42,37 +42,37 @@ const linkOf = (key: Buffer, terms: LinkTerms): WebLink => ({
 export const hasExpired = ({expiresAt}: LinkTerms): boolean => expiresAt !== null && Date.now() >= expiresAt;
 
 /** Returns the stored link, or undefined if it is missing or damaged, or if others may have read its key. */
-export const readLink = (place: Place): WebLink | undefined =>
+export const readLink = (context: WithFolder): WebLink | undefined =>
 	attempt(() =>
 		linkOf(
-			readKeyFile(keyPath(place)),
-			v.parse(termsSchema, JSON.parse(decodeText(readSmallFile(termsPath(place))))),
+			readKeyFile(keyPath(context)),
+			v.parse(termsSchema, JSON.parse(decodeText(readSmallFile(termsPath(context))))),
 		),
 	);
 
 /** Replaces the stored link with one that has a new key. Throws the system's error. */
-export function createLink(place: Place, terms: LinkTerms): WebLink {
-	removeLink(place);
-	const link = linkOf(ensureKeyFile(keyPath(place)), terms);
-	saveTerms(place, terms);
+export function createLink(context: WithFolder, terms: LinkTerms): WebLink {
+	removeLink(context);
+	const link = linkOf(ensureKeyFile(keyPath(context)), terms);
+	saveTerms(context, terms);
 	return link;
 }
 
-export function saveTerms(place: Place, {days, expiresAt, listedExpiry, cluster}: LinkTerms): void {
-	writeUserFile(termsPath(place), `${JSON.stringify({days, expiresAt, listedExpiry, cluster})}\n`);
+export function saveTerms(context: WithFolder, {days, expiresAt, listedExpiry, cluster}: LinkTerms): void {
+	writeUserFile(termsPath(context), `${JSON.stringify({days, expiresAt, listedExpiry, cluster})}\n`);
 }
 
 /** Ends the stored link for good. Throws the system's error. */
-export function removeLink(place: Place): void {
+export function removeLink(context: WithFolder): void {
 	// Unlike the removal, this write is flushed, so a power failure cannot bring the link back.
-	writeUserFile(termsPath(place), '');
-	rmSync(keyPath(place), {force: true});
+	writeUserFile(termsPath(context), '');
+	rmSync(keyPath(context), {force: true});
 }
 
 /** Returns the port that the system last chose for the server, or 0. */
-export const readPort = (place: Place): number =>
-	attempt(() => Number(decodeText(readSmallFile(portPath(place))))) || 0;
+export const readPort = (context: WithFolder): number =>
+	attempt(() => Number(decodeText(readSmallFile(portPath(context))))) || 0;
 
 /** Stores the port if possible. Without it, the next server takes another. */
-export const savePort = (place: Place, port: number): void =>
-	attempt(() => writeUserFile(portPath(place), `${port}\n`));
+export const savePort = (context: WithFolder, port: number): void =>
+	attempt(() => writeUserFile(portPath(context), `${port}\n`));

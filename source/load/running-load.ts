@@ -138,12 +138,12 @@ export class RunningLoad {
 
 	async #run(): Promise<LoadResult> {
 		const {timeoutMs, waitsForSkips} = this.#options;
-		let heldAt = Number.NEGATIVE_INFINITY;
+		let skipSeenAt = Number.NEGATIVE_INFINITY;
 		const silence = setInterval(
 			() => {
 				const now = monotonicMs();
-				if (waitsForSkips && this.#connection?.isHeldBySkip) heldAt = now;
-				if (now - Math.max(this.#meter.lastAckAt, heldAt) > timeoutMs) this.#end.resolve('silent');
+				if (waitsForSkips && this.#connection?.isHeldBySkip) skipSeenAt = now;
+				if (now - Math.max(this.#meter.lastAckAt, skipSeenAt) > timeoutMs) this.#end.resolve('silent');
 			},
 			Math.min(100, timeoutMs / 4),
 		);

@@ -31,7 +31,7 @@ export class Notifier {
 		this.#log = log;
 	}
 
-	/** Begins to deliver. Events are held back until then, so that a start that fails has no side effects. */
+	/** Begins to deliver. Events are delayed until then, so that a start that fails has no side effects. */
 	start(status: () => NodeStatus): void {
 		this.#status = status;
 		this.#schedule();

@@ -375,7 +375,7 @@ export class RunningNode implements Node<unknown, unknown> {
 	}
 
 	/**
-	 * Schedules the requests from this turn of the event loop to be proposed as one batch. They are held back
+	 * Schedules the requests from this turn of the event loop to be proposed as one batch. They are delayed
 	 * while the cluster is unreachable, so that aborting them still guarantees that they are not applied.
 	 */
 	#flushSoon(): void {

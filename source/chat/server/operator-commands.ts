@@ -71,9 +71,9 @@ export class OperatorCommands {
 		if (absent.length > 0) return {ok: false, reason: `${listOf(absent)} does not vote`};
 		if (active.length === 2) return {ok: false, reason: `only ${listOf(active)} vote, and both are needed`};
 		const now = this.#host.clock.now();
-		const held = this.#reservation;
-		if (held && held.id !== id && now < held.untilMs && peers.senderOf(held.id)?.run === held.run)
-			return {ok: false, reason: `r${held.id} is about to restart`};
+		const other = this.#reservation;
+		if (other && other.id !== id && now < other.untilMs && peers.senderOf(other.id)?.run === other.run)
+			return {ok: false, reason: `r${other.id} is about to restart`};
 		this.#reservation = {id, run: peers.senderOf(id)?.run, untilMs: now + reservationMs};
 		return {ok: true};
 	}

@@ -12,7 +12,7 @@ const slowSyncValidMs = 3000;
  * arrive even when a slow disk holds back the heartbeats.
  *
  * Round trips are measured without extra packets, as in RTCP (RFC 3550, section 6.4.1): each report echoes
- * the stamp of every peer's last report, with the time for which it was held.
+ * the stamp of every peer's last report, with the time for which it has waited.
  */
 export class PeerTimings {
 	/** The latest round-trip time to each peer, in milliseconds. It is kept after the peer has disconnected. */
@@ -43,9 +43,9 @@ export class PeerTimings {
 		const atMs = this.#now();
 		this.#received.set(peer, {timings, atMs});
 		// An unknown stamp comes from the clock of an earlier process.
-		for (const [id, stamp, heldMs] of timings.echoes)
+		for (const [id, stamp, waitedMs] of timings.echoes)
 			if (id === this.#self && this.#stamps.includes(stamp))
-				this.roundTripsMs.set(peer, Math.max(0, atMs - stamp - heldMs));
+				this.roundTripsMs.set(peer, Math.max(0, atMs - stamp - waitedMs));
 	}
 
 	/** Returns the slow sync that a peer has just reported, or null. */

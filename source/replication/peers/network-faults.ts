@@ -82,7 +82,7 @@ export class NetworkFaults<Message> {
 		if (delivered.length > 0) this.#receive(from, delivered);
 	}
 
-	/** Passes on a disconnection. While the replica is isolated, it is held back until `heal`. */
+	/** Passes on a disconnection. While the replica is isolated, it is delayed until `heal`. */
 	disconnected(peer: ReplicaId) {
 		if (this.#isIsolated) this.#disconnectedPeers.add(peer);
 		else this.#disconnected(peer);

@@ -80,17 +80,17 @@ export class RetransmissionLimiter<Command> {
 
 		const {self, peers} = this.#options;
 		const allowed = messages.filter(outgoing => !repeats.includes(outgoing));
-		let isAnyHeld = false;
+		let isAnyOmitted = false;
 		for (const group of Map.groupBy(repeats, ({message}) => message.type).values()) {
 			for (const peer of [self, ...peers()]) {
 				const addressed = group.filter(({to}) => to === 'all' || to === peer).map(({message}) => message);
 				if (addressed.length === 0) continue;
-				if (peer !== self && !this.#admit(peer, addressed)) isAnyHeld = true;
+				if (peer !== self && !this.#admit(peer, addressed)) isAnyOmitted = true;
 				else for (const message of addressed) allowed.push({to: peer, message, isRepeat: true});
 			}
 		}
 
-		return isAnyHeld ? allowed : messages;
+		return isAnyOmitted ? allowed : messages;
 	}
 
 	onProbe(from: ReplicaId, {type, number}: Probe): void {

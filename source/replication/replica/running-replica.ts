@@ -104,7 +104,7 @@ type Recovered<Command, Machine> = OpenMachine<Machine> & {
  * A replica passes through three stages, and never returns to an earlier one:
  *
  * 1. It recovers until it clears `#earlyEvents` or stops. The state machine applies decisions and the core
- *    may write to the journal, but the tick timer has not started, and protocol events are held back.
+ *    may write to the journal, but the tick timer has not started, and protocol events are delayed.
  *    `#replicaSet` is undefined until `connect`, so an intermediate replica set in the replayed journal
  *    cannot release the replica.
  * 2. It runs. Timers, the peers' messages and completed writes reach the core through `guard`, which first
@@ -153,7 +153,7 @@ export class RunningReplica<
 	/** The slow sync that the peers and observers were last told about. */
 	#slowSync: SlowSync | null = null;
 	readonly #observers: ReplicaObserver<Command>[] = [];
-	/** The events of the recovery, held until observers have been added. Undefined once the loop runs. */
+	/** The events of the recovery, queued until observers have been added. Undefined once the loop runs. */
 	#earlyEvents: ProtocolEvent[] | undefined = [];
 	#replicaSet: ReplicaSet | undefined;
 	/** The pending write of the release marker; set when the cluster releases this replica. Never rejects. */

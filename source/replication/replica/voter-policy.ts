@@ -184,8 +184,8 @@ export class VoterPolicy<Command> {
 		const ready = missing.filter(
 			id => this.#keepsUp(id) && typeof nextVoters(core, livePeers, [id]) === 'object',
 		);
-		// Candidate changes, in order of preference: the full change; the same with one newcomer left out, or
-		// with one extra voter demoted, to keep the count odd; and finally adding the newcomers without removing
+		// Candidate changes, in order of preference: the full change; the same with one new voter left out, or
+		// with one extra voter demoted, to keep the count odd; and finally adding the new voters without removing
 		// anyone.
 		const change = [
 			{added: ready, removed: leaving},
@@ -238,8 +238,8 @@ export function nextVoters<Command>(
 	const behind = added.filter(id => !isCaughtUp(id));
 	if (behind.length > 0) return `${namesOf(behind)} is still catching up`;
 	const kept = configuration.voters.filter(({id}) => ![...added, ...leaving].includes(id));
-	const newcomers = added.map(id => ({id, storageId: alive.get(id)!.storageId}));
-	const voters = inLeadingOrder([...kept, ...newcomers], self, livePeers);
+	const joining = added.map(id => ({id, storageId: alive.get(id)!.storageId}));
+	const voters = inLeadingOrder([...kept, ...joining], self, livePeers);
 	const ids = voters.map(({id}) => id);
 	const answering = ids.filter(id => added.includes(id) || (isVoter(id) && isCaughtUp(id)));
 	if (answering.length < majorityOf(ids.length))

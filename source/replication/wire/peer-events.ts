@@ -73,6 +73,6 @@ export type ReportedTimings = {
 	/** The sender's monotonic clock. */
 	readonly stamp: number;
 	/** For each peer, the `stamp` of its last report, and how long ago that report arrived. */
-	readonly echoes: ReadonlyArray<readonly [peer: ReplicaId, stamp: number, heldMs: number]>;
+	readonly echoes: ReadonlyArray<readonly [peer: ReplicaId, stamp: number, waitedMs: number]>;
 	readonly slowSync: SlowSync | null;
 };

@@ -51,12 +51,12 @@ export class Subscription {
 	#hasLoads = false;
 	#isReadingRecent = false;
 	/** Whether pages are dropped until `release`. The subscription exists even so, because it brings the presence list. */
-	#isHeld: boolean;
+	#awaitsEnd: boolean;
 	#hasDroppedPage = false;
 
 	constructor(options: SubscriptionOptions) {
 		this.#options = options;
-		this.#isHeld = options.from === 'now';
+		this.#awaitsEnd = options.from === 'now';
 		if (typeof options.from === 'object' && 'after' in options.from) {
 			this.#position = options.from.after;
 			this.resumedCluster = options.from.cluster;
@@ -100,7 +100,7 @@ export class Subscription {
 	/** Lets a subscription from `'now'` deliver the messages after a position. */
 	release(after: number): void {
 		const isReplicaAhead = this.#hasDroppedPage || after !== this.#position;
-		this.#isHeld = false;
+		this.#awaitsEnd = false;
 		this.#position = after;
 		if (isReplicaAhead) this.resubscribe();
 	}
@@ -140,7 +140,7 @@ export class Subscription {
 		if (this.isRequesting) this.#options.onAnswered(range, this.#options.now() - this.#activeAt);
 		this.#activeAt = this.#options.now();
 		const isNew = range.end > this.#position;
-		if (isNew && this.#isHeld) {
+		if (isNew && this.#awaitsEnd) {
 			this.#hasDroppedPage = true;
 			this.isRequesting = false;
 			return;
@@ -166,7 +166,7 @@ export class Subscription {
 	/** Resubscribes after `timeoutMs` without an answer, or without the messages up to `lastPosition`. */
 	check(lastPosition: number, timeoutMs: number): void {
 		if (this.#position === null || this.#options.now() - this.#activeAt <= timeoutMs) return;
-		if (this.isRequesting || (this.position < lastPosition && !this.#isHeld)) this.resubscribe();
+		if (this.isRequesting || (this.position < lastPosition && !this.#awaitsEnd)) this.resubscribe();
 	}
 
 	/** Requests the messages after the last delivered one. */

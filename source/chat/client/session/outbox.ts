@@ -72,27 +72,27 @@ export class Outbox {
 	/** The entries by their key in the store. */
 	readonly #entries = new Map<number, OutboxEntry>();
 	/** Adopted entries that are not offered until the cluster is known, since a restore voids references. */
-	readonly #held: OutboxEntry[];
+	readonly #unoffered: OutboxEntry[];
 	#cluster: string | null = null;
 	#state: 'saved' | 'changed' | 'closed' = 'saved';
 
 	constructor(file: OutboxFile, client: OutboxClient) {
 		this.#file = file;
 		this.#client = client;
-		this.#held = [...file.entries];
-		while (this.#held[0] && !this.#held[0].target?.reference) this.#offer(this.#held.shift()!);
+		this.#unoffered = [...file.entries];
+		while (this.#unoffered[0] && !this.#unoffered[0].target?.reference) this.#offer(this.#unoffered.shift()!);
 	}
 
 	/** The number of adopted messages that are offered only once a replica has been reached. */
 	get heldCount(): number {
-		return this.#held.length;
+		return this.#unoffered.length;
 	}
 
 	/** Must be called before any request is sent on the connection. A client never changes its cluster. */
 	onConnected(cluster: string): void {
 		if (this.#cluster !== null) return;
 		this.#cluster = cluster;
-		for (const entry of this.#held.splice(0)) {
+		for (const entry of this.#unoffered.splice(0)) {
 			if (entry.cluster === cluster || !entry.target?.reference) this.#offer(entry);
 			else if (entry.text !== '') this.#offer(withoutReference(entry));
 		}
@@ -132,7 +132,7 @@ export class Outbox {
 	save(): void {
 		if (this.#state !== 'changed') return;
 		this.#state = 'saved';
-		this.#file.write([...this.#entries.values(), ...this.#held]);
+		this.#file.write([...this.#entries.values(), ...this.#unoffered]);
 	}
 
 	/** Saves for the last time, so that the next client can find out what became of the requests in flight. */

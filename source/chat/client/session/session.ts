@@ -105,15 +105,21 @@ export class Session {
 	#current: SessionOperation | null = null;
 	/** The request in flight: the current message, or the session opening that precedes it. */
 	#request: ClientRequest | null = null;
+	/** How often `#request` has been sent. */
 	#requestAttempts = 0;
+	/** How often the current message has been sent, under any sequence number. */
 	#messageAttempts = 0;
-	/** The slot of the last result, and one known to precede the decision of the current request. */
+	/** The slot of the last result. */
 	#lastSlot: Slot = 0;
+	/** A slot that is known to precede the decision of the current request. */
 	#requestedAfter: Slot = 0;
+	/** How many `busy` results the current request has had. */
 	#busyCount = 0;
+	/** The slot that opened the session, or 0 if it must be opened. */
 	#session: Slot = 0;
 	/** The nick that the session was opened with. */
 	#sessionNick = '';
+	/** The last sequence number that the session has used. */
 	#sequence = 0;
 	/** Why the session is closed, or null while it is not. */
 	#end: OpenFailure | null = null;

@@ -106,11 +106,11 @@ function findOutage(
 	const needed = majorityOf(voters.length);
 	const witness = bestOf(witnesses.filter(each => each.hasQuorum && !isCutOff(each.faults ?? null)));
 	if (witness === undefined) {
-		const isHeldBack = witnesses.some(
+		const isStalled = witnesses.some(
 			({activeVoters}) =>
 				voters.filter(id => activeVoters.includes(id) || slow.includes(id)).length >= needed,
 		);
-		return isHeldBack && slow.length > 0 ? slowDisk : explainSilence(voters, witnesses);
+		return isStalled && slow.length > 0 ? slowDisk : explainSilence(voters, witnesses);
 	}
 
 	const {activeVoters, fullDisks, hole, isHoleSkipped, view} = witness;

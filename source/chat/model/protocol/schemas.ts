@@ -217,7 +217,7 @@ export const clientEvents = {
 			withGroups: v.exactOptional(v.literal(true)),
 			/** Says that pages may have the short form of message-runs.ts. */
 			takesRuns: v.exactOptional(v.literal(true)),
-			/** Declines the `guests` of the roster, which change with every newcomer. A replica may ignore it. */
+			/** Declines the `guests` of the roster, which change with every new nick. A replica may ignore it. */
 			withoutGuests: v.exactOptional(v.literal(true)),
 		}),
 		v.object({role: v.literal('administrator'), version: count, nonce: hexId, proof: digest}),
@@ -275,7 +275,7 @@ export const clientEvents = {
 	hash: object({slot: count}),
 	/** Requests a linearizable read, superseding an unanswered one. */
 	confirm: object({round: count}),
-	/** Runs a fault or operator command. Only administrators may send it. */
+	/** Runs a fault command or, despite its name, an operator command. Only administrators may send it. */
 	faultCommand: variant('kind', [
 		v.object({by: nick, kind: v.picklist(['kill', 'isolate', 'heal'])}),
 		// Skips `slot`, or the leader's next free slot if it is null.

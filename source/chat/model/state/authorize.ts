@@ -10,10 +10,10 @@ export type Asker =
 	| {readonly kind: 'removed'}
 	| {
 			/**
-			 * Of those who are not members, an `operator` holds the cluster secret, a `guest` is in an open chat,
-			 * and an `outsider` needs an invitation.
+			 * Of those who are not members, an `operator` holds the cluster secret, an open chat has `admitted` others,
+			 * and the rest are `uninvited`.
 			 */
-			readonly kind: 'member' | 'operator' | 'guest' | 'outsider';
+			readonly kind: 'member' | 'operator' | 'admitted' | 'uninvited';
 			readonly person: string;
 			readonly hasNick: boolean;
 			readonly renames: number;
@@ -40,8 +40,8 @@ type Grant = {readonly person: string} & (
 export function authorize(opener: Opener, {asker, name, invitation, time}: Facts): Grant | Denial {
 	if (asker.kind === 'removed') return 'deviceRemoved';
 	const {person, hasNick} = asker;
-	const isNew = asker.kind === 'outsider' || !hasNick;
-	if (asker.kind === 'outsider') {
+	const isNew = asker.kind === 'uninvited' || !hasNick;
+	if (asker.kind === 'uninvited') {
 		if (!invitation) return opener.invitation === null ? 'notMember' : 'invitationUnknown';
 		const denial = invitationDenial(invitation, time);
 		if (denial) return denial;

@@ -11,12 +11,12 @@ import type {Writer} from './session-table.ts';
 import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './types.ts';
 
 /**
- * How many non-members are remembered. Beyond this, those with the fewest messages are evicted first, and lose their
+ * How many guests are remembered. Beyond this, those with the fewest messages are evicted first, and lose their
  * names and linked devices. Identities cost nothing in an open chat, so a single network can fill the table.
  */
-const maxStrangers = 5000;
-/** How many of the most recent strangers are exempt from eviction, since everyone starts with no messages. */
-const maxNewcomers = 1000;
+const maxGuests = 5000;
+/** How many of the most recent guests are exempt from eviction, since everyone starts with no messages. */
+const maxRecentGuests = 1000;
 /** The number of messages that makes a person a regular. Counting stops there. */
 const regularMessages = 8;
 /** How many denials are remembered for deduplication. Retries arrive within seconds, so few are needed. */
@@ -53,7 +53,7 @@ type PersonRow = readonly [person: string, messages: number, renames: number];
 /** The serializable form of `Members`. */
 export type MembersState = {
 	readonly members: readonly PersonRow[];
-	/** People who own a name but are not members, least recently seen first. */
+	/** The guests, who own a name but are not members, least recently seen first. */
 	readonly strangers: readonly PersonRow[];
 	/** The members that are gateways, and may therefore act for many users. */
 	readonly gateways: readonly string[];
@@ -84,9 +84,10 @@ export const noMembers: MembersState = {
  * The part of the replicated state that tracks people. It applies their requests to the tables of names,
  * invitations and devices.
  *
- * `DeviceTable` assigns the ids of people. Between calls:
+ * `DeviceTable` assigns the ids of people. These invariants hold between calls. Only the tests and the
+ * simulator check them, because a failure here would stop every replica, at the same slot of every start:
  *
- * - A person owns a name exactly if they are in `#members` or in `#strangers`, and nobody is in both. `#find`
+ * - A person owns a name exactly if they are in `#members` or in `#guests`, and nobody is in both. `#find`
  *   therefore also tells whether somebody has a nick. All `#gateways` are members.
  * - A name has at most one owner, and a retired name has none. A rename keeps the former names, so that
  *   messages to them reach the same person.
@@ -94,13 +95,13 @@ export const noMembers: MembersState = {
  *   removed one is nobody for as long as the table remembers it, which for a first device is forever.
  *   `revoke` does not mark devices as removed: each remaining one becomes a new person, without a
  *   name. Rights belong to people, so a device must go through `personOf` before any check.
- * - There are at most `maxStrangers` strangers. Only strangers are evicted, which frees their names. A member
- *   leaves only by `revoke`, which retires the names instead. The order of `#strangers` decides who is exempt
+ * - There are at most `maxGuests` guests. Only guests are evicted, which frees their names. A member
+ *   leaves only by `revoke`, which retires the names instead. The order of `#guests` decides who is exempt
  *   from eviction and breaks ties, so `state` must keep it, or replicas would evict different people.
  */
 export class Members {
 	readonly #members: Map<string, Person>;
-	readonly #strangers: Map<string, Person>;
+	readonly #guests: Map<string, Person>;
 	readonly #names: NameTable;
 	/** Tells for whom a name has stood. */
 	readonly nameHistory: Pick<NameTable, 'mayHaveChangedHands' | 'formerOwnersOf' | 'droppedContactsOf'>;
@@ -129,13 +130,13 @@ export class Members {
 		this.nameHistory = this.#names;
 		this.#invitations = new InvitationTable(from.invitations);
 		this.#members = new Map(from.members.map(fromRow));
-		this.#strangers = new Map(from.strangers.map(fromRow));
+		this.#guests = new Map(from.strangers.map(fromRow));
 	}
 
 	state(): MembersState {
 		return {
 			members: Array.from(this.#members, toRow),
-			strangers: Array.from(this.#strangers, toRow),
+			strangers: Array.from(this.#guests, toRow),
 			gateways: [...this.#gateways],
 			renamed: [...this.#renamed],
 			devices: this.#devices.state(),
@@ -188,9 +189,9 @@ export class Members {
 		return people.slice(0, maxListedMembers).flatMap(person => this.namesOf(person).nick ?? []);
 	}
 
-	/** Returns the nicks of the people who are no members, such as operators. */
+	/** Returns the nicks of the guests, including operators. */
 	guestNicks(): readonly string[] {
-		return [...this.#strangers.keys()].flatMap(person => this.namesOf(person).nick ?? []);
+		return [...this.#guests.keys()].flatMap(person => this.namesOf(person).nick ?? []);
 	}
 
 	ownerOf(nameKey: string): string | undefined {
@@ -244,7 +245,7 @@ export class Members {
 
 	/** Whether the person is a member, or has written at least `regularMessages` messages. */
 	isRegular(person: string): boolean {
-		return this.#members.has(person) || (this.#strangers.get(person)?.messages ?? 0) >= regularMessages;
+		return this.#members.has(person) || (this.#guests.get(person)?.messages ?? 0) >= regularMessages;
 	}
 
 	countMessage(person: string): void {
@@ -458,7 +459,7 @@ export class Members {
 	#changeDenial(sender: DeviceSender): Denial | undefined {
 		const asker = this.#askerOf(sender);
 		if (asker.kind === 'removed') return 'deviceRemoved';
-		if (asker.kind === 'outsider') return 'notMember';
+		if (asker.kind === 'uninvited') return 'notMember';
 		return asker.hasNick ? undefined : 'noName';
 	}
 
@@ -471,8 +472,8 @@ export class Members {
 		if (this.#members.has(person)) return;
 		this.version++;
 		this.rosterVersion++;
-		this.#members.set(person, this.#strangers.get(person) ?? {messages: 0, renames: 0});
-		this.#strangers.delete(person);
+		this.#members.set(person, this.#guests.get(person) ?? {messages: 0, renames: 0});
+		this.#guests.delete(person);
 	}
 
 	/**
@@ -508,20 +509,20 @@ export class Members {
 	}
 
 	#find(person: string): Person | undefined {
-		return this.#members.get(person) ?? this.#strangers.get(person);
+		return this.#members.get(person) ?? this.#guests.get(person);
 	}
 
-	/** Marks a stranger as recently seen, which moves them to the back of the eviction order. */
+	/** Marks a guest as recently seen, which moves them to the back of the eviction order. */
 	#keep(person: string): void {
-		const known = this.#strangers.get(person);
+		const known = this.#guests.get(person);
 		if (!known) return;
-		this.#strangers.delete(person);
-		this.#strangers.set(person, known);
+		this.#guests.delete(person);
+		this.#guests.set(person, known);
 	}
 
 	#setNick(person: string, name: Name): void {
 		const known = this.#find(person);
-		if (!known) this.#strangers.set(person, {messages: 0, renames: 0});
+		if (!known) this.#guests.set(person, {messages: 0, renames: 0});
 		else if (this.#names.namesOf(person).length > 0) {
 			if (this.ownerOf(name.key) !== person) known.renames++;
 			this.#renamed.delete(person);
@@ -531,15 +532,15 @@ export class Members {
 		this.#names.setNick(person, name);
 		this.version++;
 		this.#onNamesChanged(person);
-		if (this.#strangers.size > maxStrangers) this.#forget(this.#quietestStranger());
+		if (this.#guests.size > maxGuests) this.#forget(this.#quietestGuest());
 	}
 
-	/** Returns the stranger to evict: the one with the fewest messages, and among those the least recently seen. */
-	#quietestStranger(): string {
-		let quietest = firstKey(this.#strangers);
+	/** Returns the guest to evict: the one with the fewest messages, and among those the least recently seen. */
+	#quietestGuest(): string {
+		let quietest = firstKey(this.#guests);
 		let fewest = regularMessages;
-		let remaining = this.#strangers.size - maxNewcomers;
-		for (const [person, {messages}] of this.#strangers) {
+		let remaining = this.#guests.size - maxRecentGuests;
+		for (const [person, {messages}] of this.#guests) {
 			if (remaining-- === 0 || fewest === 0) break;
 			if (messages >= fewest) continue;
 			quietest = person;
@@ -559,14 +560,14 @@ export class Members {
 		this.#names.release(person);
 		this.#invitations.remove(this.#invitations.linksOf(person));
 		this.#members.delete(person);
-		this.#strangers.delete(person);
+		this.#guests.delete(person);
 		this.#gateways.delete(person);
 		this.#renamed.delete(person);
 		this.#devices.forget(person);
 	}
 }
 
-const nonMemberKinds = {secret: 'operator', open: 'guest', none: 'outsider'} as const;
+const nonMemberKinds = {secret: 'operator', open: 'admitted', none: 'uninvited'} as const;
 
 const toName = ({nameKey: key, spelling}: Opener | InviteRequest, nick: string): Name =>
 	spelling === undefined ? {key, nick} : {key, nick, spelling};

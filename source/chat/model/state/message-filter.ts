@@ -155,11 +155,11 @@ export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
 	const byText = Map.groupBy<string, Selection>(any ?? [filter], each => each.text ?? '');
 	if (byText.size > maxTexts) return undefined;
 	const searches = Array.from(byText, ([text, selections]) => {
-		const places = selections.map(each =>
-			each.room === undefined && each.text === undefined ? '' : placePattern(each.room),
+		const rooms = selections.map(each =>
+			each.room === undefined && each.text === undefined ? '' : patternOfRoom(each.room),
 		);
 		const words = searchWords(text);
-		const head = `${writer}(?:${[...new Set(places)].sort().join('|')})(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
+		const head = `${writer}(?:${[...new Set(rooms)].sort().join('|')})(?:"is\\w+":true,)*(?:"reference":\\{[^}]*\\},)?"text":"${signPattern(words)}`;
 		return {head, scanner: new WordScanner(words)};
 	});
 	return Array.from(
@@ -178,7 +178,7 @@ export function createPrefilter(filter: ResolvedFilter): Prefilter | undefined {
 const signPattern = (words: readonly string[]): string =>
 	/[@:]/.test(words.join('')) ? '(?![^"@:\\\\\\xe2\\xef]*")' : '';
 
-function placePattern(room: string | undefined): string {
+function patternOfRoom(room: string | undefined): string {
 	if (room === undefined)
 		return `"nick":"[^"]*",(?!"room":"${loadRoom}")(?:"(?:room|readers|salt)":(?:"[^"]*"|\\[[^\\]]*\\]),)*`;
 	if (room === privately) return '"readers":[^\\n]*?';

@@ -37,8 +37,8 @@ export function resolvePrivate(
 	const isMeant = createMeaningTest(requested, members);
 	const changed = recipients.find(({person}, index) => !isMeant(index, person));
 	if (changed) return objectTo(changed.name, 'recipientChanged', recipients);
-	const place = addressedTo(recipients, author || target.readers![0]!);
-	return place.readers.length > maxPeople ? 'groupTooLarge' : {...target, ...place};
+	const addressed = addressedTo(recipients, author || target.readers![0]!);
+	return addressed.readers.length > maxPeople ? 'groupTooLarge' : {...target, ...addressed};
 }
 
 /** Returns why a reply or an edit may not go to the readers in `target`, which are those of its original. */
@@ -54,9 +54,9 @@ export function objectionToReference(
 	if (isChecked && !(gone && recipients.length > 1)) {
 		const isMeant = createMeaningTest(requested, members);
 		const names = namesOf(requested.room ?? '@');
-		const stranger = names.find((_, index) => !target.readers!.some(person => isMeant(index, person)));
+		const excluded = names.find((_, index) => !target.readers!.some(person => isMeant(index, person)));
 		const omitted = recipients.find(({person}) => !names.some((_, index) => isMeant(index, person)));
-		const name = stranger ?? omitted?.name;
+		const name = excluded ?? omitted?.name;
 		if (name !== undefined) return objectTo(name, 'otherConversation', recipients);
 	}
 

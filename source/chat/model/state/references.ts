@@ -96,13 +96,13 @@ export class References {
 		original: Original | null,
 		person: string,
 	): Target | Denial {
-		const place = original && placeOf(original, requested, person);
-		if (!original || !place) return 'messageUnknown';
+		const audience = original && audienceFor(original, requested, person);
+		if (!original || !audience) return 'messageUnknown';
 		if (this.#erased.has(reference.position)) return 'messageRedacted';
 		const checked = this.#check(reference, original, person);
 		if (typeof checked === 'string') return checked;
 		return {
-			...place,
+			...audience,
 			...(requested.isNotice && {isNotice: true}),
 			reference: {...checked, nick: original.nick},
 		};
@@ -161,7 +161,7 @@ export class References {
  * Returns the room and readers for a reply or amendment to `original`. Returns undefined if `person` may not
  * read the original or addressed a different conversation, so a private reply can never become public.
  */
-function placeOf(
+function audienceFor(
 	original: Original,
 	{room, salt, withGroups}: RequestTarget,
 	person: string,

@@ -39,22 +39,22 @@ const [quote, backslash, letterU] = [0x22, 0x5c, 0x75];
 
 /** Looks for all words of a query in one pass, with the shift-and algorithm of Baeza-Yates and Gonnet. */
 export class WordScanner {
-	/** For each letter, the bits of the places at which the words have it. */
-	readonly #places = new Int32Array(letterMask + 1);
+	/** For each letter, the bits of the offsets at which the words have it. */
+	readonly #offsets = new Int32Array(letterMask + 1);
 	/** The bits of the words' first and last letters. */
 	readonly #firsts: number = 0;
 	readonly #lasts: number = 0;
 
 	/** `words` are in their `searchable` form. */
 	constructor(words: readonly string[]) {
-		let place = 0;
+		let offset = 0;
 		// The longest words are likely to be the rarest.
 		for (const word of words.map(skeletonOf).sort((one, other) => other.length - one.length)) {
-			const letters = word.slice(0, maxQueryLetters - place);
+			const letters = word.slice(0, maxQueryLetters - offset);
 			if (letters.length === 0) break;
-			this.#firsts |= 1 << place;
-			for (const letter of letters) this.#places[letter]! |= 1 << place++;
-			this.#lasts |= 1 << (place - 1);
+			this.#firsts |= 1 << offset;
+			for (const letter of letters) this.#offsets[letter]! |= 1 << offset++;
+			this.#lasts |= 1 << (offset - 1);
 		}
 	}
 
@@ -63,7 +63,7 @@ export class WordScanner {
 	 * is malformed.
 	 */
 	mayMatch(bytes: Buffer, start: number): boolean {
-		const places = this.#places;
+		const offsets = this.#offsets;
 		const firsts = this.#firsts;
 		if (firsts === 0) return true;
 		translations ??= new Int32Array(0x110000);
@@ -94,7 +94,7 @@ export class WordScanner {
 			if (letters === notTranslated) letters = table[code] = translate(code);
 			if (letters === anyLetters) return true;
 			for (; letters > 0; letters >>= letterBits) {
-				matching = ((matching << 1) | firsts) & places[letters & letterMask]!;
+				matching = ((matching << 1) | firsts) & offsets[letters & letterMask]!;
 				matched |= matching;
 			}
 		}

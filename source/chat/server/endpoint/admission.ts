@@ -12,15 +12,15 @@ import type {ClientRequest, Denial, SubmittedRequest} from '../../model/state/ty
 import {completeRequest, type Refusal} from './request-completion.ts';
 
 /** The authenticated user or program behind a connection. */
-export type Visitor = {
+export type Principal = {
 	readonly role: EndpointHello['role'];
-	/** The id of the visitor's key (see `deviceIdOf`); empty for administrators. */
+	/** The id of the principal's key (see `deviceIdOf`); empty for administrators. */
 	readonly device: string;
 	/** The person that the device acts as at this moment; empty for administrators and removed devices. */
 	readonly person: string;
-	/** Whether the visitor has proved knowledge of the cluster secret. */
+	/** Whether the principal has proved knowledge of the cluster secret. */
 	readonly isTrusted: boolean;
-	/** Set if the chat is open to the visitor: to everybody, or to an account that the visitor has proved. */
+	/** Set if the chat is open to the principal: to everybody, or to an account that the principal has proved. */
 	readonly isChatOpen?: true;
 	/** Set if the person connects through an invited or trusted gateway; see `shareOf`. */
 	readonly isBehindGateway?: true;
@@ -30,14 +30,14 @@ export type Visitor = {
 	readonly isUnconfirmed?: true;
 	/** If set, all of this person's requests on the connection are denied for this reason. */
 	readonly denial?: Denial;
-	/** Hash of the invitation token that the visitor presented, if any. */
+	/** Hash of the invitation token that the principal presented, if any. */
 	readonly invitation: string | null;
 	/** The replica's own proof of the cluster secret, sent back to administrators for mutual authentication. */
 	readonly proof: string | null;
 };
 
-/** Whether the visitor is trusted or an invited gateway, and may therefore multiplex any number of people. */
-export const mayMultiplex = ({isTrusted, person}: Visitor, members: Members): boolean =>
+/** Whether the principal is trusted or an invited gateway, and may therefore multiplex any number of people. */
+export const mayMultiplex = ({isTrusted, person}: Principal, members: Members): boolean =>
 	isTrusted || members.isGateway(person);
 
 /** Maximum number of people, besides the one who authenticated it, on a non-gateway connection. */
@@ -49,9 +49,9 @@ type SentChallenge = {readonly nonce: string; readonly version: number};
 
 /** The authentication state of a connection that has completed the handshake. */
 type AuthenticatedConnection = SentChallenge & {
-	readonly visitor: Visitor | null;
+	readonly principal: Principal | null;
 	/** Additional people on the connection, keyed by device id. */
-	readonly others: Map<string, Visitor>;
+	readonly others: Map<string, Principal>;
 	/** Cache of the additional people's verified signatures, each prefixed with its public key. */
 	readonly signatures: Set<string>;
 };
@@ -93,8 +93,8 @@ export class Admission {
 		this.#pin = options.certificate && pinOf(options.certificate);
 	}
 
-	/** Authenticates the hello that answers `challenge`. Returns the visitor, or the reason for refusing it. */
-	identify(hello: EndpointHello | OtherHello, challenge: SentChallenge): Visitor | string {
+	/** Authenticates the hello that answers `challenge`. Returns the principal, or the reason for refusing it. */
+	identify(hello: EndpointHello | OtherHello, challenge: SentChallenge): Principal | string {
 		const {id, identity, secret} = this.#options;
 		const {nonce: serverNonce, version} = challenge;
 		// A program that does not know a denial stops retrying, and tells its user to upgrade.
@@ -116,11 +116,11 @@ export class Admission {
 			return {role: hello.role, device: '', person: '', isTrusted: true, invitation: null, proof};
 		}
 
-		const visitor = this.#verify(hello, challenge);
-		if (!visitor) return 'invalid signature';
+		const principal = this.#verify(hello, challenge);
+		if (!principal) return 'invalid signature';
 		const {proof, role} = hello;
 		const known = this.#withPerson({
-			...visitor,
+			...principal,
 			...this.#opennessTo(hello, challenge),
 			...(hello.withGroups && {withGroups: true}),
 			role,
@@ -135,7 +135,7 @@ export class Admission {
 	#opennessTo(
 		{account, publicKey}: SignedPerson,
 		{nonce, version}: SentChallenge,
-	): Pick<Visitor, 'isChatOpen'> {
+	): Pick<Principal, 'isChatOpen'> {
 		const {accountKey, id, identity, isOpen} = this.#options;
 		const handshake = challengeHandshake({...identity, id, nonce, version}, publicKey);
 		return isOpen || (accountKey && isValidProof(account, accountKey, 'dialer', handshake))
@@ -143,17 +143,17 @@ export class Admission {
 			: {};
 	}
 
-	/** Whether the visitor is unknown to this replica, which may just not have applied their invitation yet. */
-	#cannotJudge(visitor: VerifiedDevice): boolean {
-		return isUnknownDevice(this.refusalOf(visitor)) && !this.#options.isUpToDate();
+	/** Whether the principal is unknown to this replica, which may just not have applied their invitation yet. */
+	#cannotJudge(principal: VerifiedDevice): boolean {
+		return isUnknownDevice(this.refusalOf(principal)) && !this.#options.isUpToDate();
 	}
 
 	/** Authenticates an additional person. Returns them, or a reason to close the connection. */
-	addPerson(connection: AuthenticatedConnection, signed: SignedPerson): Visitor | string {
-		const {others, signatures, visitor} = connection;
-		const isGateway = mayMultiplex(visitor!, this.#options.chat().members);
+	addPerson(connection: AuthenticatedConnection, signed: SignedPerson): Principal | string {
+		const {others, signatures, principal} = connection;
+		const isGateway = mayMultiplex(principal!, this.#options.chat().members);
 		const isChecked = signatures.has(signed.publicKey + signed.signature);
-		const known = isChecked ? visitorOf(signed) : this.#verify(signed, connection);
+		const known = isChecked ? principalOf(signed) : this.#verify(signed, connection);
 		if (!known) return 'invalid signature';
 		if (!isChecked && signatures.size >= maxSignatures) signatures.clear();
 		// A gateway has too many users for so small a cache.
@@ -164,44 +164,44 @@ export class Admission {
 			...known,
 			...this.#opennessTo(signed, connection),
 			...(isGateway && {isBehindGateway: true}),
-			...(visitor!.withGroups && {withGroups: true}),
+			...(principal!.withGroups && {withGroups: true}),
 			...(this.#cannotJudge(known) && {isUnconfirmed: true}),
 		});
 		others.set(other.device, other);
 		return other;
 	}
 
-	/** Whether a visitor still acts as a person, and may read the chat. */
-	hasAccess(visitor: Visitor): boolean {
-		return visitor.person !== '' && !this.refusalOf(visitor);
+	/** Whether a principal still acts as a person, and may read the chat. */
+	hasAccess(principal: Principal): boolean {
+		return principal.person !== '' && !this.refusalOf(principal);
 	}
 
 	/** Whether this replica has to catch up before it can admit or deny an additional person. */
-	awaitsConfirmation(visitor: Visitor): boolean {
-		return visitor.isUnconfirmed === true && this.#cannotJudge(visitor);
+	awaitsConfirmation(principal: Principal): boolean {
+		return principal.isUnconfirmed === true && this.#cannotJudge(principal);
 	}
 
 	/**
 	 * Removes the devices that were removed or have lost access from `others`, and returns their ids. That includes
 	 * readers, because a gateway passes some texts between its users without asking a replica.
 	 */
-	removeDenied(others: Map<string, Visitor>): string[] {
-		const isDenied = (visitor: Visitor) =>
-			this.hasAccess(visitor)
-				? this.writeDenial(visitor) === 'readOnly' && this.#options.isUpToDate()
-				: !this.awaitsConfirmation(visitor);
-		const denied = Array.from(others).flatMap(([device, visitor]) => (isDenied(visitor) ? device : []));
+	removeDenied(others: Map<string, Principal>): string[] {
+		const isDenied = (principal: Principal) =>
+			this.hasAccess(principal)
+				? this.writeDenial(principal) === 'readOnly' && this.#options.isUpToDate()
+				: !this.awaitsConfirmation(principal);
+		const denied = Array.from(others).flatMap(([device, principal]) => (isDenied(principal) ? device : []));
 		for (const device of denied) others.delete(device);
 		return denied;
 	}
 
 	/** Looks the person up on every use, so that a removed device loses its rights as soon as the log says so. */
-	#withPerson(visitor: VerifiedDevice): Visitor {
+	#withPerson(principal: VerifiedDevice): Principal {
 		const {chat} = this.#options;
 		return {
-			...visitor,
+			...principal,
 			get person() {
-				return chat().members.personOf(visitor.device);
+				return chat().members.personOf(principal.device);
 			},
 		};
 	}
@@ -209,39 +209,41 @@ export class Admission {
 	#verify(signed: SignedPerson, {nonce: serverNonce, version}: SentChallenge): VerifiedDevice | undefined {
 		const {id, identity} = this.#options;
 		const hello = {...identity, version, server: id, serverNonce, certificate: this.#pin};
-		return isValidSignature(signed.publicKey, signed.signature, hello) ? visitorOf(signed) : undefined;
+		return isValidSignature(signed.publicKey, signed.signature, hello) ? principalOf(signed) : undefined;
 	}
 
-	/** Returns the reason the visitor may not read the chat, or undefined if they may. */
+	/** Returns the reason the principal may not read the chat, or undefined if they may. */
 	refusalOf({denial, device, isTrusted, isChatOpen, invitation}: VerifiedDevice): Denial | undefined {
 		if (denial) return denial;
 		return isTrusted || isChatOpen ? undefined : this.#options.readDenial(device, invitation);
 	}
 
 	/**
-	 * Returns the reason the visitor may not write now, or undefined if they may. The log cannot decide that alone,
+	 * Returns the reason the principal may not write now, or undefined if they may. The log cannot decide that alone,
 	 * because it knows only whether the chat was open when a session began.
 	 */
-	writeDenial(visitor: Visitor): Denial | undefined {
-		const refusal = this.refusalOf(visitor);
-		if (refusal || visitor.isTrusted) return refusal;
+	writeDenial(principal: Principal): Denial | undefined {
+		const refusal = this.refusalOf(principal);
+		if (refusal || principal.isTrusted) return refusal;
 		const {members} = this.#options.chat();
-		if (visitor.person === '') return 'deviceRemoved';
-		if (visitor.isChatOpen || members.isMember(visitor.person)) return undefined;
-		return members.invitationOf(visitor.invitation)?.access === 'read' ? 'readOnly' : 'notMember';
+		if (principal.person === '') return 'deviceRemoved';
+		if (principal.isChatOpen || members.isMember(principal.person)) return undefined;
+		return members.invitationOf(principal.invitation)?.access === 'read' ? 'readOnly' : 'notMember';
 	}
 
 	/** Returns the request in the form in which it is replicated, or the reason it is denied. */
-	complete(request: ClientRequest, visitor: Visitor): SubmittedRequest | Refusal {
+	complete(request: ClientRequest, principal: Principal): SubmittedRequest | Refusal {
 		const {chat, newSalt} = this.#options;
-		if (visitor.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
-		if (request.type === 'openSession' && this.#reusesInvitation(visitor)) return 'invitationUsed';
-		const denial = this.#isJoining(request, visitor) ? this.refusalOf(visitor) : this.writeDenial(visitor);
-		return denial ?? completeRequest(request, visitor, chat(), visitor.isChatOpen === true, newSalt);
+		if (principal.isBehindGateway && deviceChanges.has(request.type)) return 'linkForbidden';
+		if (request.type === 'openSession' && this.#reusesInvitation(principal)) return 'invitationUsed';
+		const denial = this.#isJoining(request, principal)
+			? this.refusalOf(principal)
+			: this.writeDenial(principal);
+		return denial ?? completeRequest(request, principal, chat(), principal.isChatOpen === true, newSalt);
 	}
 
 	/** Whether a request may redeem an invitation or a link, or follow one that has. The log then decides on it. */
-	#isJoining({type}: ClientRequest, {invitation}: Visitor): boolean {
+	#isJoining({type}: ClientRequest, {invitation}: Principal): boolean {
 		if (type === 'message') return false;
 		const found = this.#options.chat().members.invitationOf(invitation);
 		return found?.usedBy === null && found.access !== 'read';
@@ -251,16 +253,16 @@ export class Admission {
 	 * Whether a new device presents an invitation that another has used. An open chat could admit it, but as a
 	 * second person, which can never be linked to the first.
 	 */
-	#reusesInvitation({device, invitation, isTrusted, person}: Visitor): boolean {
+	#reusesInvitation({device, invitation, isTrusted, person}: Principal): boolean {
 		const {chat, readDenial} = this.#options;
 		if (isTrusted || readDenial(device, invitation) !== 'invitationUsed') return false;
 		return chat().members.namesOf(person).nick === null;
 	}
 }
 
-type VerifiedDevice = Omit<Visitor, 'person'>;
+type VerifiedDevice = Omit<Principal, 'person'>;
 
-const visitorOf = ({invitation, publicKey}: SignedPerson): VerifiedDevice => ({
+const principalOf = ({invitation, publicKey}: SignedPerson): VerifiedDevice => ({
 	role: 'client',
 	device: deviceIdOf(publicKey),
 	isTrusted: false,

@@ -4,7 +4,7 @@ import {estimatePageBytes, minPageBytes, Receipts} from '../../model/protocol/sl
 import {chooseVersion} from '../../model/protocol/versions.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {ChatMessage} from '../../model/state/types.ts';
-import type {Admission, Visitor} from './admission.ts';
+import type {Admission, Principal} from './admission.ts';
 import {AnnouncedPeople} from './announced-people.ts';
 import type {ClientSocket, ConnectionUsage} from './client-network.ts';
 
@@ -16,17 +16,17 @@ const clientBytes = 600;
 
 /** The state of a connection from a client, monitor or administrator. */
 export class ClientConnection implements ConnectionUsage {
-	/** The authenticated visitor; null until the hello is accepted. */
-	visitor: Visitor | null = null;
+	/** The authenticated principal; null until the hello is accepted. */
+	principal: Principal | null = null;
 	readonly nonce: string;
 	readonly version: number;
 	readonly address: string;
 	/** The networks that contain the remote address, widest first. */
 	readonly networks: readonly string[];
 	/** Additional people on this connection, keyed by device id. */
-	readonly others = new Map<string, Visitor>();
-	/** Owners of the sessions that do not belong to the visitor, keyed by session id. */
-	readonly #owners = new Map<string, Visitor>();
+	readonly others = new Map<string, Principal>();
+	/** Owners of the sessions that do not belong to the principal, keyed by session id. */
+	readonly #owners = new Map<string, Principal>();
 	/** Age of the connection, as accumulated by `advanceTime`. */
 	ageMs = 0;
 	hasSentHello = false;
@@ -76,7 +76,7 @@ export class ClientConnection implements ConnectionUsage {
 	}
 
 	get isTrusted(): boolean {
-		return this.visitor?.isTrusted === true;
+		return this.principal?.isTrusted === true;
 	}
 
 	get stateBytes(): number {
@@ -87,17 +87,17 @@ export class ClientConnection implements ConnectionUsage {
 		return this.networks[0]!;
 	}
 
-	get role(): Visitor['role'] | null {
-		return this.visitor?.role ?? null;
+	get role(): Principal['role'] | null {
+		return this.principal?.role ?? null;
 	}
 
 	/** Returns the person who owns this client's session. */
-	visitorOf(client: string): Visitor {
-		return this.#owners.get(client) ?? this.visitor!;
+	principalOf(client: string): Principal {
+		return this.#owners.get(client) ?? this.principal!;
 	}
 
-	/** Records the owner of a client's session. Null means the connection's own visitor. */
-	setOwner(client: string, owner: Visitor | null): void {
+	/** Records the owner of a client's session. Null means the connection's own principal. */
+	setOwner(client: string, owner: Principal | null): void {
 		if (owner) this.#owners.set(client, owner);
 		else this.#owners.delete(client);
 	}
@@ -108,9 +108,9 @@ export class ClientConnection implements ConnectionUsage {
 		for (const device of this.others.keys()) if (!present.has(device)) this.others.delete(device);
 	}
 
-	/** Finds a person who uses this connection, either as its visitor or as an additional user with access. */
-	findPerson(person: string): Visitor | undefined {
-		if (person !== '' && person === this.visitor!.person) return this.visitor!;
+	/** Finds a person who uses this connection, either as its principal or as an additional user with access. */
+	findPerson(person: string): Principal | undefined {
+		if (person !== '' && person === this.principal!.person) return this.principal!;
 		if (this.others.size === 0) return undefined;
 		const {devicesOf, hasAccess} = this.#people;
 		return devicesOf(person)

@@ -32,7 +32,13 @@ import type {Members} from '../../model/state/members.ts';
 import {withoutErasedText} from '../../model/state/references.ts';
 import type {ReplicatedState} from '../../model/state/replicated-state.ts';
 import type {ChatMessage, ClientRequest, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
-import {Admission, type AdmissionOptions, isUnknownDevice, mayMultiplex, type Visitor} from './admission.ts';
+import {
+	Admission,
+	type AdmissionOptions,
+	isUnknownDevice,
+	mayMultiplex,
+	type Principal,
+} from './admission.ts';
 import {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork, ClientSocket, SocketListener} from './client-network.ts';
 import {shareOf} from './fair-share.ts';
@@ -114,7 +120,7 @@ function createEventHandler<Event>(
  * Serves clients, monitors and administrators. All input is untrusted: events are validated
  * by `../../model/protocol/client-codec.ts`, invalid input never throws, and all per-connection state is bounded.
  *
- * A connection is in `#connections` from its challenge until it disconnects, and gets its visitor and its
+ * A connection is in `#connections` from its challenge until it disconnects, and gets its principal and its
  * role with the welcome. Between calls:
  *
  * - A connection without a role has no session and no subscription, so it receives nothing of the chat. It
@@ -187,8 +193,8 @@ export class ClientEndpoint {
 				(changes, {announced}) => announced.change(changes),
 				(connection, people) => this.#presence.setClient(connection, people),
 			),
-			readMarks: createEventHandler(['client'], clientDecoders.readMarks, ({visitor}, marks) =>
-				this.readMarks.addFromClient(visitor!, marks),
+			readMarks: createEventHandler(['client'], clientDecoders.readMarks, ({principal}, marks) =>
+				this.readMarks.addFromClient(principal!, marks),
 			),
 			hash: createEventHandler(allRoles, clientDecoders.hash, ({receipts, socket}, {slot}) => {
 				receipts.reset();
@@ -326,7 +332,7 @@ export class ClientEndpoint {
 		for (const {client, status} of results) {
 			const connection = status === 'opened' && this.#sessionRouter.connectionOf(client);
 			// This replica may have learned whose key it is only after the session was attached.
-			if (connection) this.#introduce(connection, connection.visitorOf(client));
+			if (connection) this.#introduce(connection, connection.principalOf(client));
 		}
 
 		this.#sessionRouter.sendResults(results);
@@ -360,7 +366,7 @@ export class ClientEndpoint {
 			);
 		const connection = new ClientConnection(socket, randomId(this.#options.host), onRefused, {
 			devicesOf: person => this.#handlers.chat().members.devicesOf(person),
-			hasAccess: visitor => this.#admission.hasAccess(visitor),
+			hasAccess: principal => this.#admission.hasAccess(principal),
 		});
 		this.#connections.add(connection);
 		socket.emit('challenge', this.#challengeFor(connection));
@@ -412,49 +418,49 @@ export class ClientEndpoint {
 
 	#onHello(connection: ClientConnection, hello: EndpointHello | OtherHello): void {
 		const identify = () => this.#admission.identify(hello, connection);
-		const visitor = connection.hasSentHello ? 'a second hello' : identify();
+		const principal = connection.hasSentHello ? 'a second hello' : identify();
 		connection.hasSentHello = true;
 		connection.takesRuns = 'takesRuns' in hello;
 		connection.takesGuests = !('withoutGuests' in hello);
 		// A denial stops the client, and even a replica that reaches the leader may lack the slot that admits it.
 		// A skipped slot would hold up the read, and nothing behind it has been acknowledged.
-		if (isUnknownDevice(visitor) && !this.#handlers.serviceState().isHoleSkipped)
+		if (isUnknownDevice(principal) && !this.#handlers.serviceState().isHoleSkipped)
 			connection.cancelConfirm = this.#handlers.confirm(() => this.#answerHello(connection, identify()));
-		else this.#answerHello(connection, visitor);
+		else this.#answerHello(connection, principal);
 	}
 
-	#answerHello(connection: ClientConnection, visitor: Visitor | string): void {
+	#answerHello(connection: ClientConnection, principal: Principal | string): void {
 		if (connection.isClosed) return;
-		if (typeof visitor === 'string') {
-			connection.refuse(visitor);
+		if (typeof principal === 'string') {
+			connection.refuse(principal);
 			return;
 		}
 
-		const {device, invitation, role} = visitor;
+		const {device, invitation, role} = principal;
 		if (role !== 'client' || !this.#handlers.chat().members.mayBeLinked(device, invitation)) {
-			this.#welcome(connection, visitor);
+			this.#welcome(connection, principal);
 			return;
 		}
 
 		// Catch up first. A replica that has missed the link would skip the person's private messages for good.
 		connection.cancelConfirm = this.#handlers.confirm(() => {
-			const refusal = this.#admission.refusalOf(visitor);
+			const refusal = this.#admission.refusalOf(principal);
 			if (refusal) connection.refuse(refusal);
-			else if (!connection.isClosed) this.#welcome(connection, visitor);
+			else if (!connection.isClosed) this.#welcome(connection, principal);
 		});
 	}
 
-	#welcome(connection: ClientConnection, visitor: Visitor): void {
-		const {proof, role} = visitor;
+	#welcome(connection: ClientConnection, principal: Principal): void {
+		const {proof, role} = principal;
 		const {hasFaultInjection, id} = this.#options;
 		const {socket} = connection;
-		connection.visitor = visitor;
+		connection.principal = principal;
 		this.#assignShare(connection);
 		if (role === 'client') this.#clients++;
 		const serviceState = this.#handlers.serviceState();
 		// The publisher sends only changes, so it must know even a brief state that a client is welcomed with.
 		this.publisher.setServiceState(serviceState);
-		const profile = role === 'client' && this.#profiles.changedProfileOf(visitor);
+		const profile = role === 'client' && this.#profiles.changedProfileOf(principal);
 		const mayLag = !this.#handlers.isUpToDate();
 		socket.emit('welcome', {
 			id,
@@ -474,14 +480,14 @@ export class ClientEndpoint {
 
 	/**
 	 * Charges the connection to its share of the quota (trusted connections are exempt) and sets its maximum
-	 * packet size. Runs periodically, because a visitor can become a regular or a gateway.
+	 * packet size. Runs periodically, because a principal can become a regular or a gateway.
 	 */
 	#assignShare(connection: ClientConnection, isRepeated = false): void {
-		const {socket, visitor} = connection;
-		if (!visitor) return;
+		const {socket, principal} = connection;
+		if (!principal) return;
 		const {members} = this.#handlers.chat();
-		connection.isGateway = mayMultiplex(visitor, members);
-		const sharePath = shareOf(visitor, connection, members);
+		connection.isGateway = mayMultiplex(principal, members);
+		const sharePath = shareOf(principal, connection, members);
 		// Fast path: the share rarely changes, and there may be thousands of connections.
 		if (!isRepeated || sharePath[0] !== connection.sharePath[0]) connection.sharePath = sharePath;
 		socket.admit();
@@ -491,21 +497,21 @@ export class ClientEndpoint {
 	 * Tells a client which person a key acts as. Withheld pages go first, because a gateway relies on every page after a
 	 * login to include that person's private messages.
 	 */
-	#introduce(connection: ClientConnection, visitor: Visitor): void {
+	#introduce(connection: ClientConnection, principal: Principal): void {
 		this.#subscriptions.flush(connection);
-		this.#profiles.send(connection, visitor);
+		this.#profiles.send(connection, principal);
 	}
 
 	#onSubmit(connection: ClientConnection, requests: readonly ClientRequest[]): void {
 		const accepted: SubmittedRequest[] = [];
 		const rejected: Rejection[] = [];
 		for (const request of requests) {
-			const visitor = connection.visitorOf(request.client);
+			const principal = connection.principalOf(request.client);
 			const completed =
-				validateRequest(request, visitor.isTrusted) ?? this.#admission.complete(request, visitor);
-			if (typeof completed === 'string') rejected.push(this.#rejectionOf(request, visitor, completed));
+				validateRequest(request, principal.isTrusted) ?? this.#admission.complete(request, principal);
+			if (typeof completed === 'string') rejected.push(this.#rejectionOf(request, principal, completed));
 			else if ('denial' in completed)
-				rejected.push(this.#rejectionOf(request, visitor, completed.denial, completed.name));
+				rejected.push(this.#rejectionOf(request, principal, completed.denial, completed.name));
 			else if (this.#sessionRouter.trackRequest(connection, request)) accepted.push(completed);
 			else rejected.push(createRejection(request, 'busy', 'too many pending requests on this connection'));
 		}
@@ -520,10 +526,10 @@ export class ClientEndpoint {
 	}
 
 	/** A replica cannot deny a request until it has applied the sender's invitation and session opening. */
-	#rejectionOf(request: ClientRequest, visitor: Visitor, reason: string, name?: string): Rejection {
+	#rejectionOf(request: ClientRequest, principal: Principal, reason: string, name?: string): Rejection {
 		if (!isDenial(reason)) return createRejection(request, 'refused', reason);
 		const isEarly =
-			this.#admission.awaitsConfirmation(visitor) ||
+			this.#admission.awaitsConfirmation(principal) ||
 			((reason === 'readOnly' || reason === 'notMember' || reason === 'groupsUnsupported') &&
 				!this.#handlers.isUpToDate()) ||
 			(request.type === 'message' && request.session > this.#handlers.serviceState().appliedSlot);
@@ -536,11 +542,11 @@ export class ClientEndpoint {
 		const reason = this.#validateCommand(connection, command);
 		// Log before executing, because the command may kill this replica.
 		const refusal = reason === undefined ? '' : `; refused: ${reason}`;
-		const {address, role, visitor} = connection;
+		const {address, role, principal} = connection;
 		const isAdministrator = role === 'administrator';
 		const by = isAdministrator
 			? command.by
-			: loggedNameOf(visitor?.person ?? '', this.#handlers.chat().members);
+			: loggedNameOf(principal?.person ?? '', this.#handlers.chat().members);
 		this.#options.accessLog?.add(
 			address,
 			`${by} sent the command ${command.kind}${refusal}`,
@@ -595,7 +601,7 @@ export class ClientEndpoint {
 	}
 
 	#checkAccess(connection: ClientConnection): void {
-		const reason = connection.visitor && this.#admission.refusalOf(connection.visitor);
+		const reason = connection.principal && this.#admission.refusalOf(connection.principal);
 		if (reason) connection.refuse(reason);
 		// Fast path: most connections carry no additional people.
 		if (connection.others.size === 0) return;

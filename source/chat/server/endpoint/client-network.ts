@@ -70,7 +70,7 @@ export type SocketListener = {
 
 /** A live view of what the network needs to know about a connection in order to limit it. */
 export type ConnectionUsage = {
-	/** Whether the visitor has proved the cluster secret, and is thus exempt from scheduling and the quota. */
+	/** Whether the principal has proved the cluster secret, and is thus exempt from scheduling and the quota. */
 	readonly isTrusted: boolean;
 	/** See `ClientSocket.isSlow`. */
 	readonly isSlow: boolean;

@@ -1,12 +1,12 @@
 import type {Members} from '../../model/state/members.ts';
-import type {Visitor} from './admission.ts';
+import type {Principal} from './admission.ts';
 
 export type Standings = Pick<Members, 'isMember' | 'isRegular'>;
 
 const regularsPrefix = 'regulars of ';
 
 /**
- * Returns the path under which a visitor is charged for the connection quota, fair queueing and the write
+ * Returns the path under which a principal is charged for the connection quota, fair queueing and the write
  * budget. The first element names the share; the rest subdivide it fairly, down to a person's devices, so that
  * a stolen one cannot crowd out the others.
  *
@@ -15,7 +15,7 @@ const regularsPrefix = 'regulars of ';
  * cannot lock out established users: one for regulars and people behind a gateway, and one for newcomers.
  */
 export function shareOf(
-	{device, isBehindGateway, isTrusted, person}: Visitor,
+	{device, isBehindGateway, isTrusted, person}: Principal,
 	{networks}: {readonly networks: readonly string[]},
 	members: Standings,
 ): readonly string[] {

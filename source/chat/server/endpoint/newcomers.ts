@@ -1,7 +1,7 @@
 import {isDeepStrictEqual} from 'node:util';
 import type {Presence} from '../../model/protocol/events.ts';
 import type {Name} from '../../model/state/name-table.ts';
-import type {Visitor} from './admission.ts';
+import type {Principal} from './admission.ts';
 
 /** Minimum interval between visible changes to a newcomer's presence. */
 const minChangeMs = 30_000;
@@ -11,7 +11,7 @@ const maxSilentPerNetwork = 8;
 /** A person who is not a regular. Such identities are free to create, so they are rate-limited. */
 export type Newcomer = {
 	readonly presence: Presence;
-	readonly user: Visitor;
+	readonly user: Principal;
 	readonly name: Name;
 	/** Whether the person has yet to send a message. */
 	readonly isSilent: boolean;

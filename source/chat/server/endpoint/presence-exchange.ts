@@ -66,7 +66,7 @@ export class PresenceExchange {
 	}
 
 	setClient(connection: ClientConnection, people: readonly Presence[]): void {
-		const isGateway = mayMultiplex(connection.visitor!, this.#options.chat().members);
+		const isGateway = mayMultiplex(connection.principal!, this.#options.chat().members);
 		const own = isGateway ? people : people.slice(0, maxPresenceEntries);
 		this.#table.setClient(connection, own);
 		connection.presenceBytes = 2 * own.reduce((sum, each) => sum + charactersOf(each), 0);

@@ -5,7 +5,7 @@ import {nameKeyOf} from '../../model/protocol/names.ts';
 import {byNick, mergePresence} from '../../model/protocol/presence-lists.ts';
 import type {Members} from '../../model/state/members.ts';
 import type {Name} from '../../model/state/name-table.ts';
-import {type Admission, mayMultiplex, type Visitor} from './admission.ts';
+import {type Admission, mayMultiplex, type Principal} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {type Newcomer, Newcomers} from './newcomers.ts';
 import {mayAppearAs} from './nicks.ts';
@@ -18,7 +18,7 @@ const maxLost = 5000;
 
 type People = readonly Presence[];
 /** A client connection. It may announce only nicks that are unclaimed or owned by one of its users. */
-type Connection = Pick<ClientConnection, 'visitor' | 'network' | 'findPerson'>;
+type Connection = Pick<ClientConnection, 'principal' | 'network' | 'findPerson'>;
 /** A connection's presence list. `nameKeys` is computed lazily, since a client can send many lists per second. */
 type NamedPeople = {readonly people: People; nameKeys?: readonly string[]};
 /** A disconnected person within the grace period. `isOwn` is true if they were connected to this replica. */
@@ -99,7 +99,7 @@ export class PresenceTable {
 	/** Splits a connection's presence list into regulars and newcomers. Rights can change, so none is cached. */
 	#peopleOf(connection: Connection, named: NamedPeople) {
 		const members = this.#members();
-		const isGateway = mayMultiplex(connection.visitor!, members);
+		const isGateway = mayMultiplex(connection.principal!, members);
 		const regulars: Presence[] = [];
 		const newcomers: Newcomer[] = [];
 		named.nameKeys ??= named.people.map(({nick}) => nameKeyOf(nick));
@@ -107,7 +107,7 @@ export class PresenceTable {
 			const name = {key: named.nameKeys[index]!, nick: announced.nick};
 			const owner = members.ownerOf(name.key);
 			// An owned nick stands for its owner, and any other for the person who opened the connection.
-			const user = connection.findPerson(owner ?? connection.visitor!.person);
+			const user = connection.findPerson(owner ?? connection.principal!.person);
 			if (!user || !this.#mayAppearAs(name, user)) continue;
 			if (!owner && !isGateway && !this.#mayUseUnowned(name, user)) continue;
 			const isRegular = isGateway || (owner !== undefined && members.isRegular(owner));
@@ -122,12 +122,12 @@ export class PresenceTable {
 		return {regulars, newcomers};
 	}
 
-	#mayAppearAs(name: Name, {invitation, person}: Visitor): boolean {
+	#mayAppearAs(name: Name, {invitation, person}: Principal): boolean {
 		return mayAppearAs(name, this.#members(), {person, invitation, time: this.#clock.time()});
 	}
 
 	/** Readers and invited newcomers may use no unowned nick but that of their invitation. */
-	#mayUseUnowned({key}: Name, user: Visitor): boolean {
+	#mayUseUnowned({key}: Name, user: Principal): boolean {
 		const invitation = this.#members().invitationOf(user.invitation);
 		const invitedKey = invitation?.access === 'link' ? undefined : invitation?.name.key;
 		if (key === invitedKey) return true;

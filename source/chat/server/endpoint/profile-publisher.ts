@@ -1,7 +1,7 @@
 import type {Slot} from '../../../consensus/index.ts';
 import type {Profile, Roster} from '../../model/protocol/events.ts';
 import type {Members} from '../../model/state/members.ts';
-import type {Visitor} from './admission.ts';
+import type {Principal} from './admission.ts';
 import {ChangeSender} from './change-sender.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {ClientNetwork} from './client-network.ts';
@@ -21,8 +21,11 @@ type ProfilePublisherOptions = {
 /** Tells each client which person its devices act as, and all clients who owns a nick or has a new one. */
 export class ProfilePublisher {
 	readonly #options: ProfilePublisherOptions;
-	/** The profile that was last sent for each visitor. `text` is its JSON, without the slot. */
-	readonly #sent = new WeakMap<Visitor, {readonly text: string; readonly renameToken: object | undefined}>();
+	/** The profile that was last sent for each principal. `text` is its JSON, without the slot. */
+	readonly #sent = new WeakMap<
+		Principal,
+		{readonly text: string; readonly renameToken: object | undefined}
+	>();
 	/** The oldest roster that a client may have; undefined until the first client is greeted. */
 	#rosterVersion: MembersVersion | undefined;
 	/** The latest roster with the guests, and the latest without them. */
@@ -36,29 +39,29 @@ export class ProfilePublisher {
 		this.#rosterSender = new ChangeSender('roster', options.network);
 	}
 
-	/** Returns a visitor's profile, or undefined if it has not changed since the last call. */
-	changedProfileOf(visitor: Visitor): Profile | undefined {
+	/** Returns a principal's profile, or undefined if it has not changed since the last call. */
+	changedProfileOf(principal: Principal): Profile | undefined {
 		const {appliedSlot, chat} = this.#options;
 		const {members} = chat();
-		const {device, person} = visitor;
+		const {device, person} = principal;
 		const profile = {
 			...members.namesOf(person),
 			device,
 			devices: members.devicesOf(person),
-			isChatOpen: visitor.isChatOpen === true,
+			isChatOpen: principal.isChatOpen === true,
 		};
 		const text = JSON.stringify(profile);
 		// A rename that was undone leaves the same text, but the client that requested it has taken the new nick.
 		const renameToken = members.renameTokenOf(person);
-		const sent = this.#sent.get(visitor);
+		const sent = this.#sent.get(principal);
 		if (text === sent?.text && renameToken === sent.renameToken) return undefined;
-		this.#sent.set(visitor, {text, renameToken});
+		this.#sent.set(principal, {text, renameToken});
 		return {...profile, slot: appliedSlot()};
 	}
 
-	/** Sends the profile of a visitor on this connection if it has changed. */
-	send({socket}: ClientConnection, visitor: Visitor): void {
-		const profile = this.changedProfileOf(visitor);
+	/** Sends the profile of a principal on this connection if it has changed. */
+	send({socket}: ClientConnection, principal: Principal): void {
+		const profile = this.changedProfileOf(principal);
 		if (profile) socket.emit('profile', profile);
 	}
 
@@ -70,7 +73,7 @@ export class ProfilePublisher {
 	}
 
 	/**
-	 * Sends the roster to the clients if it has changed. Returns false if it is held back in order to limit the
+	 * Sends the roster to the clients if it has changed. Returns false if it is delayed in order to limit the
 	 * traffic. `now` is in milliseconds on a monotonic clock.
 	 */
 	publishRoster(connections: Iterable<ClientConnection>, now: number): boolean {
@@ -121,8 +124,8 @@ export class ProfilePublisher {
 		this.#profilesVersion = current;
 		for (const connection of connections) {
 			if (connection.role !== 'client') continue;
-			for (const visitor of [connection.visitor!, ...connection.others.values()])
-				this.send(connection, visitor);
+			for (const principal of [connection.principal!, ...connection.others.values()])
+				this.send(connection, principal);
 		}
 	}
 }

@@ -1,7 +1,7 @@
 import {mergeReadMarks, ReadMarkTable} from '../../model/people/read-mark-table.ts';
 import type {DeviceReadMarks, ReadMarks} from '../../model/protocol/events.ts';
 import type {Members} from '../../model/state/members.ts';
-import type {Visitor} from './admission.ts';
+import type {Principal} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
@@ -9,7 +9,7 @@ const publishIntervalMs = 3000;
 /** How far one update may raise a room's count of joins and leaves, so that nobody can exhaust the count. */
 const maxNewChanges = 1000;
 
-type Reader = Pick<Visitor, 'device' | 'person'>;
+type Reader = Pick<Principal, 'device' | 'person'>;
 
 type ReadMarkExchangeOptions = {
 	readonly limits: Pick<EndpointLimits, 'readers'>;
@@ -94,7 +94,7 @@ export class ReadMarkExchange {
 	}
 
 	send(connection: ClientConnection): void {
-		const marks = this.#marksOf(connection.visitor!);
+		const marks = this.#marksOf(connection.principal!);
 		const sent = this.#sent.get(connection) ?? [];
 		if (marks.every(each => sent.includes(each))) return;
 		this.#sent.set(connection, marks);

@@ -5,7 +5,7 @@ import {type ClientLimitedEvent, type Rejection, throttledReasons} from '../../m
 import {requestFunctions} from '../../model/state/requests.ts';
 import type {Request, RequestResult, SubmittedRequest} from '../../model/state/types.ts';
 import type {ChatReplica} from '../chat-replica.ts';
-import type {Visitor} from './admission.ts';
+import type {Principal} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import {FairQueue} from './fair-queue.ts';
 import {isNetwork, isNewcomerShare, type Standings, shareOf} from './fair-share.ts';
@@ -36,7 +36,7 @@ export type RequestIntakeOptions = {
 };
 
 /** The batches of client requests that the core may hold: enough to fill one while others are written. */
-const maxHeldBatches = 4;
+const maxQueuedBatches = 4;
 /**
  * Untrusted requests are admitted only while the core's queue is below this fraction of a batch, since queued
  * requests delay all later ones. By default that is four maximum-size messages, or 160 short ones.
@@ -99,8 +99,8 @@ const isRemovalByMember = ({type}: SubmittedRequest, share: string): boolean =>
 
 /** Whether a connection carries only newcomers, so that pausing it delays nobody else. */
 const hasOnlyNewcomers = (connection: ClientConnection, members: Standings): boolean =>
-	[connection.visitor!, ...connection.others.values()].every(visitor =>
-		isNewcomerShare(shareOf(visitor, connection, members)[0]!),
+	[connection.principal!, ...connection.others.values()].every(principal =>
+		isNewcomerShare(shareOf(principal, connection, members)[0]!),
 	);
 
 type Submission = {readonly requests: readonly SubmittedRequest[]; readonly connection: ClientConnection};
@@ -140,7 +140,7 @@ export class RequestIntake {
 	}
 
 	add(requests: readonly SubmittedRequest[], connection: ClientConnection): void {
-		const isTrusted = requests.every(({client}) => connection.visitorOf(client).isTrusted);
+		const isTrusted = requests.every(({client}) => connection.principalOf(client).isTrusted);
 		if (isTrusted) this.#received.push({requests, connection});
 		// Enqueue immediately, so that the work is charged to the sender's turn in the `WorkScheduler`.
 		else this.#enqueue({requests, connection});
@@ -172,7 +172,7 @@ export class RequestIntake {
 	/** Takes as many requests as the core has room for, which is usually all of them. */
 	#nextRequests(): readonly SubmittedRequest[] {
 		const {cluster, lookups, queue} = this.#options;
-		const room = maxHeldBatches * cluster.batchBytes - queue.clientBytes - lookupBytes * lookups.size;
+		const room = maxQueuedBatches * cluster.batchBytes - queue.clientBytes - lookupBytes * lookups.size;
 		const received = this.#received;
 		this.#received = [];
 		this.#wereAllTrusted = this.#waiting.size === 0;
@@ -188,19 +188,19 @@ export class RequestIntake {
 	}
 
 	#enqueue({requests, connection}: Submission): void {
-		for (const [visitor, own] of Map.groupBy(requests, ({client}) => connection.visitorOf(client))) {
-			if (visitor.isTrusted) this.#enqueueOf(visitor, [trustedShare, visitor.person], own, connection);
-			else this.#enqueueUntrusted(visitor, own, connection);
+		for (const [principal, own] of Map.groupBy(requests, ({client}) => connection.principalOf(client))) {
+			if (principal.isTrusted) this.#enqueueOf(principal, [trustedShare, principal.person], own, connection);
+			else this.#enqueueUntrusted(principal, own, connection);
 		}
 	}
 
 	#enqueueUntrusted(
-		visitor: Visitor,
+		principal: Principal,
 		requests: readonly SubmittedRequest[],
 		connection: ClientConnection,
 	): void {
 		const {appliedSlot, members} = this.#options;
-		const share = shareOf(visitor, connection, members());
+		const share = shareOf(principal, connection, members());
 		const {early, removals, others} = Object.groupBy(requests, request => {
 			if (request.type === 'message' && request.session > appliedSlot()) return 'early';
 			return isRemovalByMember(request, share[0]!) ? 'removals' : 'others';
@@ -208,24 +208,24 @@ export class RequestIntake {
 		// Anyone can make up a session, and a real one could not be answered before this replica has caught up.
 		if (early) this.reject(early, 'this replica does not know your session yet');
 		// A stolen device can exhaust its person's budget, which must not delay its removal.
-		if (removals) this.#enqueueOf(visitor, [`removals by ${visitor.device}`], removals, connection);
-		if (others) this.#enqueueOf(visitor, share, others, connection);
+		if (removals) this.#enqueueOf(principal, [`removals by ${principal.device}`], removals, connection);
+		if (others) this.#enqueueOf(principal, share, others, connection);
 	}
 
 	#enqueueOf(
-		{isTrusted, person}: Visitor,
+		{isTrusted, person}: Principal,
 		share: readonly string[],
 		requests: readonly SubmittedRequest[],
 		connection: ClientConnection,
 	): void {
 		const {cluster, members, onLimited, queue} = this.#options;
-		const held = queue.size;
+		const queued = queue.size;
 		const limit = isTrusted ? cluster.queueRequests : Math.min(cluster.queueRequests, maxQueuedUntrusted);
 		const path = [...share, connection.nonce];
 		const payer = path[0]!;
 		const tooMany: SubmittedRequest[] = [];
 		for (const request of requests) {
-			if (held + this.#waiting.size >= limit && !this.#waiting.hasRoom(limit, path)) tooMany.push(request);
+			if (queued + this.#waiting.size >= limit && !this.#waiting.hasRoom(limit, path)) tooMany.push(request);
 			else this.#waiting.add(path, requestFunctions.keyOf(request), {request, connection, person, payer});
 		}
 
@@ -247,7 +247,7 @@ export class RequestIntake {
 		const strangerRequests: SubmittedRequest[] = [];
 		const strangerRefusal = this.#options.refusalReason(true);
 		const {batchBytes, writeBytesPerSecond} = this.#options.cluster;
-		const untrustedRoom = room - (maxHeldBatches - maxUntrustedBatches) * batchBytes;
+		const untrustedRoom = room - (maxQueuedBatches - maxUntrustedBatches) * batchBytes;
 		const now = this.#options.now();
 		let newcomerRoom = now < this.#newcomersPausedUntil ? 0 : maxNewcomerBatches * batchBytes;
 		for (let bytes = 0; bytes < room; ) {

@@ -37,8 +37,8 @@ export class SectionBuffer {
 
 	/** Returns the section that contains `position`, or the last one. It is valid until the next call. */
 	async read(position: number): Promise<ReadableSection> {
-		const held = this.#section;
-		if (held && held.after < position && position <= held.end) return held;
+		const current = this.#section;
+		if (current && current.after < position && position <= current.end) return current;
 		const whole = await this.#readSection(position, this.#memory);
 		const {after, end, bytes} = whole;
 		let lines: ReadableLines | undefined;

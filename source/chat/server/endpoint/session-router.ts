@@ -3,7 +3,7 @@ import type {AttachSessions, Rejection} from '../../model/protocol/events.ts';
 import {sessionIdOf} from '../../model/protocol/nonce.ts';
 import {resultIdOf} from '../../model/state/requests.ts';
 import type {ClientRequest, RequestResult} from '../../model/state/types.ts';
-import type {Admission, Visitor} from './admission.ts';
+import type {Admission, Principal} from './admission.ts';
 import type {ClientConnection} from './client-connection.ts';
 import type {EndpointLimits} from './limits.ts';
 
@@ -39,7 +39,7 @@ export class SessionRouter {
 	 * Attaches the clients whose secrets the connection has sent, or refuses the connection. Returns their owner
 	 * if that is an additional person.
 	 */
-	attach(connection: ClientConnection, {secrets, person}: AttachSessions): Visitor | null {
+	attach(connection: ClientConnection, {secrets, person}: AttachSessions): Principal | null {
 		const limit = this.#limits.clientsPerConnection;
 		if (connection.sessionIds.size + secrets.length > limit) {
 			connection.refuse(`a connection can attach at most ${limit} clients`);

@@ -61,7 +61,7 @@ export class WorkScheduler {
 	 * they use.
 	 */
 	add(path: readonly string[], run: Work['run'], deferredMs = 0): void {
-		const group = isNewcomerShare(path[0] ?? '') ? 'strangers' : 'people';
+		const group = isNewcomerShare(path[0] ?? '') ? 'newcomers' : 'people';
 		this.#waiting.add([group, ...path], `${this.#count++}`, {
 			run,
 			deferredMs,

@@ -51,7 +51,7 @@ export const firstOwner: number | null = Number(process.env[ownerVariable]) || n
 export async function writeProcessFile(directory: string, {acceptsFaults = false} = {}): Promise<void> {
 	const file: ReplicaProcessFile = {
 		pid: process.pid,
-		place: ownPlace(),
+		place: ownPidScope(),
 		isOurs: process.env[ownerVariable] !== undefined && process.env.NOTIFY_SOCKET === undefined,
 		owner: firstOwner,
 		acceptsFaults,
@@ -96,7 +96,7 @@ export async function ownerOf(data: string): Promise<number | null | undefined> 
 	if (running.length > 0) return running.find(({owner}) => owner !== null)?.owner ?? null;
 	for (const id of await replicaIds(systemDisk, data)) {
 		const file = await readProcessFile(data, id);
-		if (file?.place !== ownPlace() || file.owner === null || !isAlive(file.owner)) continue;
+		if (file?.place !== ownPidScope() || file.owner === null || !isAlive(file.owner)) continue;
 		// Check the command line, since the PID may have been reused.
 		const command = commandLineOf(file.owner) ?? 'node';
 		if (/node|paxos-chat/.test(command)) return file.owner;
@@ -153,8 +153,8 @@ const seemsLocked = (directory: string): Promise<boolean> =>
 async function runningReplica(data: string, id: ReplicaId): Promise<LocalReplica | undefined> {
 	if (!(await seemsLocked(replicaPath(data, id)))) return undefined;
 	const file = await readProcessFile(data, id);
-	return file?.place === ownPlace() ? {...file, id} : undefined;
+	return file?.place === ownPidScope() ? {...file, id} : undefined;
 }
 
-/** Names the place where a process id has its meaning. */
-const ownPlace = (): string => `${bootId() ?? ''} ${pidNamespace()}`;
+/** Names the boot and the namespace in which a process id has its meaning. */
+const ownPidScope = (): string => `${bootId() ?? ''} ${pidNamespace()}`;

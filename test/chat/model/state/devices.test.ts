@@ -44,8 +44,8 @@ class Chat {
 	}
 
 	complete(device: string, request: ClientRequest, {word, hasSecret = false}: Rights = {}): Request {
-		const visitor = {device: idOf(device), invitation: word ? idOf(word) : null, isTrusted: hasSecret};
-		const completed = completeRequest(request, visitor, this.state, this.#isOpen, newNonce) as Request;
+		const principal = {device: idOf(device), invitation: word ? idOf(word) : null, isTrusted: hasSecret};
+		const completed = completeRequest(request, principal, this.state, this.#isOpen, newNonce) as Request;
 		if (this.state.logVersion.version !== 19) return completed;
 		// Stored logs of version 19 have no stamps.
 		return JSON.parse(

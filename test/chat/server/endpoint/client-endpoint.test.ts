@@ -528,7 +528,7 @@ describe('ClientEndpoint: protocol errors', () => {
 		await operator.waitForServer();
 	});
 
-	test('accepts large packets as soon as a visitor becomes a gateway', async () => {
+	test('accepts large packets as soon as a principal becomes a gateway', async () => {
 		let members = new Members();
 		const {endpoint, port} = await startEndpoint({handlers: {chat: () => chatOf(members)}});
 		const credentials = newCredentials();

@@ -7,7 +7,7 @@ import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';
 import {nameKeyOf} from '../../../../source/chat/model/protocol/names.ts';
 import {Members} from '../../../../source/chat/model/state/members.ts';
 import {ReplicatedState} from '../../../../source/chat/model/state/replicated-state.ts';
-import type {Visitor} from '../../../../source/chat/server/endpoint/admission.ts';
+import type {Principal} from '../../../../source/chat/server/endpoint/admission.ts';
 import {PresenceTable} from '../../../../source/chat/server/endpoint/presence-table.ts';
 import {connectClient, connectMonitor, secret, startEndpoint} from './fixtures.ts';
 
@@ -20,8 +20,8 @@ describe('PresenceTable', () => {
 	let time: number;
 	/** The people who may not write. */
 	let readers: string[];
-	const connectionOf = (person: string, network = person, rights: Partial<Visitor> = {}) => {
-		const visitor: Visitor = {
+	const connectionOf = (person: string, network = person, rights: Partial<Principal> = {}) => {
+		const principal: Principal = {
 			role: 'client',
 			device: person,
 			person,
@@ -31,9 +31,9 @@ describe('PresenceTable', () => {
 			...rights,
 		};
 		return {
-			visitor,
+			principal,
 			network,
-			findPerson: (other: string) => (other && other === person ? visitor : undefined),
+			findPerson: (other: string) => (other && other === person ? principal : undefined),
 		};
 	};
 	const gatewayOf = (person: string) => connectionOf(person, person, {isTrusted: true});
@@ -81,7 +81,7 @@ describe('PresenceTable', () => {
 		table.setClient(laptop, [here('zoe')]);
 		expect(everybody(0)).toBe('zoe');
 		table.setClient(connectionOf('z'), [here('zoe')]);
-		Object.assign(laptop.visitor, {person: ''});
+		Object.assign(laptop.principal, {person: ''});
 		table.loseClient(laptop, 1);
 		expect(everybody(2)).toBe('zoe');
 	});

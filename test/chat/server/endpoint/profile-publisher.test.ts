@@ -2,7 +2,7 @@ import {expect, jest, test} from '@jest/globals';
 import {ChangeReceiver} from '../../../../source/chat/model/protocol/changes.ts';
 import {protocolVersion, type RenamedPeople} from '../../../../source/chat/model/protocol/events.ts';
 import {Members} from '../../../../source/chat/model/state/members.ts';
-import type {Visitor} from '../../../../source/chat/server/endpoint/admission.ts';
+import type {Principal} from '../../../../source/chat/server/endpoint/admission.ts';
 import type {ClientConnection} from '../../../../source/chat/server/endpoint/client-connection.ts';
 import {defaultEndpointLimits} from '../../../../source/chat/server/endpoint/limits.ts';
 import {ProfilePublisher} from '../../../../source/chat/server/endpoint/profile-publisher.ts';
@@ -84,31 +84,31 @@ test('a profile is sent again after a rename that was undone', () => {
 		chat: () => ({members}),
 		appliedSlot: () => 1,
 	});
-	const visitor = {device: opener.device, person: opener.device} as Visitor;
+	const principal = {device: opener.device, person: opener.device} as Principal;
 	const renameTwice = () => {
 		for (const nick of ['bob', 'robert']) members.open({...opener, intent: 'rename', nameKey: nick}, nick, 0);
 	};
 	renameTwice();
-	const profile = publisher.changedProfileOf(visitor);
+	const profile = publisher.changedProfileOf(principal);
 	expect(profile?.nick).toBe('robert');
 	members.open({...opener, device: personOf('ann'), nameKey: 'ann'}, 'ann', 0);
-	expect(publisher.changedProfileOf(visitor)).toBeUndefined();
+	expect(publisher.changedProfileOf(principal)).toBeUndefined();
 	renameTwice();
-	expect(publisher.changedProfileOf(visitor)).toEqual(profile);
+	expect(publisher.changedProfileOf(principal)).toEqual(profile);
 	// A state transfer may skip over the renames.
 	members = new Members(structuredClone(members.state()));
-	expect(publisher.changedProfileOf(visitor)).toEqual(profile);
+	expect(publisher.changedProfileOf(principal)).toEqual(profile);
 });
 
 test("a new device is reported to its person's clients, also behind a gateway, and to nobody else", () => {
 	const {members, publisher} = startPublisher();
-	const visitorOf = (name: string) => ({device: personOf(name), person: personOf(name)});
+	const principalOf = (name: string) => ({device: personOf(name), person: personOf(name)});
 	const told: string[] = [];
 	const connectionOf = (name: string, role: string, own: string, ...others: readonly string[]) =>
 		({
 			role,
-			visitor: visitorOf(own),
-			others: new Map(others.map(other => [other, visitorOf(other)])),
+			principal: principalOf(own),
+			others: new Map(others.map(other => [other, principalOf(other)])),
 			socket: {emit: () => told.push(name)},
 		}) as unknown as ClientConnection;
 	const connections = [

@@ -74,7 +74,7 @@ test('a key loses the read marks of its person with a revocation', () => {
 	exchange.addFromClient(reader(), marksOf('@ann 8'));
 	chat.members.revoke('bob');
 	exchange.addFromClient(reader(), marksOf('#main 5'));
-	exchange.send({visitor: reader(), socket: {emit}} as unknown as ClientConnection);
+	exchange.send({principal: reader(), socket: {emit}} as unknown as ClientConnection);
 	expect(emit.mock.calls).toEqual([['readMarks', marksOf('#main 5')]]);
 });
 

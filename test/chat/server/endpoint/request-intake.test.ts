@@ -93,15 +93,15 @@ const connect = (
 	network = '127.0.0.1',
 	identity = {person: nonce, device: nonce},
 ) => {
-	const visitor = {...identity, isTrusted};
-	const others = new Map<string, typeof visitor>();
+	const principal = {...identity, isTrusted};
+	const others = new Map<string, typeof principal>();
 	return {
 		nonce,
 		address: '127.0.0.1',
 		networks: [network],
-		visitor,
+		principal,
 		others,
-		visitorOf: () => visitor,
+		principalOf: () => principal,
 		isClosed: false,
 	} as unknown as ClientConnection & {isClosed: boolean};
 };
@@ -334,7 +334,7 @@ describe('RequestIntake', () => {
 	test('gives the uninvited people behind a gateway one budget', () => {
 		for (let count = 0; count < 1100; count++) {
 			const connection = connect(`guest ${count}`);
-			Object.assign(connection.visitor!, {isBehindGateway: true});
+			Object.assign(connection.principal!, {isBehindGateway: true});
 			submit(connection, 1);
 			expect(decide(1)).toHaveLength(count <= 1024 ? 1 : 0);
 		}
