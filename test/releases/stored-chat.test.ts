@@ -14,6 +14,7 @@ import {privately} from '../../source/chat/model/state/rooms.ts';
 import {decodeState} from '../../source/chat/model/state/state-codec.ts';
 import {listMembers} from '../../source/chat/server/list-members.ts';
 import {openReplicaDirectory} from '../../source/chat/storage/directory/replica-directory.ts';
+import {violationsIn} from '../chat/model/state/members-invariants.ts';
 import {replicas} from '../chat/storage/log/sample-replica.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {pollUntil} from '../support/wait.ts';
@@ -137,6 +138,18 @@ test('a backup with read marks gives them back to their device', async () => {
 		['@alice', 11],
 	]);
 });
+
+test.each(filesBelow(storedDirectory).filter(path => /replica-0.chat\.(?:jsonl|log)$/.test(path)))(
+	'the invariants of Members hold after every slot of %s',
+	path => {
+		const lines = decodeLogLines(readFileSync(join(storedDirectory, path), 'utf8').replace(/[^\n]*$/, ''))!;
+		const state = new ReplicatedState(defaults);
+		for (const [slot, ofSlot] of Map.groupBy(lines, line => line.slot)) {
+			state.replay(ofSlot, {...state.end, slot, position: ofSlot.at(-1)!.position});
+			expect([slot, violationsIn(state.members.state())]).toEqual([slot, []]);
+		}
+	},
+);
 
 describe.each(storedSets())('the backup of %s', set => {
 	test('passes `verify`, which misses only the secret once that is gone', async () => {

@@ -4,6 +4,7 @@ import {encodeValue} from '../../../source/chat/model/protocol/value-codec.ts';
 import {decodeLogLines} from '../../../source/chat/model/state/log-lines.ts';
 import type {StateSnapshot} from '../../../source/chat/model/state/replicated-state.ts';
 import {encodeState} from '../../../source/chat/model/state/state-codec.ts';
+import {violationsIn} from '../../chat/model/state/members-invariants.ts';
 import type {
 	ChatJournalEntry,
 	ChatMessage,
@@ -788,11 +789,14 @@ export class InvariantChecker {
 
 	/**
 	 * Checks that all replicas have the same state at each slot, whether they applied it or rebuilt it from a
-	 * log. A fetched log may already lack a topic that a later slot is known to redact.
+	 * log. A fetched log may already lack a topic that a later slot is known to redact. The state must also keep the
+	 * invariants of `Members`.
 	 */
 	statesAreEqual(id: ReplicaId, {end, ...content}: StateSnapshot) {
 		const {slot} = end;
 		const text = JSON.stringify({end, ...encodeState(content)});
+		const [violation] = this.#states[slot] === undefined ? violationsIn(content.members) : [];
+		if (violation) throw new InvariantViolation(violation, `r${id} has ${text} after slot ${slot}`);
 		this.#states[slot] ??= text;
 		if (this.#states[slot] === text) return;
 		const isRedactedLater = (position = 0) =>

@@ -14,7 +14,7 @@ import type {Denial, DeviceSender, InviteRequest, MakeLink, Opener} from './type
  * How many guests are remembered. Beyond this, those with the fewest messages are evicted first, and lose their
  * names and linked devices. Identities cost nothing in an open chat, so a single network can fill the table.
  */
-const maxGuests = 5000;
+export const maxGuests = 5000;
 /** How many of the most recent guests are exempt from eviction, since everyone starts with no messages. */
 const maxRecentGuests = 1000;
 /** The number of messages that makes a person a regular. Counting stops there. */
