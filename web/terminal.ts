@@ -3,7 +3,7 @@ import type {UiEvent} from '../source/screen/state.ts';
 import {graphemesOf} from '../source/screen/text/text-pieces.ts';
 import {type Row, type Span, widthOf} from '../source/screen/text/text-rows.ts';
 import {themes} from '../source/screen/text/theme.ts';
-import {isAmbiguousRead} from '../source/screen/update/held-input.ts';
+import {isAmbiguousRead} from '../source/screen/update/ambiguous-input.ts';
 import {createElement, find} from './element.ts';
 
 /** The only Ctrl and Alt shortcuts that the terminal captures. The browser keeps the rest, such as zoom and find. */

@@ -32,7 +32,7 @@ import {findPrivateCommand, startsPrivately} from '../update/doubts.ts';
 import {withLine} from '../update/results.ts';
 import {submit, submitConfirmed} from '../update/submit.ts';
 import {markNameOf} from '../update/unread.ts';
-import {withRefusedLine} from '../update/unsure-place.ts';
+import {withRefusedLine} from '../update/unsure-destination.ts';
 import {update} from '../update/update.ts';
 import {
 	helpLines,

@@ -8,7 +8,7 @@ import {current, type UiState} from '../state.ts';
 import {fitHeight, type Row, rowWidth, span} from '../text/text-rows.ts';
 import {conversationBar} from './conversation-list.ts';
 import {connectionProblemSpans} from './header.ts';
-import {unreadKey} from './hints.ts';
+import {unreadKey} from '../hint-bar.ts';
 import {MessageList} from './message-list.ts';
 import {unreadCount} from './messages.ts';
 import {createPane, labelMargin, type PaneContent, type Size} from './pane.ts';

@@ -15,7 +15,7 @@ import {
 	widthOf,
 	wrapText,
 } from '../text/text-rows.ts';
-import {maxHeldEvents, textOfEvents} from '../update/held-input.ts';
+import {maxHeldEvents, textOfEvents} from '../update/ambiguous-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';

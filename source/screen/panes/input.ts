@@ -1,6 +1,6 @@
 import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import {promptOf} from '../audience.ts';
+import {promptOf} from '../prompt.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {drawnText, type RowRange} from '../line-editor.ts';
 import {current, type ModeOf, type UiState} from '../state.ts';

@@ -2,7 +2,7 @@
 
 import type {ScreenInput} from '../cluster-view.ts';
 import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
-import {joinedKeyMs} from './unsure-place.ts';
+import {joinedKeyMs} from './unsure-destination.ts';
 
 export const isAltLetter = (name: string | undefined): boolean => /^alt\+[a-z]$/.test(name ?? '');
 

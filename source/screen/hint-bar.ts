@@ -1,12 +1,12 @@
-import {safeLine} from '../../common/text/safe-text.ts';
-import type {ScreenInput} from '../cluster-view.ts';
-import {formatHintKey} from '../key-names.ts';
-import {keyScopesOf} from '../layout.ts';
-import {showsChat} from '../screen-size.ts';
-import {commandOf} from '../slash-commands/slash-commands.ts';
-import {current, type UiState} from '../state.ts';
-import {fitWidth, type Row, rowWidth, span, truncate} from '../text/text-rows.ts';
-import {bindings} from '../update/overlay-keys.ts';
+import {safeLine} from '../common/text/safe-text.ts';
+import type {ScreenInput} from './cluster-view.ts';
+import {formatHintKey} from './key-names.ts';
+import {keyScopesOf} from './layout.ts';
+import {showsChat} from './screen-size.ts';
+import {commandOf} from './slash-commands/slash-commands.ts';
+import {current, type UiState} from './state.ts';
+import {fitWidth, type Row, rowWidth, span, truncate} from './text/text-rows.ts';
+import {bindings} from './update/overlay-keys.ts';
 
 /** Builds the bottom row: the current toast, or hints for as many active keys as fit. */
 export function hintBar(state: UiState, input: ScreenInput): Row {
