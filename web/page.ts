@@ -43,8 +43,8 @@ type ScreenOptions = Pick<ScreenControllerOptions, 'draw' | 'now' | 'onError' | 
 	readonly nick: string;
 	readonly view: ScreenView;
 	/** Whether to keep the rooms, the scroll position and the settings of the screen that is replaced. */
-	readonly keepsPlace?: boolean;
-	/** The room to begin in, if there is no place to keep. */
+	readonly keepsView?: boolean;
+	/** The room to begin in, if there is no view to keep. */
 	readonly room?: string | undefined;
 };
 
@@ -98,8 +98,8 @@ export class Page {
 	}
 
 	/** Replaces the current screen. The player triggers redraws, not the stores, because its time may be paused. */
-	openScreen({client, monitor, info, nick, view, keepsPlace, room, ...options}: ScreenOptions): void {
-		const place = keepsPlace && this.screen && placeOf(this.screen.state);
+	openScreen({client, monitor, info, nick, view, keepsView, room, ...options}: ScreenOptions): void {
+		const kept = keepsView && this.screen && keptViewOf(this.screen.state);
 		this.screen?.close();
 		const subscribe = () => () => {};
 		const screen = new ScreenController({
@@ -122,14 +122,14 @@ export class Page {
 				...initialUiState({nick, view, theme: 'auto'}),
 				...(info.isReadOnly && {ownNicks: []}),
 				background: backgroundOf(),
-				...place,
+				...kept,
 			},
 			size: () => this.terminal.size,
 		});
 		this.screen = screen;
 		screen.subscribe(() => this.#draw(screen));
 		this.#draw(screen);
-		if (!place && room?.startsWith('#')) screen.dispatch({type: 'showConversation', name: room});
+		if (!kept && room?.startsWith('#')) screen.dispatch({type: 'showConversation', name: room});
 	}
 
 	/** Removes the screen with all that it shows. */
@@ -150,7 +150,7 @@ export class Page {
 		const status = content.header && {left: [span(' '), ...content.header.right], right: []};
 		this.terminal.draw(
 			find('#screens').hidden ? content : {...content, header: status},
-			mode.type === 'dialog' || mode.type === 'held',
+			mode.type === 'dialog' || mode.type === 'ambiguous',
 		);
 		this.drawRooms();
 	}
@@ -279,7 +279,7 @@ export class Page {
 }
 
 /** Returns where the user is, without anything that was derived from the messages of the old screen. */
-function placeOf(state: UiState): Partial<UiState> {
+function keptViewOf(state: UiState): Partial<UiState> {
 	const {chatView, conversation, hasNotices, hasSidebar, theme, view} = state;
 	const conversations = state.conversations.map(({anchor, label, line, name}) => ({
 		...newConversation(name),

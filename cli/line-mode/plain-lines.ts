@@ -18,8 +18,8 @@ export function printMessages(messages: readonly ShownMessage[], store: ClientSt
 				? `${nick} ${describeAmendment(message)}`
 				: (noteOf(message, store.redacted) ?? `${nick}: ${annotatedText(message)}`);
 			const label = isPrivate(message) ? labelFrom(message, room, store.getSnapshot()) : room;
-			const place = room === mainRoom ? '' : `${label} `;
-			return `#${position} ${safeLine(place + content, {keepsTabs: true, keepsJoiners: true})}`;
+			const prefix = room === mainRoom ? '' : `${label} `;
+			return `#${position} ${safeLine(prefix + content, {keepsTabs: true, keepsJoiners: true})}`;
 		}),
 	);
 }

@@ -44,7 +44,7 @@ export class DemoScreen implements Presenter, Screen {
 		paragraphs: [],
 		progress: '',
 		secondsLeft: null,
-		isHeld: false,
+		isPaused: false,
 	};
 	/** Ends the pause before the next step. */
 	#advance: () => void = () => {};
@@ -117,7 +117,7 @@ export class DemoScreen implements Presenter, Screen {
 	/** Shows paragraphs for as long as it takes to read them, or until the user advances. */
 	async present(paragraphs: readonly Paragraph[]): Promise<void> {
 		// While the demo is paused, keep the previous text on screen.
-		if (this.#content.isHeld) await this.#pause(0);
+		if (this.#content.isPaused) await this.#pause(0);
 		this.#update({paragraphs});
 		const length = paragraphs.reduce((sum, {text}) => sum + text.length, 0);
 		await this.#pause(lookSeconds + Math.ceil(length / charactersPerSecond));
@@ -158,9 +158,9 @@ export class DemoScreen implements Presenter, Screen {
 	#onKey(key: Key): void {
 		const names = 'text' in key ? key.text.split('') : [key.name];
 		for (const name of names) {
-			if (name === ' ') this.#update({isHeld: !this.#content.isHeld});
+			if (name === ' ') this.#update({isPaused: !this.#content.isPaused});
 			else if (name === 'right') {
-				this.#update({isHeld: false});
+				this.#update({isPaused: false});
 				this.#advance();
 			} else if (name === 'q' || name === 'ctrl+c') this.#options.onQuit();
 			else if (name === 'ctrl+l') void this.#terminal.runEffect({type: 'redraw'});
@@ -174,7 +174,7 @@ export class DemoScreen implements Presenter, Screen {
 		this.#advance = resolve;
 		this.#update({secondsLeft: seconds});
 		const timer = setInterval(() => {
-			if (this.#content.isHeld) return;
+			if (this.#content.isPaused) return;
 			const secondsLeft = this.#content.secondsLeft! - 1;
 			if (secondsLeft <= 0) resolve();
 			else this.#update({secondsLeft});
@@ -186,7 +186,7 @@ export class DemoScreen implements Presenter, Screen {
 
 	#update(change: Partial<DemoContent>): void {
 		this.#content = {...this.#content, ...change};
-		const {secondsLeft: _, isHeld: __, ...text} = this.#content;
+		const {secondsLeft: _, isPaused: __, ...text} = this.#content;
 		this.#recorder?.setDemoText(text);
 		this.refresh();
 	}

@@ -18,7 +18,7 @@ export type DemoContent = {
 	readonly progress: string;
 	/** Seconds until the next step starts automatically; null while a step is running. */
 	readonly secondsLeft: number | null;
-	readonly isHeld: boolean;
+	readonly isPaused: boolean;
 };
 export type Paragraph = {
 	readonly label: string;
@@ -57,9 +57,9 @@ export function drawDemo(content: DemoContent, state: UiState, input: ScreenInpu
 	};
 }
 
-function keyHints({secondsLeft, isHeld}: DemoContent): Row {
+function keyHints({secondsLeft, isPaused}: DemoContent): Row {
 	const hint = (key: string, label: string) => [span(key, 'bold'), span(` ${label}  `)];
-	if (isHeld)
+	if (isPaused)
 		return [span('PAUSED  ', 'warn'), ...hint('Space', 'or'), ...hint('→', 'continue'), ...hint('q', 'quit')];
 	return [
 		...hint('Space', 'pause'),

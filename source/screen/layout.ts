@@ -52,7 +52,7 @@ export function messageArea(state: UiState, input: ScreenInput): Size | null {
 
 /** Whether a question, the menu or the list of search results lies over the panes. */
 export const isCovered = ({mode}: UiState): boolean =>
-	['held', 'dialog', 'menu', 'search'].includes(mode.type);
+	['ambiguous', 'dialog', 'menu', 'search'].includes(mode.type);
 
 /** Whether the view has a use for the sidebar. The split view does without it for a single conversation. */
 export const needsSidebar = ({view, conversations}: UiState): boolean =>

@@ -24,7 +24,7 @@ export type Line = {
 	/** Whether the start of the text was pasted or loaded, so that a slash there may be text. */
 	readonly isPasted: boolean;
 	/**
-	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed in an unsure place.
+	 * Why the text needs a confirmation, until the line is emptied. `misplaced`: it was typed while the destination was unsure.
 	 * `interrupted`: Alt and a digit have left it behind. `joinedEscape`: it began with what may have been Esc and a letter.
 	 */
 	readonly doubt?: (typeof lineDoubts)[number] | undefined;

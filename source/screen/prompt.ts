@@ -18,7 +18,7 @@ const reservedColumns = 3;
 
 export type Prompt = {
 	/** The conversation, or the number of its people if `rows` name them. It is empty in #main. */
-	readonly place: string;
+	readonly destination: string;
 	readonly name: string;
 	/** The rows above the prompt. */
 	readonly rows: readonly string[];
@@ -31,27 +31,28 @@ export function promptOf(state: UiState, input: ScreenInput): Prompt {
 	const {nick, conversation} = state;
 	const label = conversation === mainRoom ? '' : spacedLabel(current(state).label);
 	const available = Math.floor(input.columns / 3) - widthOf(label === '' ? ' > ' : '  > ');
-	const nameBeside = (place: string) =>
+	const nameBeside = (destination: string) =>
 		input.info.isReadOnly
 			? 'read-only'
-			: truncateName(nick, Math.max(minNickWidth, available - widthOf(place)));
+			: truncateName(nick, Math.max(minNickWidth, available - widthOf(destination)));
 	const name = nameBeside(label);
 	const cut = truncateName(label, Math.max(minLabelWidth, available - widthOf(name)));
-	if (cut === label || !conversation.startsWith('@')) return {place: cut, name, rows: [], namesAll: true};
+	if (cut === label || !conversation.startsWith('@'))
+		return {destination: cut, name, rows: [], namesAll: true};
 	const others = namesOf(conversation).filter(other => !includesName(state.ownNicks, other));
-	const place = others.length > 0 ? `${others.length + 1} people` : 'only you';
+	const destination = others.length > 0 ? `${others.length + 1} people` : 'only you';
 	const rows = wrapText(`to ${label.slice(1)}`, input.columns - reservedColumns);
 	const namesAll = rows.length <= input.rows - reservedRows;
 	return {
-		place,
-		name: nameBeside(place),
+		destination,
+		name: nameBeside(destination),
 		rows: namesAll ? rows : ['enlarge the window to see the names'],
 		namesAll,
 	};
 }
 
 /** Returns why no text can be sent to the current conversation, or null. A tiny window shows no prompt at all. */
-export const refusalOfAudience = (state: UiState, input: ScreenInput): string | null =>
+export const refusalOfUnnamedReaders = (state: UiState, input: ScreenInput): string | null =>
 	state.conversation.startsWith('@') && (isTiny(input) || !promptOf(state, input).namesAll)
 		? 'not sent: the window is too small to name everybody who would read it'
 		: null;

@@ -129,10 +129,14 @@ export class ScreenController {
 		// Type-ahead must not answer a question that the user has not seen yet.
 		const isEarly = this.#isReadingTypedAhead && event.type === 'key';
 		if (isEarly && before.mode.type === 'dialog' && 'name' in event.key) return;
-		const isHeld = isEarly && before.mode.type === 'held';
-		const {state, effects} = update(before, isHeld ? {type: 'hold', events: [event]} : event, this.input);
+		const isDeferred = isEarly && before.mode.type === 'ambiguous';
+		const {state, effects} = update(
+			before,
+			isDeferred ? {type: 'ambiguousInput', events: [event]} : event,
+			this.input,
+		);
 		this.#state = state;
-		const isQuestion = state.mode.type === 'held' || state.mode.type === 'dialog';
+		const isQuestion = state.mode.type === 'ambiguous' || state.mode.type === 'dialog';
 		if (isQuestion && state.mode.type !== before.mode.type && this.#options.readTypedAhead) {
 			this.#isReadingTypedAhead = true;
 			this.#options.readTypedAhead();

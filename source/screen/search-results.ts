@@ -37,7 +37,7 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	const terms = text.match(/["“„][^"“”]*["“”]?|\S+/g) ?? [];
 	const valueAfter = (key: RegExp) => terms.findLast(term => key.test(term))?.replace(key, '') || undefined;
 	const from = valueAfter(/^from:@?/i);
-	const place = valueAfter(/^in:(?:#|@$)?/i);
+	const where = valueAfter(/^in:(?:#|@$)?/i);
 	const thread = Number(/(?:^|\s)thread:#?(\d+)(?!\S)/i.exec(text)?.[1]) || undefined;
 	const dates = [valueAfter(/^after:/i), valueAfter(/^before:/i)];
 	const times = dates.map(date => (date === undefined ? undefined : (localDate.parse(date) ?? Number.NaN)));
@@ -45,13 +45,13 @@ export function parseQuery(text: string, shown: string): SearchQuery | null {
 	const words = terms
 		.filter(term => !/^(?:from|in|after|before):|^thread:#?\d*$/i.test(term))
 		.flatMap(term => searchable(term.replace(/^["“„]|["“”]$/g, '')).trim() || []);
-	if (words.length === 0 && [from, place, thread, ...dates].every(value => value === undefined)) return null;
-	const named = place && (place.startsWith('@') ? privateRoom(typedNames(place)) : foldName(`#${place}`));
+	if (words.length === 0 && [from, where, thread, ...dates].every(value => value === undefined)) return null;
+	const named = where && (where.startsWith('@') ? privateRoom(typedNames(where)) : foldName(`#${where}`));
 	return {words, from, period, thread, conversation: named ?? (shown === loadRoom ? loadRoom : undefined)};
 }
 
 /** Returns the conversation that a query is confined to, if any. */
-const placeOf = ({conversation}: SearchQuery, {ownNicks}: UiState): string | undefined =>
+const searchedConversation = ({conversation}: SearchQuery, {ownNicks}: UiState): string | undefined =>
 	conversation?.startsWith('@') ? privateRoom(withoutUser(namesOf(conversation), ownNicks)) : conversation;
 
 /** Cuts a text to the length that a replica accepts. What remains still matches all that the text does. */
@@ -69,7 +69,7 @@ export function resultsOf(
 	const query = parseQuery(search.query, state.conversation);
 	if (!query?.period) return [];
 	const {period} = query;
-	const place = placeOf(query, state);
+	const searched = searchedConversation(query, state);
 	const isByAuthor = createAuthorTest(query.from, client.messages);
 	const candidates = new Map(search.found.map(message => [message.position, message]));
 	// A loaded message is more recent than the replica's answer: it may have been edited or deleted since.
@@ -77,8 +77,8 @@ export function resultsOf(
 		if (candidates.has(message.position) || isByAuthor(message)) candidates.set(message.position, message);
 	const matches = (message: ChatMessage) => {
 		const conversation = conversationOf(message, state);
-		const isInPlace = place ? conversation === place : !isLoad(message);
-		if (conversation === null || !isInPlace || !isInPeriod(message, period)) return false;
+		const isInScope = searched ? conversation === searched : !isLoad(message);
+		if (conversation === null || !isInScope || !isInPeriod(message, period)) return false;
 		if (message.text === '' || client.redacted.has(message.position)) return false;
 		const text = query.words.length === 0 ? '' : searchable(message.text);
 		return query.words.every(word => text.includes(word));
@@ -105,8 +105,8 @@ function rootOf(position: number, messages: ReadonlyMap<number, ChatMessage>): n
 /** Returns the read that finds a query's matches, newest first except in a thread, or null if there can be none. */
 export function requestOf(query: SearchQuery, state: UiState, {client}: ScreenInput): ReadRequest | null {
 	const {words, from, period, thread} = query;
-	const place = placeOf(query, state);
-	if (period === null || (place?.startsWith('#') && !roomPattern.test(place))) return null;
+	const searched = searchedConversation(query, state);
+	if (period === null || (searched?.startsWith('#') && !roomPattern.test(searched))) return null;
 	// An answer can depend on messages that match nothing else.
 	if (thread !== undefined)
 		return thread > client.lastPosition
@@ -116,7 +116,7 @@ export function requestOf(query: SearchQuery, state: UiState, {client}: ScreenIn
 		...period,
 		text: shortened(words.join(' ')),
 		...(from !== undefined && {from: shortened(from)}),
-		...(place !== undefined && filterOfConversation(place, state.renames)),
+		...(searched !== undefined && filterOfConversation(searched, state.renames)),
 		after: 0,
 		by: -1,
 		limit: pageResults,

@@ -55,7 +55,7 @@ export class LineModeInChat extends WindowInChat {
 	}
 
 	dispatch(event: UiEvent): void {
-		if (event.type === 'hold') for (const each of event.events) this.dispatch(each);
+		if (event.type === 'ambiguousInput') for (const each of event.events) this.dispatch(each);
 		else if (event.type !== 'key' && event.type !== 'paste') this.screen.dispatch(event);
 		else {
 			const {line} = this.#draft.edit(event);

@@ -228,11 +228,11 @@ test.each([
 		privately,
 		'@ann!',
 	],
-])('announces %s after a restart', async (_, progress, place, text) => {
+])('announces %s after a restart', async (_, progress, destination, text) => {
 	const run = open(progress);
 	// A replica sends earlier messages with their current texts.
-	const edited = {...messageOf(1, text, place), lastEdit: 2};
-	run.queue.add([edited, messageOf(2, text, {...place, ...amending('edit', 1)})], 2);
+	const edited = {...messageOf(1, text, destination), lastEdit: 2};
+	run.queue.add([edited, messageOf(2, text, {...destination, ...amending('edit', 1)})], 2);
 	await jest.advanceTimersByTimeAsync(60_000);
 	expect(run.calls).toEqual([text]);
 });

@@ -2,7 +2,7 @@ import {describe, expect, test} from '@jest/globals';
 import {maxDraftLength, maxPasteLength} from '../../source/screen/line-editor.ts';
 import {Draft} from '../../source/screen/line-mode/draft.ts';
 import type {KeyboardEvent} from '../../source/screen/state.ts';
-import {maxHeldEvents} from '../../source/screen/update/ambiguous-input.ts';
+import {maxDeferredEvents} from '../../source/screen/update/ambiguous-input.ts';
 import {applyEvents, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const input = screenInputOf({columns: 80, rows: 24});
@@ -18,9 +18,9 @@ describe('the TUI', () => {
 	});
 
 	test('holds a limited number of unmarked lines, and says so', () => {
-		const events = Array.from({length: maxHeldEvents}, () => [typed('a'), enter]).flat();
-		const {state} = applyEvents(start, [{type: 'hold', events}], input);
-		expect(state.mode.type === 'held' && state.mode.events.length).toBe(maxHeldEvents);
+		const events = Array.from({length: maxDeferredEvents}, () => [typed('a'), enter]).flat();
+		const {state} = applyEvents(start, [{type: 'ambiguousInput', events}], input);
+		expect(state.mode.type === 'ambiguous' && state.mode.events.length).toBe(maxDeferredEvents);
 		expect(pictureOf(state, input)).toContain('the rest was dropped');
 	});
 

@@ -51,7 +51,7 @@ type Step =
 	| {readonly type: 'slip'; readonly command: string}
 	| {readonly type: 'type' | 'paste'; readonly bytes: number}
 	| {readonly type: 'editor'; readonly bytes: number; readonly meanwhile: readonly Step[]}
-	| {readonly type: 'hold'; readonly answer: string; readonly meanwhile: readonly Incoming[]};
+	| {readonly type: 'ambiguousInput'; readonly answer: string; readonly meanwhile: readonly Incoming[]};
 
 const markersIn = (text: string) => new Set(text.match(/\p{Script=Han}/gu));
 /** Returns a conversation's first name. A rename appends a number to the nick. */
@@ -268,7 +268,7 @@ class Run {
 				await this.#play(step.meanwhile);
 				return opened && this.#dispatch({...opened, type: 'edited', text: opened.text + added});
 			}
-			case 'hold':
+			case 'ambiguousInput':
 				this.#readAtOnce(`'${this.#newText(step.type)}' enter '...'`);
 				return this.#play([...step.meanwhile, step.answer]);
 			case 'misread':
@@ -291,7 +291,7 @@ class Run {
 
 	#readAtOnce(script: string): void {
 		const events = parseKeyScript(script).map((key): KeyboardEvent => ({type: 'key', key}));
-		this.#dispatch({type: 'hold', events});
+		this.#dispatch({type: 'ambiguousInput', events});
 	}
 
 	async #openEditor(): Promise<ScreenInChat['editor']> {
@@ -426,7 +426,10 @@ const start = weighted<string>(
 const text = weighted<Step>(
 	[4, fc.record({type: oneOf('type', 'paste'), bytes})],
 	[1, fc.record({type: oneOf('editor'), bytes, meanwhile: interruptions})],
-	[1, fc.record({type: oneOf('hold'), answer: oneOf('right enter', 'right right enter'), meanwhile})],
+	[
+		1,
+		fc.record({type: oneOf('ambiguousInput'), answer: oneOf('right enter', 'right right enter'), meanwhile}),
+	],
 );
 const end = weighted<string>(
 	[4, oneOf('enter')],
@@ -493,7 +496,7 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 	["'/reply 1 %' enter alt+1"],
 	["'/goto 1' enter", {type: 'editor', bytes: 0, meanwhile: [{type: 'answerReads'}]}, 'enter'],
 	[{type: 'editor', bytes: 0, meanwhile: ['alt+1']}, 'enter'],
-	["'/goto 1' enter", {type: 'hold', answer: 'right enter', meanwhile: [{type: 'answerReads'}]}],
+	["'/goto 1' enter", {type: 'ambiguousInput', answer: 'right enter', meanwhile: [{type: 'answerReads'}]}],
 	["'/goto 1' enter ctrl+g 'me %'", {type: 'answerReads'}, 'enter'],
 	[{type: 'rename', friend: 'bob'}, {type: 'tick'}, {type: 'replace', friend: 'bob'}, "'%' enter"],
 	[{type: 'replace', friend: 'bob'}, "'%' enter", {type: 'apply'}, "'/resend' enter '%' enter"],
@@ -528,7 +531,7 @@ const counterexamples: ReadonlyArray<readonly Step[]> = [
 
 /** The situations that the random scripts must reach. */
 const onBothScreens = [
-	...['type', 'paste', 'hold'].map(via => `entered by ${via}`),
+	...['type', 'paste', 'ambiguousInput'].map(via => `entered by ${via}`),
 	...['message', 'long message', 'reply', 'long reply', 'edit'],
 	...['resent', 'resent after an exit', 'resent after a restore', 'sent in an outage'],
 	...['sent to a new nick', 'declined for a new owner', 'sent to a chosen new owner'],

@@ -4,7 +4,7 @@ import {Diagram, type Lane} from './diagram/diagram.ts';
 import type {Action} from './link.ts';
 import type {SimulatedCluster} from './simulation/simulated-cluster.ts';
 
-/** The maximum number of moving packets to draw, earliest arrival first. Held packets are always drawn. */
+/** The maximum number of moving packets to draw, earliest arrival first. Packets that the user has stopped are always drawn. */
 const maxMovingPackets = 4;
 
 const packetButtons = {
@@ -18,11 +18,11 @@ const diagram = new Diagram();
 /** Draws the current state of a simulated chat cluster. The diagram's buttons call `act`. */
 export function drawCluster(cluster: SimulatedCluster, act: (action: Action) => void): void {
 	const packets = cluster.network.visible;
-	const held = packets.filter(({arrivesAt}) => arrivesAt === undefined);
+	const stopped = packets.filter(({arrivesAt}) => arrivesAt === undefined);
 	const moving = packets
-		.filter(each => !held.includes(each))
+		.filter(each => !stopped.includes(each))
 		.toSorted((one, other) => one.arrivesAt! - other.arrivesAt!);
-	const inFlight = [...moving.slice(0, maxMovingPackets), ...held].map(({id, arrow, arrivesAt}) => {
+	const inFlight = [...moving.slice(0, maxMovingPackets), ...stopped].map(({id, arrow, arrivesAt}) => {
 		const commands = arrivesAt === undefined ? (['release', 'lose'] as const) : (['hold'] as const);
 		const actions = commands.map(to => ({...packetButtons[to], run: () => act({type: 'packet', id, to})}));
 		return {...arrow!, actions};

@@ -139,7 +139,7 @@ function openScreen(): void {
 		info: {client: '', isReadOnly: true, faultsDisabledReason, startAdvice: 'this page keeps trying'},
 		nick: 'viewer',
 		view: 'split',
-		keepsPlace: true,
+		keepsView: true,
 		room: isLive ? recall('room') : undefined,
 		runEffect,
 		now: () => now,
@@ -149,7 +149,7 @@ function openScreen(): void {
 		},
 		draw: (state, input) =>
 			cluster.demo
-				? drawDemo({...cluster.demo, secondsLeft: null, isHeld: !isPlaying}, state, input)
+				? drawDemo({...cluster.demo, secondsLeft: null, isPaused: !isPlaying}, state, input)
 				: drawScreen(state, input),
 	});
 	page.screen!.subscribe(followRoom);

@@ -94,7 +94,7 @@ export function ss3Key(parameters: string, final: string): Key | undefined {
  */
 function unicodeKey(code: number, modifiers: number, shifted = 0, base = 0): Key | undefined {
 	const special = controlKeys[code] ?? keypadKeys[code - firstKeypadCode];
-	// Shift is often still held when a capital letter is deleted.
+	// Shift is often still down when a capital letter is deleted.
 	if (special !== undefined) return keyOf(special, special === 'backspace' ? modifiers & ~shift : modifiers);
 	const isShortcut = (modifiers & (ctrl | alt)) !== 0;
 	const typed = modifiers & shift && shifted ? shifted : code;

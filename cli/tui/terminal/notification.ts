@@ -32,8 +32,8 @@ export function notificationOf(message: NotifiedMessage, environment: NodeJS.Pro
 	const {KITTY_WINDOW_ID, TMUX, VTE_VERSION} = environment;
 	const room = target?.room;
 	const readers = isGroup(message) ? ' to you and others' : ' to you';
-	const place = room === undefined ? '' : isPrivate(message) ? readers : ` in ${safeLine(room)}`;
-	const title = `${safeNick(nick)}${place}`;
+	const suffix = room === undefined ? '' : isPrivate(message) ? readers : ` in ${safeLine(room)}`;
+	const title = `${safeNick(nick)}${suffix}`;
 	const body = Array.from(safeLine(text)).slice(0, maxCharacters).join('');
 	const names = nameVariables.map(name => environment[name]).join(' ');
 	let command = '';

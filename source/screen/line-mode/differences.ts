@@ -73,7 +73,7 @@ export type Held = {
 	readonly conversation: string | null;
 	/** Describes the effect of /send, if it does not simply send the line. */
 	readonly action?: string;
-	/** Set if the line is held only because the place is unsure. */
+	/** Set if the line is held only because the destination is unsure. */
 	readonly isFollower?: true;
 };
 
@@ -157,10 +157,10 @@ export function onLine(
 ): LineResult {
 	if (parsed.type === 'misused') return answer(state, parsed.reason);
 	if (parsed.type === 'unread') return {...answer(state), listing: parsed};
-	if (state.unsure !== null && needsPlace(line, parsed, input)) {
+	if (state.unsure !== null && needsDestination(line, parsed, input)) {
 		const held = {
 			line: {...line, hasStrayKey: false},
-			conversation: placeOf(state),
+			conversation: destinationOf(state),
 			isFollower: true,
 		} as const;
 		return {...answer(state), held};
@@ -170,10 +170,10 @@ export function onLine(
 		const reason =
 			'not sent: the line has a control character, as from an arrow key; edit with Backspace or Ctrl+U';
 		if (line.text.trim() === '') return answer(state, reason);
-		const next = mayHidePrivateCommand(line.text) ? withUnsurePlace(state) : state;
+		const next = mayHidePrivateCommand(line.text) ? withUnsureDestination(state) : state;
 		return {
 			...answer(next, reason),
-			held: {line: {...line, hasStrayKey: false}, conversation: placeOf(next)},
+			held: {line: {...line, hasStrayKey: false}, conversation: destinationOf(next)},
 		};
 	}
 
@@ -182,13 +182,18 @@ export function onLine(
 }
 
 /** Returns where the user believes a text to go; see `KeptLines.conversation`. */
-export const placeOf = (state: UiState): string | null => (state.unsure === null ? state.conversation : null);
+export const destinationOf = (state: UiState): string | null =>
+	state.unsure === null ? state.conversation : null;
 
 const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
 
-/** Whether a line has a text, and names no place for it but perhaps a public message, whose number may be mistyped. */
-function needsPlace(line: TypedLine, parsed: ParsedInput | {type: 'garbled'}, input: ScreenInput): boolean {
+/** Whether a line has a text, and names no destination for it but perhaps a public message, whose number may be mistyped. */
+function needsDestination(
+	line: TypedLine,
+	parsed: ParsedInput | {type: 'garbled'},
+	input: ScreenInput,
+): boolean {
 	if (parsed.type !== 'command') return parsed.type !== 'wrong' && line.text.trim() !== '';
 	if (parsed.name === 'invite') return true;
 	if (parsed.name === 'msg' || parsed.values.texts.text === undefined) return false;
@@ -198,7 +203,7 @@ function needsPlace(line: TypedLine, parsed: ParsedInput | {type: 'garbled'}, in
 
 const answer = (state: UiState, ...output: readonly string[]): LineResult => ({state, effects: [], output});
 
-const withUnsurePlace = (state: UiState): UiState => ({...state, unsure: {type: 'refused'}});
+const withUnsureDestination = (state: UiState): UiState => ({...state, unsure: {type: 'refused'}});
 
 /** Whether a stray key may have spoiled a private command, or the name or number in one. */
 function mayHidePrivateCommand(text: string): boolean {
@@ -207,10 +212,10 @@ function mayHidePrivateCommand(text: string): boolean {
 	return name === 'msg' || refersToMessage(name) || /@|\S.*\//s.test(text.normalize('NFKC'));
 }
 
-/** Records that a question has held a line back. The lines behind it wait too if it may lead to a private place. */
+/** Records that a question has held a line back. The lines behind it wait too if it may lead to a private conversation. */
 function withQuestionedLine(state: UiState, {text}: TypedLine, input: ScreenInput): UiState {
 	const parsed = parseTypedLine({text: text.trimStart()}, input);
-	if (findPrivateCommand(text) !== undefined) return withUnsurePlace(state);
+	if (findPrivateCommand(text) !== undefined) return withUnsureDestination(state);
 	return parsed.type === 'command' || parsed.type === 'wrong'
 		? withRefusedLine(state, text, parsed, input)
 		: state;
@@ -232,9 +237,9 @@ function refuse(
 		parsed.type === 'command'
 			? parsed.values.texts.text !== undefined
 			: line.text.trim().split(/\s+/).length >= words;
-	const conversation = placeOf(next);
+	const conversation = destinationOf(next);
 	if (!hasText || (conversation?.startsWith('#') && !original)) return answer(next, reason);
-	// A command that names no existing place would only be refused again, so it can be sent only as a text.
+	// A command that names no existing conversation would only be refused again, so it can be sent only as a text.
 	const canRun = parsed.type === 'command' && (next.unsure === state.unsure || original);
 	if (canRun)
 		return {
@@ -275,7 +280,7 @@ function enter(
 		// A line that turns out to be a command must pass through `onCommand` like a typed one.
 		line:
 			as === 'command' && parsed.type === 'text' ? {text: text.trimStart()} : {...line, isConfirmed: true},
-		conversation: as === 'message' && startsPrivately(text) ? null : placeOf(state),
+		conversation: as === 'message' && startsPrivately(text) ? null : destinationOf(state),
 		action: `answers "${confirmLabel}"`,
 	};
 	return {...answer(withQuestionedLine(state, line, input), `not sent: ${question}`), held};
@@ -304,11 +309,11 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 				: answer(state, `line mode has one setting, ${settingHelp}`);
 		case 'join':
 			return run(result => ({
-				...withPlace(result),
+				...withDestinationShown(result),
 				listing: {type: 'room', room: result.state.conversation},
 			}));
 		case 'invite':
-			return state.conversation.startsWith('@') ? run(withPlace) : run();
+			return state.conversation.startsWith('@') ? run(withDestinationShown) : run();
 		case 'mention':
 			return {...answer(state), listing: {type: 'mentions'}};
 		case 'search':
@@ -322,7 +327,7 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 					);
 		}
 		case 'msg':
-			if (values.texts.text === undefined) return run(withPlace);
+			if (values.texts.text === undefined) return run(withDestinationShown);
 			// Switching to a room would publish the next line of a private conversation.
 			return run(result =>
 				(result.state.conversation.startsWith('#') ? withoutMove : withMove)(result, state),
@@ -330,10 +335,13 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 		// The TUI refuses to close a conversation with undelivered messages, because it shows their results only there.
 		// Line mode prints all results, so it hides those messages from the check. It then goes to #main.
 		case 'part':
-			return run(result => withPlace({...result, state: {...result.state, conversation: mainRoom}}), {
-				...input,
-				client: {...input.client, pending: []},
-			});
+			return run(
+				result => withDestinationShown({...result, state: {...result.state, conversation: mainRoom}}),
+				{
+					...input,
+					client: {...input.client, pending: []},
+				},
+			);
 		// The new nick is announced a moment later.
 		case 'nick':
 			return run(result => ({...result, output: []}));
@@ -345,11 +353,11 @@ function onCommand(state: UiState, line: TypedLine, command: Command, input: Lin
 }
 
 /** Says where a line has taken the user. */
-function withPlace(result: LineResult): LineResult {
+function withDestinationShown(result: LineResult): LineResult {
 	const {conversation} = result.state;
 	const label = spacedLabel(current(result.state).label);
-	const place = conversation.startsWith('@') ? `to ${label.slice(1)}, privately` : `in ${label}`;
-	const line = `writing ${place}; showing ${joinedRooms(result.state).join(' ')}`;
+	const destination = conversation.startsWith('@') ? `to ${label.slice(1)}, privately` : `in ${label}`;
+	const line = `writing ${destination}; showing ${joinedRooms(result.state).join(' ')}`;
 	return {...result, output: [line, ...result.output], hasMoved: true};
 }
 
@@ -357,7 +365,7 @@ function withPlace(result: LineResult): LineResult {
 const withMove = (result: LineResult, {conversation, unsure}: UiState): LineResult =>
 	result.state.conversation === conversation && unsure === null
 		? {...result, hasMoved: true}
-		: withPlace(result);
+		: withDestinationShown(result);
 
 /** Returns to the conversation of `before`. */
 const withoutMove = (

@@ -31,7 +31,7 @@ import {
 	type Listing,
 	onEvent,
 	onLine,
-	placeOf,
+	destinationOf,
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
 import {
@@ -78,7 +78,7 @@ const retryDelayMs = 1000;
 
 /**
  * Line mode for a person, without a terminal: runs entered lines through the reducer in order, and only ever appends
- * output. Every line that is not blank is in exactly one place: it waits for its turn, is held back, or has run, which
+ * output. Every line that is not blank is in exactly one state: it waits for its turn, is held back, or has run, which
  * puts a message into the outbox. The first two are stored through `kept`.
  */
 export class LineScreen {
@@ -96,12 +96,12 @@ export class LineScreen {
 	#arrivals: ChatMessage[] = [];
 	#state: UiState;
 	#phase: 'starting' | 'open' | 'closed' = 'starting';
-	/** The newest group since the place became unsure. `read` is set if the other lines of that read may join it. */
+	/** The newest group since the destination became unsure. `read` is set if the other lines of that read may join it. */
 	#lastHeld: {readonly number: number; readonly read: number | undefined} | undefined;
 	/** See `TypedLine.read`. */
 	#reads = 0;
 	/** Whether the person has chosen the conversation since their last line that may have been for an unknown one. */
-	#isPlaceChosen = false;
+	#isDestinationChosen = false;
 	#aside: string | undefined;
 	/** The groups of held lines that have grown, and still need their advice. */
 	readonly #unexplained = new Set<number>();
@@ -313,7 +313,7 @@ export class LineScreen {
 			const result = onLine(this.#state, line, parsed, input);
 			const {state, effects, hasMoved, held, listing} = result;
 			if (state.unsure !== this.#state.unsure) this.#lastHeld = undefined;
-			if (hasMoved || state.unsure !== null) this.#isPlaceChosen = hasMoved === true;
+			if (hasMoved || state.unsure !== null) this.#isDestinationChosen = hasMoved === true;
 			if (hasMoved || effects.some(each => each.type === 'say' && !isAmendment(each)))
 				this.#aside = result.aside;
 			this.#apply(result);
@@ -368,7 +368,9 @@ export class LineScreen {
 		if (typedIn !== null)
 			return refusalOfMoved(number, typedIn, describeDestination(typedIn, this.input), this.#here);
 		if (first.type === 'command' && refersToMessage(first.name)) return refusalOfReference(number);
-		return this.#isPlaceChosen && conversation.startsWith('@') ? null : refusalOfUnknown(number, this.#here);
+		return this.#isDestinationChosen && conversation.startsWith('@')
+			? null
+			: refusalOfUnknown(number, this.#here);
 	}
 
 	get #here(): string {
@@ -398,8 +400,8 @@ export class LineScreen {
 		const {print} = this.#options;
 		for (const [number, {conversation, lines, origin}] of this.#held.groups) {
 			if (!origin) continue;
-			const place = conversation && `while you wrote to ${describeDestination(conversation, this.input)}`;
-			print(`not sent before the window closed, ${place ?? 'and possibly private'}:`);
+			const when = conversation && `while you wrote to ${describeDestination(conversation, this.input)}`;
+			print(`not sent before the window closed, ${when ?? 'and possibly private'}:`);
 			for (const {text} of lines) print(`held back as ${number}: ${safeLine(text.replace(/^\/\//, '/'))}`);
 			const action = refersToMessage(sharedCommandOf(lines[0]!)) ? 'tries it again' : undefined;
 			print(
@@ -415,13 +417,13 @@ export class LineScreen {
 		for (const {key, state, reason, target, text} of input.client.pending) {
 			if (state !== 'failed' || this.#failures.get(key) === reason) continue;
 			this.#failures.set(key, reason);
-			const place = describeDestination(target?.room ?? mainRoom, input);
+			const destination = describeDestination(target?.room ?? mainRoom, input);
 			const {reference} = target ?? {};
 			const content = reference ? `/${reference.kind} ${reference.position} ${text}`.trimEnd() : text;
 			this.#options.print(`your message: ${reason}`);
 			const departed = adviceOnDeparted(target?.room ?? mainRoom, input.client);
 			this.#options.print(
-				`${departed ?? `/resend ${key} sends it to ${place}`}, and /cancel ${key} drops it: ${safeLine(content)}`,
+				`${departed ?? `/resend ${key} sends it to ${destination}`}, and /cancel ${key} drops it: ${safeLine(content)}`,
 			);
 		}
 	}
@@ -435,7 +437,7 @@ export class LineScreen {
 	#save(): void {
 		const cluster = this.#options.cluster();
 		const texts = this.#waitingTexts;
-		const waiting = texts.length === 0 ? [] : [{conversation: placeOf(this.#state), cluster, texts}];
+		const waiting = texts.length === 0 ? [] : [{conversation: destinationOf(this.#state), cluster, texts}];
 		const lines = [...this.#held.toKept(cluster), ...waiting];
 		const content = JSON.stringify(lines);
 		if (content !== this.#saved) this.#options.kept.save(lines);

@@ -1,7 +1,7 @@
 import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import type {MenuEntry} from '../slash-commands/menu.ts';
-import {type DialogState, faultIn, type HeldInput, type ModeOf, type UiState} from '../state.ts';
+import {type DialogState, faultIn, type AmbiguousInput, type ModeOf, type UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
 import {
 	fill,
@@ -15,7 +15,7 @@ import {
 	widthOf,
 	wrapText,
 } from '../text/text-rows.ts';
-import {maxHeldEvents, textOfEvents} from '../update/ambiguous-input.ts';
+import {maxDeferredEvents, textOfEvents} from '../update/ambiguous-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';
@@ -44,20 +44,20 @@ export function confirmationPane(dialog: DialogState, input: ScreenInput): PaneC
 
 const maxQuotedLines = 4;
 
-export function heldPane({events, choice}: HeldInput, input: ScreenInput): PaneContent {
-	const held = textOfEvents(events).trim().split('\n');
-	const quoted = held
+export function ambiguousInputPane({events, choice}: AmbiguousInput, input: ScreenInput): PaneContent {
+	const entered = textOfEvents(events).trim().split('\n');
+	const quoted = entered
 		.slice(0, maxQuotedLines)
 		.map(line =>
 			truncate(`${glyphs.gutter} ${safeLine(line)}`, Math.min(maxQuestionWidth, input.columns - 6)),
 		);
-	const cut = events.length < maxHeldEvents ? [] : ['There was too much input, so the rest was dropped.'];
+	const cut = events.length < maxDeferredEvents ? [] : ['There was too much input, so the rest was dropped.'];
 	const lines = [...quoted, ...cut, 'Typed lines are entered one by one. A paste goes into the draft.'];
 	const buttons: Question['buttons'] = [
 		['typed', choice === 'typed'],
 		['pasted', choice === 'pasted'],
 	];
-	const title = `Were these ${held.length} lines typed or pasted?`;
+	const title = `Were these ${entered.length} lines typed or pasted?`;
 	return questionPane({title, lines, buttons, tone: 'warn'}, input);
 }
 

@@ -34,9 +34,9 @@ const maxTextRows = 6;
 /** Returns the wrapped input line: the rows that name its readers, if any, and those around the cursor that fit in `maxRows`. */
 export function inputBox(state: UiState, input: ScreenInput, width: number, maxRows: number): InputBox {
 	const {line} = current(state);
-	const {place, name, rows: readers, namesAll} = promptOf(state, input);
+	const {destination, name, rows: readers, namesAll} = promptOf(state, input);
 	const prompt = [
-		span(place === '' ? ' ' : ` ${place} `, 'bold'),
+		span(destination === '' ? ' ' : ` ${destination} `, 'bold'),
 		span(`${name}> `, nickTone(state.nick, state.nickTones)),
 	];
 	const above = readers.map((text): Row => [span(` ${text}`, namesAll ? 'bold' : 'warn')]);

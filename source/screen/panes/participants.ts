@@ -29,13 +29,13 @@ export function participantsText(client: ClientSnapshot, conversation = mainRoom
 			.join('; ');
 	}
 
-	const place = conversation === mainRoom ? 'here' : `in ${conversation}`;
+	const where = conversation === mainRoom ? 'here' : `in ${conversation}`;
 	const names = people.map(({nick, away}) => {
 		const reason = away === null ? '' : away === '' ? ' (away)' : ` (away: ${safeLine(away)})`;
 		return `${safeNick(nick)}${reason}`;
 	});
 	const count = people.length === 1 ? '1 person is' : `${people.length} people are`;
-	const present = people.length === 0 ? `nobody is ${place}` : `${count} ${place}: ${listNames(names)}`;
+	const present = people.length === 0 ? `nobody is ${where}` : `${count} ${where}: ${listNames(names)}`;
 	const offline = offlineMembersIn(conversation, client).map(safeNick);
 	return offline.length === 0 ? present : `${present}; offline: ${listNames(offline)}`;
 }

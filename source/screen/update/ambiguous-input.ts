@@ -1,16 +1,16 @@
 /**
  * Several lines in one read may have been typed while a link was stalled, or pasted by a terminal that does not
  * mark pastes. Typed lines must never be joined, and pasted ones must never be sent or run one by one, so the
- * user is asked. Until the answer, all further input is held too, in order.
+ * user is asked. Until the answer, all further input is deferred too, in order.
  */
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import type {HeldInput, InMode, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
+import type {AmbiguousInput, InMode, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
 import type {KeyTable} from './key-table.ts';
 import {withEffects, withToast} from './results.ts';
 
 /** Input beyond this many keys and runs of text is dropped. As a paste, it would not fit into a draft. */
-export const maxHeldEvents = maxDraftLength;
+export const maxDeferredEvents = maxDraftLength;
 
 const pastedKeys: Readonly<Record<string, string>> = {enter: '\n', 'ctrl+j': '\n', tab: '\t'};
 
@@ -34,35 +34,36 @@ export function isAmbiguousRead(events: readonly KeyboardEvent[]): boolean {
 	return between.some(event => nameOf(event) === 'enter');
 }
 
-/** Adds events to the held input, and asks how it was entered. */
-export function hold(
+/** Adds events to the deferred input, and asks how it was entered. */
+export function defer(
 	state: UiState,
 	added: readonly KeyboardEvent[],
-	choice: HeldInput['choice'] = null,
+	choice: AmbiguousInput['choice'] = null,
 ): UpdateResult {
-	const {previous, events} = state.mode.type === 'held' ? state.mode : {previous: state.mode, events: []};
+	const {previous, events} =
+		state.mode.type === 'ambiguous' ? state.mode : {previous: state.mode, events: []};
 	const mode = {
-		type: 'held',
+		type: 'ambiguous',
 		previous,
-		events: [...events, ...added].slice(0, maxHeldEvents),
+		events: [...events, ...added].slice(0, maxDeferredEvents),
 		choice,
 	} as const;
 	return withEffects({...state, toast: null, mode});
 }
 
 /** Returns to the previous mode. A search asks again, because it may have missed its answer. */
-function resume(state: InMode<'held'>): UiState {
+function resume(state: InMode<'ambiguous'>): UiState {
 	const {previous} = state.mode;
 	return {...state, mode: previous.type === 'search' ? {...previous, isReading: false} : previous};
 }
 
-/** The arrow keys are held as well, in case they turn out to belong to a line that is still being typed. */
-const choose = (state: InMode<'held'>, name: 'left' | 'right'): UpdateResult =>
-	hold(state, [{type: 'key', key: {name}}], name === 'right' && state.mode.choice ? 'pasted' : 'typed');
+/** The arrow keys are deferred as well, in case they turn out to belong to a line that is still being typed. */
+const choose = (state: InMode<'ambiguous'>, name: 'left' | 'right'): UpdateResult =>
+	defer(state, [{type: 'key', key: {name}}], name === 'right' && state.mode.choice ? 'pasted' : 'typed');
 
-function answer(state: InMode<'held'>): UpdateResult {
+function answer(state: InMode<'ambiguous'>): UpdateResult {
 	const {events, choice} = state.mode;
-	if (choice === null) return hold(state, [{type: 'key', key: {name: 'enter'}}]);
+	if (choice === null) return defer(state, [{type: 'key', key: {name: 'enter'}}]);
 	const end = events.findLastIndex(event => nameOf(event) !== 'left' && nameOf(event) !== 'right') + 1;
 	return withEffects(resume(state), {
 		type: 'replay',
@@ -70,11 +71,11 @@ function answer(state: InMode<'held'>): UpdateResult {
 	});
 }
 
-const discard = (state: InMode<'held'>, input: ScreenInput): UpdateResult =>
+const discard = (state: InMode<'ambiguous'>, input: ScreenInput): UpdateResult =>
 	withEffects(withToast(resume(state), 'the lines were discarded', input));
 
-/** Key bindings of the question. Any other key is held. */
-export const heldKeys: NonNullable<KeyTable['held']> = [
+/** Key bindings of the question. Any other key is deferred. */
+export const ambiguousInputKeys: NonNullable<KeyTable['ambiguous']> = [
 	[['left'], 'select the button to the left', state => choose(state, 'left'), '→ choose'],
 	[['right'], 'select the button to the right', state => choose(state, 'right')],
 	[['enter'], 'press the selected button', answer, ({mode}) => (mode.choice ? 'press' : undefined)],

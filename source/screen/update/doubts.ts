@@ -3,7 +3,7 @@
 import {foldCase} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import {current, type UiState, type UnsurePlace} from '../state.ts';
+import {current, type UiState, type UnsureDestination} from '../state.ts';
 import {knownNicks} from './people.ts';
 
 /** Input methods for Chinese and Japanese type `、` or `・` with the slash key. */
@@ -42,7 +42,7 @@ const reasonByDoubt = {
 		'You began with Alt and a letter, which is also how a terminal can report Esc and that letter.',
 } as const;
 
-function doubtAboutPlace(unsure: UnsurePlace | null): string | null {
+function doubtAboutDestination(unsure: UnsureDestination | null): string | null {
 	switch (unsure?.type) {
 		case 'digit':
 			return `You left ${unsure.label} by Alt and a digit, which a terminal can mistake for typing.`;
@@ -64,9 +64,9 @@ export function doubtAboutSending(
 	input: ScreenInput,
 ): string | null {
 	const {text, doubt} = current(state).line;
-	const aboutPlace = doubtAboutPlace(next.unsure);
-	if (aboutPlace !== null) return aboutPlace;
-	// A line that names its own place cannot be misplaced.
+	const aboutDestination = doubtAboutDestination(next.unsure);
+	if (aboutDestination !== null) return aboutDestination;
+	// A line that names its own destination cannot be misplaced.
 	if (doubt !== undefined && !(doubt === 'misplaced' && /^\/(?:msg?|que(?:ry?)?)\s/i.test(text)))
 		return reasonByDoubt[doubt];
 	if (text.length === maxDraftLength)

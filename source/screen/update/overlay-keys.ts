@@ -12,7 +12,7 @@ import {
 } from '../slash-commands/slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
 import {cancelDialog, runConfirmed} from './confirmations.ts';
-import {heldKeys} from './ambiguous-input.ts';
+import {ambiguousInputKeys} from './ambiguous-input.ts';
 import {acceptEarlierInput, completeInput} from './input.ts';
 import {type Binding, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {commandBindings, plainBindings} from './keys.ts';
@@ -27,7 +27,7 @@ const deleteCharacter = (state: UiState) => editQuery(state, text => text.slice(
 const keyTable: KeyTable = {
 	message: selectionKeys,
 	reaction: reactionKeys,
-	held: heldKeys,
+	ambiguous: ambiguousInputKeys,
 	popup: [
 		[['enter'], 'run the selected command, or insert the selected word', enterPopup, enterHint],
 		[['tab'], 'accept', completeInput, 'accept'],

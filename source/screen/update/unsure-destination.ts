@@ -53,7 +53,7 @@ function mayLeadToPrivate(state: UiState, text: string, parsed: ParsedInput, inp
 	}
 }
 
-/** Records that a line has not run. The place is then unsure if the line could have led to a private one. */
+/** Records that a line has not run. The destination is then unsure if the line could have led to a private conversation. */
 export const withRefusedLine = (
 	state: UiState,
 	text: string,
@@ -102,8 +102,8 @@ export function afterSwitchByDigit(state: UiState, name: string | undefined, {no
 	return /^alt\+\d$/.test(name ?? '') ? state : {...state, unsure: {...unsure, lapsesAt: null}};
 }
 
-/** Marks new text in an unsure place, so that it still needs a confirmation if the user returns to it later. */
-export const withPlaceMarked = (line: Line, state: UiState): Line =>
+/** Marks text that is typed while the destination is unsure, so that it still needs a confirmation if the user returns to it later. */
+export const withDoubtIfUnsure = (line: Line, state: UiState): Line =>
 	state.unsure === null ? line : {...line, doubt: 'misplaced'};
 
 /** Whoever corrects or clears a refused line has seen the refusal. */

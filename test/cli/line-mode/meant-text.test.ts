@@ -33,7 +33,7 @@ test.each([
 
 describe('the lines after a refused one', () => {
 	test.each(['/mgs ann head', '/msg ann: head', '/msg ann, eve head', '/reply 99 head'])(
-		'are held back with "%s" until they are sent to a chosen place',
+		'are held back with "%s" until they are sent to a chosen conversation',
 		async first => {
 			const {openAndWrite, logThrough} = await startChat();
 			const bob = await openAndWrite();

@@ -16,7 +16,7 @@ const content: DemoContent = {
 	],
 	progress: 'starts 2 client processes',
 	secondsLeft: 9,
-	isHeld: false,
+	isPaused: false,
 };
 
 describe('drawDemo', () => {
@@ -51,7 +51,7 @@ describe('drawDemo', () => {
 		] as const)
 			for (const replicas of [3, 7]) {
 				draw(columns, rows, replicas);
-				draw(columns, rows, replicas, {paragraphs, isHeld: true, secondsLeft: null});
+				draw(columns, rows, replicas, {paragraphs, isPaused: true, secondsLeft: null});
 			}
 	});
 });

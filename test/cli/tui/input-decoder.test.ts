@@ -77,9 +77,9 @@ function encodingsOf(name: string): readonly string[] {
 	if (irregular[name]) return irregular[name];
 	const key = name.replace(/^(?:(?:ctrl|alt|shift)\+)+/, '');
 	const [isShift, isAlt, isCtrl] = ['shift+', 'alt+', 'ctrl+'].map(each => name.includes(each));
-	const held = 1 + (isShift ? 1 : 0) + (isAlt ? 2 : 0) + (isCtrl ? 4 : 0);
+	const pressed = 1 + (isShift ? 1 : 0) + (isAlt ? 2 : 0) + (isCtrl ? 4 : 0);
 	// The kitty protocol also reports Caps Lock, Num Lock and repeats.
-	const modifiers = [held, held + 64, held + 128, `${held}:2`];
+	const modifiers = [pressed, pressed + 64, pressed + 128, `${pressed}:2`];
 	const [keypadCode, keypadFinal] = keypad[key] ?? [];
 	const final = finalBytes[key];
 	const code = asciiCodes[key] ?? (key.length === 1 ? key.charCodeAt(0) : undefined);
@@ -87,17 +87,17 @@ function encodingsOf(name: string): readonly string[] {
 	const add = (start: string, end: string) =>
 		sequences.push(...modifiers.map(each => `${start};${each}${end}`));
 	if (keypadCode) add(csi + keypadCode, 'u');
-	if (keypadFinal) sequences.push(`${esc}O${held === 1 ? '' : held}${keypadFinal}`);
+	if (keypadFinal) sequences.push(`${esc}O${pressed === 1 ? '' : pressed}${keypadFinal}`);
 	if (final) add(`${csi}1`, final);
-	if (final && held === 1) sequences.push(csi + final, `${esc}O${final}`);
+	if (final && pressed === 1) sequences.push(csi + final, `${esc}O${final}`);
 	for (const number of tildeCodes[key] ?? []) {
 		add(csi + number, '~');
-		if (held === 1) sequences.push(`${csi}${number}~`);
+		if (pressed === 1) sequences.push(`${csi}${number}~`);
 	}
 
 	if (code === undefined) return sequences;
 	add(csi + code, 'u');
-	sequences.push(`${csi}27;${held};${code}~`);
+	sequences.push(`${csi}27;${pressed};${code}~`);
 	if (!isShift) sequences.push((isAlt ? esc : '') + String.fromCharCode(isCtrl ? code & 0x1f : code));
 	return sequences;
 }

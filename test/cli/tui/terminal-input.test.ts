@@ -68,7 +68,7 @@ describe('several lines in one read', () => {
 		return opened;
 	};
 
-	test('are held behind a question, together with what is typed next', () => {
+	test('are deferred behind a question, together with what is typed next', () => {
 		const {screen, sent, read} = stalled();
 		read(statusReply, ...'lunh', left, 'c', right, '?', '\r', '\r');
 		expect(pictureOf(screen.state, input)).toMatch(
@@ -94,7 +94,7 @@ describe('several lines in one read', () => {
 	test('cannot be answered by keys that were typed before the question appeared', () => {
 		const {screen, sent, read} = stalled();
 		read(right, right, '\r', escapeKey, statusReply);
-		expect([screen.state.mode, sent]).toMatchObject([{type: 'held', choice: null}, []]);
+		expect([screen.state.mode, sent]).toMatchObject([{type: 'ambiguous', choice: null}, []]);
 	});
 
 	test('do not confirm a dialog that one of them opens', () => {
@@ -121,12 +121,12 @@ test('splitting or joining reads never changes who gets which text', () => {
 	);
 	let questions = 0;
 	let messagesSent = 0;
-	/** Returns what the reads send, for a user who answers truthfully when asked about held lines. */
+	/** Returns what the reads send, for a user who answers truthfully when asked about ambiguous input. */
 	const outcomeOf = (reads: readonly string[]) => {
 		const {screen, sent, read} = open();
 		for (const data of reads) {
 			read(data);
-			if (screen.state.mode.type !== 'held') continue;
+			if (screen.state.mode.type !== 'ambiguous') continue;
 			questions++;
 			for (const name of ['right', 'enter']) screen.dispatch({type: 'key', key: {name}});
 		}

@@ -38,7 +38,7 @@ describe('the first message after Alt and a digit', () => {
 		["alt+1 '//2 of it' enter", 'You left @ann', '#main /2 of it'],
 		["alt+1 '/topic 2' enter", 'You left @ann', '#main 2'],
 		["'/join #main' enter '/msg ann it is ' alt+2 '34' enter", 'You left a private message', '#ops 34'],
-	])('asks if a private place was left: %s', (script, reason, confirmed) => {
+	])('asks if a private conversation was left: %s', (script, reason, confirmed) => {
 		expectQuestion(`${opened} ${script}`, reason, confirmed);
 	});
 

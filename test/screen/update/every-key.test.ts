@@ -75,9 +75,9 @@ const statesByScope: Readonly<Record<KeyScope, UiState>> = {
 	events: {...fullState, view: 'events'},
 	batch: {...fullState, view: 'batch', load},
 	dialog: stateAfter({...fullState, view: 'monitor'}, 'K'),
-	held: {
+	ambiguous: {
 		...fullState,
-		mode: {type: 'held', previous: normalMode, events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'},
+		mode: {type: 'ambiguous', previous: normalMode, events: [{type: 'paste', text: 'a\nb'}], choice: 'typed'},
 	},
 	menu: {...fullState, mode: {type: 'menu', query: 'r', index: 5}},
 	search: stateAfter(fullState, "ctrl+s 'message' down"),

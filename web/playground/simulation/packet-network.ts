@@ -2,14 +2,14 @@ import type {ReplicaId} from '../../../source/consensus/index.ts';
 import type {Arrow} from '../diagram/trace.ts';
 
 /** An endpoint of the network. All clients share one. */
-type Place = ReplicaId | 'clients';
+type Host = ReplicaId | 'clients';
 
 type Packet = {
 	/** Counts from 1, in the order of sending. */
 	readonly id: number;
 	/** Undefined if the diagram does not show the packet. */
 	readonly arrow: Arrow | undefined;
-	/** Simulated milliseconds; undefined while the user holds the packet back. */
+	/** Simulated milliseconds; undefined while the user keeps the packet stopped. */
 	readonly arrivesAt: number | undefined;
 	readonly deliver: () => void;
 };
@@ -17,7 +17,7 @@ type Packet = {
 const minLatencyMs = 8;
 const jitterMs = 6;
 
-/** A network whose packets the user can hold back and drop. Otherwise each link delivers in order. */
+/** A network whose packets the user can stop and drop. Otherwise each link delivers in order. */
 export class PacketNetwork {
 	/** Keyed by id. Holding or releasing a packet replaces its object, which cancels the pending delivery. */
 	readonly #packets = new Map<number, Packet>();
@@ -35,13 +35,13 @@ export class PacketNetwork {
 		return [...this.#packets.values()].filter(({arrow}) => arrow);
 	}
 
-	send(from: Place, to: Place, deliver: () => void, arrow?: Arrow): void {
+	send(from: Host, to: Host, deliver: () => void, arrow?: Arrow): void {
 		const arrivesAt = this.#reserveArrival(from, to, minLatencyMs + Math.floor(Math.random() * jitterMs));
 		this.#carry({id: ++this.#lastId, arrow, arrivesAt, deliver});
 	}
 
 	/** Carries connection events, such as handshakes. They have no latency, but do not overtake packets. */
-	signal(from: Place, to: Place, deliver: () => void): void {
+	signal(from: Host, to: Host, deliver: () => void): void {
 		setTimeout(deliver, this.#reserveArrival(from, to, 0) - performance.now());
 	}
 
@@ -50,7 +50,7 @@ export class PacketNetwork {
 		if (packet) this.#packets.set(id, {...packet, arrivesAt: undefined});
 	}
 
-	/** Sends a held packet on its way again. */
+	/** Sends a stopped packet on its way again. */
 	release(id: number): void {
 		const packet = this.#packets.get(id);
 		if (packet && packet.arrivesAt === undefined)
@@ -63,7 +63,7 @@ export class PacketNetwork {
 		if (arrow) this.#onLost(arrow);
 	}
 
-	#reserveArrival(from: Place, to: Place, latencyMs: number): number {
+	#reserveArrival(from: Host, to: Host, latencyMs: number): number {
 		const link = `${from}>${to}`;
 		const arrivesAt = Math.max(performance.now() + latencyMs, this.#lastArrivals.get(link) ?? 0);
 		this.#lastArrivals.set(link, arrivesAt);
@@ -74,7 +74,7 @@ export class PacketNetwork {
 		const {id, arrivesAt, deliver} = packet;
 		this.#packets.set(id, packet);
 		setTimeout(() => {
-			// The packet may have been held or dropped in the meantime.
+			// The packet may have been stopped or dropped in the meantime.
 			if (this.#packets.get(id) !== packet) return;
 			this.#packets.delete(id);
 			deliver();

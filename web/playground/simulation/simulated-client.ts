@@ -30,7 +30,7 @@ export class SimulatedClient implements ClusterClient, LoadClient, SessionClient
 	readonly #cluster: SimulatedCluster;
 	readonly #person: string;
 	readonly #sessions = new Set<Session>();
-	/** While true, requests are held back. */
+	/** While true, requests wait. */
 	#isPaused = false;
 	#hole: {readonly slot: number | null; readonly sinceMs: number} = {slot: null, sinceMs: 0};
 
