@@ -388,6 +388,11 @@ describe('the screen', () => {
 		expect(found).toEqual([]);
 	});
 
+	// The reducer measures what the panes draw in order to scroll, so the imports go that way.
+	test('has panes that import nothing from the reducer', () => {
+		expect(forbiddenImports('source/screen/panes', /^source\/screen\/update\//, [])).toEqual([]);
+	});
+
 	test('has panes that neither wait nor read a clock', () => {
 		const found = within('source/screen/panes').flatMap(path =>
 			(

@@ -3,7 +3,7 @@ import type {ScreenInput} from './cluster-view.ts';
 import {formatHintKey} from './key-names.ts';
 import {keyScopesOf} from './layout.ts';
 import {showsChat} from './screen-size.ts';
-import {commandOf} from './slash-commands/slash-commands.ts';
+import {unreadKey} from './slash-commands/slash-commands.ts';
 import {current, type UiState} from './state.ts';
 import {fitWidth, type Row, rowWidth, span, truncate} from './text/text-rows.ts';
 import {bindings} from './update/overlay-keys.ts';
@@ -47,6 +47,3 @@ export function hintBar(state: UiState, input: ScreenInput): Row {
 
 	return fitWidth([...row, ...last], columns);
 }
-
-/** The shortcut that jumps to unread messages. */
-export const [unreadKey = ''] = commandOf('unread').keys?.anywhere ?? [];

@@ -140,3 +140,6 @@ export function selectedIndex({selected}: SearchState, results: readonly ChatMes
 		exact >= 0 ? exact : results.findIndex(({position}) => selected === null || position <= selected);
 	return index === -1 ? results.length - 1 : index;
 }
+
+/** Whether the replica has searched the whole chat. */
+export const isComplete = ({before}: SearchState): boolean => before === 1;

@@ -1,8 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
+import {type KeyboardEvent, maxDeferredEvents} from '../../source/screen/keyboard-events.ts';
 import {maxDraftLength, maxPasteLength} from '../../source/screen/line-editor.ts';
 import {Draft} from '../../source/screen/line-mode/draft.ts';
-import type {KeyboardEvent} from '../../source/screen/state.ts';
-import {maxDeferredEvents} from '../../source/screen/update/ambiguous-input.ts';
 import {applyEvents, pictureOf, press, screenInputOf, uiStateOf} from './fixtures.ts';
 
 const input = screenInputOf({columns: 80, rows: 24});

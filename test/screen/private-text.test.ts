@@ -9,7 +9,8 @@ import type {PendingMessage} from '../../source/chat/client/store/pending-messag
 import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
 import {roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
-import {current, type Effect, type KeyboardEvent, type UiEvent} from '../../source/screen/state.ts';
+import type {KeyboardEvent} from '../../source/screen/keyboard-events.ts';
+import {current, type Effect, type UiEvent} from '../../source/screen/state.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';

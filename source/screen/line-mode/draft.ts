@@ -1,6 +1,6 @@
 import type {Key} from '../key-names.ts';
+import type {KeyboardEvent} from '../keyboard-events.ts';
 import {backspaceTarget, maxDraftLength, maxPasteLength, sanitizeInput} from '../line-editor.ts';
-import type {KeyboardEvent} from '../state.ts';
 import {widthOf} from '../text/text-rows.ts';
 
 /** A line that a person has entered in line mode. */

@@ -1,5 +1,6 @@
 import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
+import {maxDeferredEvents, textOfEvents} from '../keyboard-events.ts';
 import type {MenuEntry} from '../slash-commands/menu.ts';
 import {type DialogState, faultIn, type AmbiguousInput, type ModeOf, type UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
@@ -15,7 +16,6 @@ import {
 	widthOf,
 	wrapText,
 } from '../text/text-rows.ts';
-import {maxDeferredEvents, textOfEvents} from '../update/ambiguous-input.ts';
 import {windowOf} from './lists.ts';
 import {createPane, type PaneContent} from './pane.ts';
 import {detailRows} from './replicas.ts';

@@ -7,7 +7,7 @@ import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {historyMatches} from '../input-history.ts';
 import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
-import {parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
+import {isComplete, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
 import type {SearchState, UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
 import {
@@ -22,7 +22,6 @@ import {
 	widthOf,
 } from '../text/text-rows.ts';
 import {nickTone, type Tone} from '../text/theme.ts';
-import {isComplete} from '../update/search.ts';
 import {createPane, innerSize, type PaneContent, type Size} from './pane.ts';
 
 const maxPaneWidth = 140;

@@ -270,3 +270,6 @@ function parseArguments(
 	const values = {numbers, texts, ...(ids && {ids}), ...(skipConfirmation && {skipConfirmation})};
 	return {type: 'command', name, values: {...values, isTyped: true}};
 }
+
+/** The shortcut that jumps to unread messages. */
+export const [unreadKey = ''] = commandOf('unread').keys?.anywhere ?? [];

@@ -4,27 +4,13 @@
  * user is asked. Until the answer, all further input is deferred too, in order.
  */
 import type {ScreenInput} from '../cluster-view.ts';
-import {maxDraftLength} from '../line-editor.ts';
-import type {AmbiguousInput, InMode, KeyboardEvent, UiState, UpdateResult} from '../state.ts';
+import {type KeyboardEvent, maxDeferredEvents, pastedTextOf, textOfEvents} from '../keyboard-events.ts';
+import type {AmbiguousInput, InMode, UiState, UpdateResult} from '../state.ts';
 import type {KeyTable} from './key-table.ts';
 import {withEffects, withToast} from './results.ts';
 
-/** Input beyond this many keys and runs of text is dropped. As a paste, it would not fit into a draft. */
-export const maxDeferredEvents = maxDraftLength;
-
-const pastedKeys: Readonly<Record<string, string>> = {enter: '\n', 'ctrl+j': '\n', tab: '\t'};
-
 const nameOf = (event: KeyboardEvent): string | undefined =>
 	event.type === 'key' && 'name' in event.key ? event.key.name : undefined;
-
-/** Returns what an event stands for in a paste; undefined for a key that no paste contains. */
-function pastedTextOf(event: KeyboardEvent): string | undefined {
-	if (event.type === 'paste') return event.text;
-	return 'text' in event.key ? event.key.text : pastedKeys[event.key.name];
-}
-
-export const textOfEvents = (events: readonly KeyboardEvent[]): string =>
-	events.map(event => pastedTextOf(event) ?? '').join('');
 
 /** Whether the events of one read could also be a paste: they are plain text, with Enter between two lines. */
 export function isAmbiguousRead(events: readonly KeyboardEvent[]): boolean {

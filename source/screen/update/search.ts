@@ -1,6 +1,6 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
-import {parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
+import {isComplete, parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
 import {
 	type InMode,
 	leaveMode,
@@ -58,9 +58,6 @@ export function readMoreResults(state: UiState, input: ScreenInput): UpdateResul
 	const request = {...wanted, after, ...(before !== null && {before})};
 	return withEffects({...state, mode: {...mode, isReading: true}}, {type: 'readMatches', query, request});
 }
-
-/** Whether the replica has searched the whole chat. */
-export const isComplete = ({before}: SearchState): boolean => before === 1;
 
 /** Adds a replica's answer to the results, unless the query has changed since it was requested. */
 export function onMatches(state: UiState, {query, request, range}: UiEvent & {type: 'matches'}): UiState {
