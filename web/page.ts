@@ -5,17 +5,13 @@ import {loadRoom, roomOf} from '../source/chat/model/state/rooms.ts';
 import {safeLine} from '../source/common/text/safe-text.ts';
 import type {SessionInfo} from '../source/screen/cluster-view.ts';
 import {roomNames} from '../source/screen/conversations.ts';
+import type {Effect} from '../source/screen/effects.ts';
 import {isCovered} from '../source/screen/layout.ts';
 import {ScreenController, type ScreenControllerOptions} from '../source/screen/screen-controller.ts';
 import {type ScreenView, showsChat} from '../source/screen/screen-size.ts';
-import {
-	type Effect,
-	initialUiState,
-	newConversation,
-	type UiEvent,
-	type UiState,
-} from '../source/screen/state.ts';
+import {initialUiState, newConversation, type UiState} from '../source/screen/state.ts';
 import {span} from '../source/screen/text/text-rows.ts';
+import type {UiEvent} from '../source/screen/ui-events.ts';
 import {createElement, find} from './element.ts';
 import {offersOf} from './offers.ts';
 import {listenForScrolling} from './scroll-gestures.ts';

@@ -1,8 +1,8 @@
 import type {ScreenContent} from '../source/screen/screen-content.ts';
-import type {UiEvent} from '../source/screen/state.ts';
 import {graphemesOf} from '../source/screen/text/text-pieces.ts';
 import {type Row, type Span, widthOf} from '../source/screen/text/text-rows.ts';
 import {themes} from '../source/screen/text/theme.ts';
+import type {UiEvent} from '../source/screen/ui-events.ts';
 import {isAmbiguousRead} from '../source/screen/update/ambiguous-input.ts';
 import {createElement, find} from './element.ts';
 

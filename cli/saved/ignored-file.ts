@@ -2,7 +2,8 @@ import {unwatchFile, watchFile} from 'node:fs';
 import {join} from 'node:path';
 import * as v from 'valibot';
 import {validItems} from '../../source/chat/model/protocol/schema-parts.ts';
-import type {IgnoredPeople, UiEvent} from '../../source/screen/state.ts';
+import type {IgnoredPeople} from '../../source/screen/state.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import {StateFile} from './state-file.ts';
 
 const entry = v.object({person: v.string(), nick: v.string()});

@@ -8,8 +8,9 @@ import {type DemoContent, drawDemo, type Paragraph} from '../../source/screen/de
 import type {Key} from '../../source/screen/key-names.ts';
 import type {ScreenContent} from '../../source/screen/screen-content.ts';
 import {type Screen, ScreenController} from '../../source/screen/screen-controller.ts';
-import {initialUiState, type UiEvent, type UiState} from '../../source/screen/state.ts';
+import {initialUiState, type UiState} from '../../source/screen/state.ts';
 import type {ThemeChoice} from '../../source/screen/text/theme.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import type {RecordingFile} from '../cluster/recording-file.ts';
 import type {TerminalInput} from './terminal/terminal-input.ts';
 import {terminalSize} from './terminal/terminal-output.ts';

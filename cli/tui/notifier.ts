@@ -1,8 +1,8 @@
 import {spawn} from 'node:child_process';
 import {randomUUID} from 'node:crypto';
 import {safeText} from '../../source/common/text/safe-text.ts';
+import type {NotifiedMessage} from '../../source/screen/effects.ts';
 import {announcementOf, type Notification} from '../../source/screen/notification-queue.ts';
-import type {NotifiedMessage} from '../../source/screen/state.ts';
 import {callVariable, killCall} from './kill-call.ts';
 import {expandHome} from './side-actions.ts';
 

@@ -11,7 +11,8 @@ import {createFile, flushParentOrRemove} from '../../source/common/files/user-fi
 import {defaultEditor, hasJobControl, shellQuote} from '../../source/common/platform.ts';
 import {countOf} from '../../source/common/text/count-of.ts';
 import {ownCommand} from '../../source/program/installation.ts';
-import {type Effect, outcome, type UiEvent} from '../../source/screen/state.ts';
+import type {Effect} from '../../source/screen/effects.ts';
+import {outcome, type UiEvent} from '../../source/screen/ui-events.ts';
 
 /** Replaces a leading `~/` with the user's home directory, as a shell would. */
 export const expandHome = (path: string): string =>

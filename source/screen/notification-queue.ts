@@ -4,7 +4,7 @@ import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../chat/model/state/types.ts';
 import {safeNick} from '../chat/model/text/safe-nick.ts';
 import {safeLine} from '../common/text/safe-text.ts';
-import type {NotifiedMessage} from './state.ts';
+import type {NotifiedMessage} from './effects.ts';
 
 /** The input of a notifier: a sentence as its last argument, and a text on its standard input. */
 export type Notification = {readonly sentence: string; readonly text: string};

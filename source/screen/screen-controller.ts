@@ -1,8 +1,10 @@
 import type {MonitorSnapshot} from '../chat/admin/monitor/monitor-store.ts';
 import type {ClientSnapshot} from '../chat/client/store/client-store.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
+import type {Effect} from './effects.ts';
 import {drawScreen, type ScreenContent} from './screen-content.ts';
-import {type Effect, refreshHz, type UiEvent, type UiState} from './state.ts';
+import {refreshHz, type UiState} from './state.ts';
+import type {UiEvent} from './ui-events.ts';
 import {update} from './update/update.ts';
 
 /** After this many seconds without a change, the idle redraw slows to once every `quietDrawSeconds`. */

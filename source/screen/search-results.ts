@@ -10,7 +10,8 @@ import type {ChatMessage} from '../chat/model/state/types.ts';
 import {foldCase, searchable} from '../chat/model/text/searchable.ts';
 import type {ScreenInput} from './cluster-view.ts';
 import {conversationOf, typedNames, withoutUser} from './conversations.ts';
-import type {SearchState, UiState} from './state.ts';
+import type {SearchState} from './modes.ts';
+import type {UiState} from './state.ts';
 
 /** The number of messages requested at a time. */
 const pageResults = 50;

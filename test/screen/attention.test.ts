@@ -1,9 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../source/chat/client/store/client-store.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import type {Effect} from '../../source/screen/effects.ts';
 import {emptyLine, withText} from '../../source/screen/line-editor.ts';
 import {completionsFor} from '../../source/screen/slash-commands/completion.ts';
-import {current, type Effect, newConversation, type UiState, withCurrent} from '../../source/screen/state.ts';
+import {current, newConversation, type UiState, withCurrent} from '../../source/screen/state.ts';
 import {until} from '../chat/server/test-cluster.ts';
 import {applyEvents, chatMessageOf, enterLine, news, screenInputOf, uiStateOf} from './fixtures.ts';
 import {LineModeInChat} from './line-mode-in-chat.ts';

@@ -19,12 +19,12 @@ import {
 	current,
 	initialUiState,
 	newConversation,
-	type UiEvent,
 	type UiState,
 	type UpdateResult,
 	withCurrent,
 } from '../../source/screen/state.ts';
 import {filler, type Row, textOf, widthOf} from '../../source/screen/text/text-rows.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import {update} from '../../source/screen/update/update.ts';
 import {statusOf as firstStatusOf} from '../chat/client/fake-replica.ts';
 import {closeAfterTest} from '../support/cleanup.ts';

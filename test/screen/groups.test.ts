@@ -1,9 +1,10 @@
 import {setImmediate} from 'node:timers/promises';
 import {beforeEach, describe, expect, jest, test} from '@jest/globals';
 import {groupKey} from '../../source/chat/model/state/group-names.ts';
+import type {Effect} from '../../source/screen/effects.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
 import {resultsOf} from '../../source/screen/search-results.ts';
-import {current, type Effect} from '../../source/screen/state.ts';
+import {current} from '../../source/screen/state.ts';
 import {readMarksOf} from '../../source/screen/update/read-marks.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';

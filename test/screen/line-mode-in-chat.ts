@@ -1,7 +1,8 @@
+import type {Effect} from '../../source/screen/effects.ts';
 import {Draft, type TypedLine} from '../../source/screen/line-mode/draft.ts';
 import type {KeptLines} from '../../source/screen/line-mode/held-lines.ts';
 import {LineScreen} from '../../source/screen/line-mode/line-screen.ts';
-import type {Effect, UiEvent} from '../../source/screen/state.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import {visiblePart} from '../chat/client/manual-chat.ts';
 import {screenInputOf} from './fixtures.ts';
 import {namesAll, WindowInChat} from './window-in-chat.ts';

@@ -9,8 +9,10 @@ import type {PendingMessage} from '../../source/chat/client/store/pending-messag
 import {maxTextBytes} from '../../source/chat/model/protocol/limits.ts';
 import {roomOf} from '../../source/chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../source/chat/model/state/types.ts';
+import type {Effect} from '../../source/screen/effects.ts';
 import type {KeyboardEvent} from '../../source/screen/keyboard-events.ts';
-import {current, type Effect, type UiEvent} from '../../source/screen/state.ts';
+import {current} from '../../source/screen/state.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import {bindings} from '../../source/screen/update/overlay-keys.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {personOf} from '../support/person-of.ts';

@@ -1,6 +1,6 @@
 import {expect, jest, test} from '@jest/globals';
+import type {Effect} from '../../source/screen/effects.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import type {Effect} from '../../source/screen/state.ts';
 import {createScreen, news, noon, parseKeyScript, screenInputOf} from './fixtures.ts';
 
 test('ScreenController redraws every second after a change, and less often when idle', () => {

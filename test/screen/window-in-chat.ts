@@ -4,7 +4,7 @@ import {Outbox, type OutboxEntry} from '../../source/chat/client/session/outbox.
 import type {Session} from '../../source/chat/client/session/session.ts';
 import {ClientStore} from '../../source/chat/client/store/client-store.ts';
 import {newNonce} from '../../source/chat/model/protocol/nonce.ts';
-import type {UiEvent} from '../../source/screen/state.ts';
+import type {UiEvent} from '../../source/screen/ui-events.ts';
 import {ManualChat, visiblePart} from '../chat/client/manual-chat.ts';
 import {readFrom} from '../support/message-reader.ts';
 import {personOf} from '../support/person-of.ts';

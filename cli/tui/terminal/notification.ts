@@ -2,7 +2,7 @@ import {isGroup} from '../../../source/chat/model/state/group-names.ts';
 import {isPrivate} from '../../../source/chat/model/state/rooms.ts';
 import {safeNick} from '../../../source/chat/model/text/safe-nick.ts';
 import {safeLine} from '../../../source/common/text/safe-text.ts';
-import type {NotifiedMessage} from '../../../source/screen/state.ts';
+import type {NotifiedMessage} from '../../../source/screen/effects.ts';
 
 const maxCharacters = 200;
 

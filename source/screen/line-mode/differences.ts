@@ -23,10 +23,10 @@ import {
 	initialUiState,
 	joinedRooms,
 	newConversation,
-	type UiEvent,
 	type UiState,
 	type UpdateResult,
 } from '../state.ts';
+import type {UiEvent} from '../ui-events.ts';
 import {showConversation} from '../update/conversations.ts';
 import {findPrivateCommand, startsPrivately} from '../update/doubts.ts';
 import {withLine} from '../update/results.ts';

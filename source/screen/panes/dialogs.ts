@@ -1,8 +1,9 @@
 import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDeferredEvents, textOfEvents} from '../keyboard-events.ts';
+import {type AmbiguousInput, type DialogState, faultIn, type ModeOf} from '../modes.ts';
 import type {MenuEntry} from '../slash-commands/menu.ts';
-import {type DialogState, faultIn, type AmbiguousInput, type ModeOf, type UiState} from '../state.ts';
+import type {UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
 import {
 	fill,

@@ -7,8 +7,9 @@ import {formatDate, formatTime, type ScreenInput} from '../cluster-view.ts';
 import {conversationOf, labelFrom, spacedLabel} from '../conversations.ts';
 import {historyMatches} from '../input-history.ts';
 import {sliceLine, withMatches} from '../message-text/styled-lines.ts';
+import type {SearchState} from '../modes.ts';
 import {isComplete, parseQuery, resultsOf, selectedIndex} from '../search-results.ts';
-import type {SearchState, UiState} from '../state.ts';
+import type {UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
 import {
 	fill,

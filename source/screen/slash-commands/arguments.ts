@@ -3,7 +3,8 @@ import {includesName} from '../../chat/model/people/names.ts';
 import {namesOf} from '../../chat/model/state/group-names.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {describeRoom, roomNames, typedNames} from '../conversations.ts';
-import type {Completion, UiState} from '../state.ts';
+import type {Completion} from '../modes.ts';
+import type {UiState} from '../state.ts';
 
 /** Argument type for a slot, a count or a message number, which may be written as `#12`. */
 export const wholeNumber = (): ArgumentType<number> => ({

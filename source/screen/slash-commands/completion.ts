@@ -3,7 +3,8 @@ import {everybody, loadRoom} from '../../chat/model/state/rooms.ts';
 import {loadEmoji} from '../../chat/model/text/packages.cjs';
 import {searchable} from '../../chat/model/text/searchable.ts';
 import type {ScreenInput} from '../cluster-view.ts';
-import {type Completion, type Completions, current, type UiState} from '../state.ts';
+import type {Completion, Completions} from '../modes.ts';
+import {current, type UiState} from '../state.ts';
 import {choice, nickChoices, roomChoices} from './arguments.ts';
 import {
 	commandGroups,

@@ -1,6 +1,7 @@
 import {safeLine} from '../../common/text/safe-text.ts';
 import {conversationOf} from '../conversations.ts';
-import {type Effect, startedLoad, type UpdateResult} from '../state.ts';
+import type {Effect} from '../effects.ts';
+import {startedLoad, type UpdateResult} from '../state.ts';
 import {isRunning} from '../update/confirmations.ts';
 import {showView} from '../update/display.ts';
 import {withEffects, withToast} from '../update/results.ts';

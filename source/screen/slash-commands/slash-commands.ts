@@ -7,7 +7,8 @@ import {
 	type SessionInfo,
 	type SessionRole,
 } from '../cluster-view.ts';
-import type {Completion, UiState, UpdateResult} from '../state.ts';
+import type {Completion} from '../modes.ts';
+import type {UiState, UpdateResult} from '../state.ts';
 import {openList} from '../update/display.ts';
 import {showNotice, withEffects} from '../update/results.ts';
 import {choice, replicaNumber} from './arguments.ts';

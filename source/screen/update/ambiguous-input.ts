@@ -5,7 +5,8 @@
  */
 import type {ScreenInput} from '../cluster-view.ts';
 import {type KeyboardEvent, maxDeferredEvents, pastedTextOf, textOfEvents} from '../keyboard-events.ts';
-import type {AmbiguousInput, InMode, UiState, UpdateResult} from '../state.ts';
+import type {AmbiguousInput} from '../modes.ts';
+import type {InMode, UiState, UpdateResult} from '../state.ts';
 import type {KeyTable} from './key-table.ts';
 import {withEffects, withToast} from './results.ts';
 

@@ -1,5 +1,7 @@
 import {otherClientCount, type ScreenInput, undecidedMessages} from '../cluster-view.ts';
+import type {ConfirmedAction} from '../effects.ts';
 import {withLineInHistory} from '../input-history.ts';
+import {type DialogState, faultIn, normalMode, type Question} from '../modes.ts';
 import {showsChat} from '../screen-size.ts';
 import {
 	applicablePart,
@@ -8,17 +10,7 @@ import {
 	type Fault,
 	isElsewhere,
 } from '../slash-commands/fault-dialogs.ts';
-import {
-	type ConfirmedAction,
-	current,
-	type DialogState,
-	faultIn,
-	type LoadState,
-	normalMode,
-	type Question,
-	type UiState,
-	type UpdateResult,
-} from '../state.ts';
+import {current, type LoadState, type UiState, type UpdateResult} from '../state.ts';
 import {showView} from './display.ts';
 import {showError, withCommandEvent, withEffects, withoutReference, withToast} from './results.ts';
 

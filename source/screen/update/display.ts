@@ -1,6 +1,7 @@
 import {hidesCluster, type ScreenInput} from '../cluster-view.ts';
+import {normalMode} from '../modes.ts';
 import {type ScreenView, showsChat} from '../screen-size.ts';
-import {current, normalMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
+import {current, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {showError, withEffects} from './results.ts';
 
 export const openList = (state: UiState, type: 'menu' | 'history'): UiState => ({

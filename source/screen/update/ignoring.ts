@@ -4,7 +4,8 @@ import {safeNick} from '../../chat/model/text/safe-nick.ts';
 import {safeLine} from '../../common/text/safe-text.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {conversationOf} from '../conversations.ts';
-import type {IgnoredPeople, UiEvent, UiState, UpdateResult} from '../state.ts';
+import type {IgnoredPeople, UiState, UpdateResult} from '../state.ts';
+import type {UiEvent} from '../ui-events.ts';
 import {showError, showNotice} from './results.ts';
 
 export const ignoredNicks = ({ignored, renames}: UiState): readonly string[] =>

@@ -2,16 +2,9 @@ import type {ScreenInput} from '../cluster-view.ts';
 import {historyMatches} from '../input-history.ts';
 import {layoutOf} from '../layout.ts';
 import {type Edit, edits, moveRow, replaceRange, withText} from '../line-editor.ts';
+import {normalMode} from '../modes.ts';
 import {completionsFor} from '../slash-commands/completion.ts';
-import {
-	current,
-	type InMode,
-	leaveMode,
-	normalMode,
-	type UiState,
-	type UpdateResult,
-	withCurrent,
-} from '../state.ts';
+import {current, type InMode, leaveMode, type UiState, type UpdateResult, withCurrent} from '../state.ts';
 import {withEffects, withLine} from './results.ts';
 
 export const isPopupRequested = ({mode}: UiState): boolean =>

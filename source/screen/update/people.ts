@@ -10,17 +10,11 @@ import {safeLine} from '../../common/text/safe-text.ts';
 import {suggestion} from '../../common/text/suggestion.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {labelFor, renameLevels} from '../conversations.ts';
+import type {Effect} from '../effects.ts';
 import {emptyLine} from '../line-editor.ts';
 import {describeChanges} from '../panes/participants.ts';
 import {isIn, peopleIn} from '../presence.ts';
-import {
-	type Conversation,
-	current,
-	type Effect,
-	newConversation,
-	type UiState,
-	withCurrent,
-} from '../state.ts';
+import {type Conversation, current, newConversation, type UiState, withCurrent} from '../state.ts';
 import {withNotice} from './results.ts';
 
 /** Presence changes within this window are merged into one notice, unless a message arrives in between. */

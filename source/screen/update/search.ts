@@ -1,14 +1,9 @@
 import type {ScreenInput} from '../cluster-view.ts';
 import {maxDraftLength} from '../line-editor.ts';
+import type {SearchState} from '../modes.ts';
 import {isComplete, parseQuery, requestOf, resultsOf, selectedIndex} from '../search-results.ts';
-import {
-	type InMode,
-	leaveMode,
-	type SearchState,
-	type UiEvent,
-	type UiState,
-	type UpdateResult,
-} from '../state.ts';
+import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
+import type {UiEvent} from '../ui-events.ts';
 import {stopSearch, withEffects} from './results.ts';
 import {find} from './scrolling.ts';
 

@@ -3,7 +3,7 @@ import {expect, test} from '@jest/globals';
 import {renderScreen} from '../../../cli/tui/components/render-screen.tsx';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
 import type {ClientSnapshot} from '../../../source/chat/client/store/client-store.ts';
-import type {Effect} from '../../../source/screen/state.ts';
+import type {Effect} from '../../../source/screen/effects.ts';
 import {chatMessageOf, createScreen, screenInputOf} from '../../screen/fixtures.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {FakeTerminal} from './fake-terminal.ts';

@@ -2,9 +2,10 @@ import {afterEach, describe, expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {backgroundOfEnvironment} from '../../../cli/tui/terminal/background.ts';
 import {TerminalInput} from '../../../cli/tui/terminal/terminal-input.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
 import type {ScreenControllerOptions} from '../../../source/screen/screen-controller.ts';
-import {current, normalMode} from '../../../source/screen/state.ts';
+import {current} from '../../../source/screen/state.ts';
 import {
 	chatMessageOf,
 	createScreen,

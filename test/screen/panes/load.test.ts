@@ -1,9 +1,10 @@
 import {describe, expect, test} from '@jest/globals';
 import {LoadMeter} from '../../../source/load/load-meter.ts';
 import {emptyMetrics, type RequestTiming} from '../../../source/load/load-metrics.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {barChart, downsample} from '../../../source/screen/panes/charts.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
-import {type LoadState, normalMode, type UiState} from '../../../source/screen/state.ts';
+import type {LoadState, UiState} from '../../../source/screen/state.ts';
 import {
 	applyEvents,
 	downReplica,

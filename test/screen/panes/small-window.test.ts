@@ -1,7 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {safeLine} from '../../../source/common/text/safe-text.ts';
 import {formatDate} from '../../../source/screen/cluster-view.ts';
-import type {UiEvent} from '../../../source/screen/state.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {
 	applyEvents,
 	chatMessageOf,

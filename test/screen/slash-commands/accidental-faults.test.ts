@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import fc from 'fast-check';
-import {normalMode, type UiEvent} from '../../../source/screen/state.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 import {applyEvents, chatMessageOf, news, press, reporting, screenInputOf, uiStateOf} from '../fixtures.ts';
 

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import {Renames} from '../../../source/chat/model/people/names.ts';
-import {current, normalMode} from '../../../source/screen/state.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
+import {current} from '../../../source/screen/state.ts';
 import {chatMessageOf, enterLine, pictureOf, press, screenInputOf, shownIn, uiStateOf} from '../fixtures.ts';
 import {inLineMode} from '../line-mode-answer.ts';
 

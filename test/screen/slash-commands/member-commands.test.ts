@@ -1,13 +1,14 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../../source/chat/client/store/client-store.ts';
 import type {ScreenInput} from '../../../source/screen/cluster-view.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {entriesOf} from '../../../source/screen/slash-commands/menu.ts';
 import {
 	exampleOf,
 	offeredCommands,
 	slashNames,
 } from '../../../source/screen/slash-commands/slash-commands.ts';
-import {normalMode, type UiState} from '../../../source/screen/state.ts';
+import type {UiState} from '../../../source/screen/state.ts';
 import {textOf} from '../../../source/screen/text/text-rows.ts';
 import {
 	applyEvents,

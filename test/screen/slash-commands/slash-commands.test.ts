@@ -1,7 +1,9 @@
 import {describe, expect, test} from '@jest/globals';
 import {availableVoters} from '../../../source/screen/cluster-view.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {parseInput} from '../../../source/screen/slash-commands/slash-commands.ts';
-import {current, normalMode, type UiEvent} from '../../../source/screen/state.ts';
+import {current} from '../../../source/screen/state.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {update} from '../../../source/screen/update/update.ts';
 import {healthyState} from '../../chat/client/fake-replica.ts';
 import {

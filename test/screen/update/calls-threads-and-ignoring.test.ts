@@ -2,9 +2,10 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ClientSnapshot} from '../../../source/chat/client/store/client-store.ts';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
+import type {SearchState} from '../../../source/screen/modes.ts';
 import {participantsText} from '../../../source/screen/panes/participants.ts';
 import {resultsOf} from '../../../source/screen/search-results.ts';
-import {current, newConversation, type SearchState, type UiState} from '../../../source/screen/state.ts';
+import {current, newConversation, type UiState} from '../../../source/screen/state.ts';
 import {withIgnored} from '../../../source/screen/update/ignoring.ts';
 import {mentionedByEdit} from '../../../source/screen/update/unread.ts';
 import {type applyEvents, chatMessageOf, press, screenInputOf, uiStateOf} from '../fixtures.ts';

@@ -1,6 +1,7 @@
 import {expect, test} from '@jest/globals';
 import {settingOf} from '../../../source/screen/settings.ts';
-import type {UiEvent, UpdateResult} from '../../../source/screen/state.ts';
+import type {UpdateResult} from '../../../source/screen/state.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {applyEvents, chatMessageOf, press, screenInputOf, uiStateOf} from '../fixtures.ts';
 
 const input = screenInputOf({client: {messages: [chatMessageOf(1), chatMessageOf(2)]}});

@@ -1,15 +1,10 @@
 import {expect, test} from '@jest/globals';
 import {emptyLine} from '../../../source/screen/line-editor.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import type {KeyScope} from '../../../source/screen/slash-commands/command.ts';
 import {exampleOf, slashNames} from '../../../source/screen/slash-commands/slash-commands.ts';
-import {
-	newConversation,
-	normalMode,
-	startedLoad,
-	type UiEvent,
-	type UiState,
-	withCurrent,
-} from '../../../source/screen/state.ts';
+import {newConversation, startedLoad, type UiState, withCurrent} from '../../../source/screen/state.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 import {viewEntered} from '../../chat/client/fixtures.ts';
 import {

@@ -2,6 +2,7 @@ import {readFileSync} from 'node:fs';
 import {describe, expect, test} from '@jest/globals';
 import {keyReference} from '../../../docs/tools/key-reference.ts';
 import {formatKey} from '../../../source/screen/key-names.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {isTiny, shownView} from '../../../source/screen/screen-size.ts';
 import type {KeyScope} from '../../../source/screen/slash-commands/command.ts';
 import {entriesOf} from '../../../source/screen/slash-commands/menu.ts';
@@ -13,7 +14,6 @@ import {
 	slashNames,
 	usageOf,
 } from '../../../source/screen/slash-commands/slash-commands.ts';
-import {normalMode} from '../../../source/screen/state.ts';
 import {bindings} from '../../../source/screen/update/overlay-keys.ts';
 import {
 	downReplica,

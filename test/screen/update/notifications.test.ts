@@ -5,8 +5,9 @@ import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
 import {parseTypedLine} from '../../../source/screen/line-mode/commands.ts';
 import type {TypedLine} from '../../../source/screen/line-mode/draft.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
-import {current, newConversation, type UiEvent, type UiState} from '../../../source/screen/state.ts';
+import {current, newConversation, type UiState} from '../../../source/screen/state.ts';
 import {textOf} from '../../../source/screen/text/text-rows.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {readMarksOf} from '../../../source/screen/update/read-marks.ts';
 import {applyEvents, chatMessageOf, news, press, screenInputOf, uiStateOf} from '../fixtures.ts';
 

@@ -1,6 +1,7 @@
 import {describe, expect, test} from '@jest/globals';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
-import {current, type Effect, type UpdateResult} from '../../../source/screen/state.ts';
+import type {Effect} from '../../../source/screen/effects.ts';
+import {current, type UpdateResult} from '../../../source/screen/state.ts';
 import {update} from '../../../source/screen/update/update.ts';
 import {cpuTimeOf} from '../../support/cpu-time.ts';
 import {chatMessageOf, noon, paneText, pictureOf, press, screenInputOf, uiStateOf} from '../fixtures.ts';

@@ -2,14 +2,9 @@ import {setImmediate} from 'node:timers/promises';
 import {describe, expect, test} from '@jest/globals';
 import type {PendingMessage} from '../../../source/chat/client/store/pending-messages.ts';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
-import {
-	current,
-	joinedRooms,
-	newConversation,
-	normalMode,
-	outcome,
-	type UpdateResult,
-} from '../../../source/screen/state.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
+import {current, joinedRooms, newConversation, type UpdateResult} from '../../../source/screen/state.ts';
+import {outcome} from '../../../source/screen/ui-events.ts';
 import {onCleanup} from '../../support/cleanup.ts';
 import {personOf} from '../../support/person-of.ts';
 import {

@@ -1,7 +1,8 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
 import type {ChatMessage} from '../../../source/chat/model/state/types.ts';
-import {initialUiState, newConversation, type UiEvent} from '../../../source/screen/state.ts';
+import {initialUiState, newConversation} from '../../../source/screen/state.ts';
+import type {UiEvent} from '../../../source/screen/ui-events.ts';
 import {update} from '../../../source/screen/update/update.ts';
 import {personOf} from '../../support/person-of.ts';
 import {chatMessageOf, screenInputOf} from '../fixtures.ts';

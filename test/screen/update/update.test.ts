@@ -1,7 +1,8 @@
 import {describe, expect, test} from '@jest/globals';
 import {safeLine} from '../../../source/common/text/safe-text.ts';
+import {normalMode} from '../../../source/screen/modes.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
-import {current, normalMode, startedLoad, withCurrent} from '../../../source/screen/state.ts';
+import {current, startedLoad, withCurrent} from '../../../source/screen/state.ts';
 import {update} from '../../../source/screen/update/update.ts';
 import {healthyState} from '../../chat/client/fake-replica.ts';
 import {
