@@ -61,7 +61,8 @@ describe('@all', () => {
 		const message = inRoom('#main', '@all lunch');
 		const counts = (isReturningUser: boolean, readMarks: ClientSnapshot['readMarks']) => {
 			const missed = {type: 'missed', messages: [message], position: 2, isLast: true} as const;
-			return current(applyEvents({...alice, isReturningUser}, [missed], inputOf(message, {readMarks})).state)
+			const firstLoad = {missedThrough: 0, isReturningUser};
+			return current(applyEvents({...alice, firstLoad}, [missed], inputOf(message, {readMarks})).state)
 				.mentions.length;
 		};
 		expect([counts(true, []), counts(false, [['#main', 1]]), counts(false, [])]).toEqual([1, 1, 0]);

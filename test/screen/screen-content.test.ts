@@ -406,7 +406,7 @@ describe('an invited member', () => {
 	test('is told in plain words that the chat is unavailable', () => {
 		const connection = {state: 'electing', description: 'electing: view 1 has no leader yet'} as const;
 		const broken = screenInputOf({info: {isMember: true}, connection});
-		const before = {...state, hasBeenOnline: true};
+		const before = {...state, incidents: {...state.incidents, hasBeenOnline: true}};
 		const text = pictureOf(applyEvents(before, [{type: 'storeUpdate'}], broken).state, broken);
 		expect(text.match(/the chat is unavailable/g)).toHaveLength(1);
 		expect(text).not.toContain('view 1');

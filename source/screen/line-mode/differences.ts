@@ -99,7 +99,7 @@ export const initialLineState = (
 		notifyLevels,
 		conversations: [...new Set([mainRoom, ...rooms])].map(newConversation),
 	}),
-	missedThrough: 0,
+	firstLoad: {missedThrough: 0, isReturningUser: false},
 });
 
 /** Whether line mode prints a message. The user's own one confirms that it was sent, wherever it went. */

@@ -119,7 +119,7 @@ function withUnreadMessage(
 /** Like `withUnread`, for a page of missed messages, which are older than the live ones that are already counted. */
 export function withMissedPage(state: UiState, page: readonly ChatMessage[], input: ScreenInput): UiState {
 	const {lastPosition} = state;
-	const missedThrough = state.missedThrough ?? lastPosition;
+	const missedThrough = state.firstLoad?.missedThrough ?? lastPosition;
 	const nameOf = (message: ChatMessage) => conversationOf(message, state);
 	const live = input.client.messages.filter(
 		({position}) => position > missedThrough && position <= lastPosition,
