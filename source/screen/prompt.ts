@@ -26,7 +26,7 @@ export type Prompt = {
 	readonly namesAll: boolean;
 };
 
-/** Returns the prompt. Its names give way only if it would take more than a third of the line. */
+/** Returns the prompt. Its names are shortened only if it would take more than a third of the line. */
 export function promptOf(state: UiState, input: ScreenInput): Prompt {
 	const {nick, conversation} = state;
 	const label = conversation === mainRoom ? '' : spacedLabel(current(state).label);

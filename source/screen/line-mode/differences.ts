@@ -86,7 +86,10 @@ export type LineInput = ScreenInput & {
 
 type Command = Extract<ParsedInput, {type: 'command'}>;
 
-/** The reducer counts no missed messages, which is left to `Backlog`, so the very first new one can ring the bell. */
+/**
+ * Returns line mode's first state. `Backlog` counts the missed messages, so the reducer starts as if its first load
+ * were over, and the very first new message can ring the bell.
+ */
 export const initialLineState = (
 	nick: string,
 	rooms: readonly string[] = [],
@@ -188,7 +191,10 @@ export const destinationOf = (state: UiState): string | null =>
 const originalOf = ({values: {numbers}}: Command, {client}: ScreenInput) =>
 	numbers.number === undefined ? undefined : findOriginal(client, numbers.number);
 
-/** Whether a line has a text, and names no destination for it but perhaps a public message, whose number may be mistyped. */
+/**
+ * Whether a line has a text that depends on the current conversation. The number of a public message does not count
+ * as a destination, because it may be mistyped.
+ */
 function needsDestination(
 	line: TypedLine,
 	parsed: ParsedInput | {type: 'garbled'},
@@ -414,6 +420,6 @@ function onReference(state: UiState, line: TypedLine, command: Command, input: L
 	return name === 'delete' && result.held ? answer(state, describeDeletion(original!)) : result;
 }
 
-/** A screen reader does not speak the mark itself. */
+/** Says how to confirm a deletion. The exclamation mark is spelled out, because a screen reader does not speak it. */
 const describeDeletion = ({position, text}: ChatMessage): string =>
 	`not deleted yet: /delete ${position}! (with the exclamation mark) deletes your message "${safeLine(text)}"`;

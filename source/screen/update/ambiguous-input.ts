@@ -38,7 +38,7 @@ export function defer(
 	return withEffects({...state, toast: null, mode});
 }
 
-/** Returns to the previous mode. A search asks again, because it may have missed its answer. */
+/** Returns to the previous mode. A search repeats its request, because an answer that came meanwhile was dropped. */
 function resume(state: InMode<'ambiguous'>): UiState {
 	const {previous} = state.mode;
 	return {...state, mode: previous.type === 'search' ? {...previous, isReading: false} : previous};

@@ -106,7 +106,7 @@ export function afterSwitchByDigit(state: UiState, name: string | undefined, {no
 export const withDoubtIfUnsure = (line: Line, state: UiState): Line =>
 	state.unsure === null ? line : {...line, doubt: 'misplaced'};
 
-/** Whoever corrects or clears a refused line has seen the refusal. */
+/** Ends the doubt about the destination once the user corrects or clears a refused line, since they have then seen the refusal. */
 export function afterNamedKey(before: UiState, state: UiState): UiState {
 	const hasSeen =
 		before.unsure?.type === 'refused' &&
