@@ -7,5 +7,5 @@ export function inLineMode(text: string, input: ScreenInput): LineResult {
 	const line = {text};
 	const parsed = parseTypedLine(line, input);
 	if (parsed.type === 'own') throw new Error(`/${parsed.name} needs a LineScreen`);
-	return onLine(initialLineState('alice'), line, parsed, input);
+	return onLine(initialLineState('alice'), line, parsed, {...input, printedGroups: new Set()});
 }

@@ -37,12 +37,12 @@ describe('the draft of line mode', () => {
 		const draft = new Draft();
 		for (const letter of 'ab') {
 			const events = [paste(letter.repeat(maxDraftLength + 1)), typed('c'), typed('d')];
-			expect(events.map(event => draft.edit(event, 0).echo.includes(notice))).toEqual([true, false, false]);
-			expect(draft.edit(enter, 0).line?.text).toBe(letter.repeat(maxDraftLength));
+			expect(events.map(event => draft.edit(event).echo.includes(notice))).toEqual([true, false, false]);
+			expect(draft.edit(enter).line?.text).toBe(letter.repeat(maxDraftLength));
 		}
 	});
 
 	test('reports a paste that was cut among control characters', () => {
-		expect(new Draft().edit(paste('a'.padEnd(maxPasteLength, '\0')), 0).echo).toContain(notice);
+		expect(new Draft().edit(paste('a'.padEnd(maxPasteLength, '\0'))).echo).toContain(notice);
 	});
 });

@@ -2,7 +2,12 @@ import {expect, test} from '@jest/globals';
 import {entriesOf} from '../../../source/screen/slash-commands/menu.ts';
 import {enterLine, screenInputOf, uiStateOf} from '../fixtures.ts';
 
-const browser = {hasCommand: () => true, hasKey: () => true, settings: ['theme', 'sidebar']};
+const browser = {
+	hasCommand: () => true,
+	hasKey: () => true,
+	settings: ['theme', 'sidebar'],
+	searchLimit: 'recent messages only',
+};
 const input = screenInputOf({info: {browser, isReadOnly: true}});
 
 test.each([
