@@ -26,6 +26,7 @@ import {type ParsedLine, parseTypedLine, refersToMessage, sharedCommandOf} from 
 import {
 	describeDestination,
 	describeNextLine,
+	destinationOf,
 	type Held,
 	initialLineState,
 	isPrinted,
@@ -33,7 +34,6 @@ import {
 	type Listing,
 	onEvent,
 	onLine,
-	destinationOf,
 } from './differences.ts';
 import type {TypedLine} from './draft.ts';
 import {

@@ -1,9 +1,9 @@
 import {findOriginal} from '../../chat/client/store/message-history.ts';
 import {safeNick} from '../../chat/model/text/safe-nick.ts';
-import type {ModeOf} from '../modes.ts';
-import {promptOf} from '../prompt.ts';
 import type {ScreenInput} from '../cluster-view.ts';
 import {drawnText, type RowRange} from '../line-editor.ts';
+import type {ModeOf} from '../modes.ts';
+import {promptOf} from '../prompt.ts';
 import {current, type UiState} from '../state.ts';
 import {glyphs} from '../text/glyphs.ts';
 import {graphemesOf} from '../text/text-pieces.ts';

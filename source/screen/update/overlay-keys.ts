@@ -11,8 +11,8 @@ import {
 	slashArgumentsOf,
 } from '../slash-commands/slash-commands.ts';
 import {type InMode, leaveMode, type UiState, type UpdateResult} from '../state.ts';
-import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {ambiguousInputKeys} from './ambiguous-input.ts';
+import {cancelDialog, runConfirmed} from './confirmations.ts';
 import {acceptEarlierInput, completeInput} from './input.ts';
 import {type Binding, type KeyHandler, type KeyTable, toBindings} from './key-table.ts';
 import {commandBindings, plainBindings} from './keys.ts';
