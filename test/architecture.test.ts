@@ -340,6 +340,7 @@ describe('the screen', () => {
 		'source/chat/model/text/links.ts',
 		'source/chat/model/text/markdown.ts',
 		'source/chat/model/text/packages.cjs',
+		'source/chat/model/text/plain-text.ts',
 		'source/chat/model/text/safe-nick.ts',
 		'source/chat/client/store/pending-messages.ts',
 		'source/chat/model/text/split-message.ts',

@@ -1,5 +1,6 @@
 import type {ClientStore} from '../../source/chat/client/store/client-store.ts';
-import {annotatedText, describeAmendment, isAmendment} from '../../source/chat/model/state/amendments.ts';
+import {isAmendment} from '../../source/chat/model/state/amendments.ts';
+import {annotatedText, describeAmendment} from '../../source/chat/model/text/plain-text.ts';
 import {isGroup} from '../../source/chat/model/state/group-names.ts';
 import {isPrivate, mainRoom} from '../../source/chat/model/state/rooms.ts';
 import {safeNick} from '../../source/chat/model/text/safe-nick.ts';

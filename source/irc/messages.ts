@@ -1,5 +1,6 @@
 import {roomPattern} from '../chat/model/protocol/limits.ts';
-import {annotatedText, describeAmendment, isAmendment} from '../chat/model/state/amendments.ts';
+import {isAmendment} from '../chat/model/state/amendments.ts';
+import {annotatedText, describeAmendment} from '../chat/model/text/plain-text.ts';
 import type {LoggedFounding} from '../chat/model/state/foundings.ts';
 import {groupKey, isGroup, maxPeople} from '../chat/model/state/group-names.ts';
 import {isPrivate, roomOf} from '../chat/model/state/rooms.ts';

@@ -5,7 +5,7 @@ import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.
 import {readConfig} from '../../source/chat/model/configuration/config.ts';
 import {newCredentials} from '../../source/chat/model/people/credentials.ts';
 import {createIdentity} from '../../source/chat/model/protocol/identity.ts';
-import {annotatedText} from '../../source/chat/model/state/amendments.ts';
+import {annotatedText} from '../../source/chat/model/text/plain-text.ts';
 import {InProcessCluster} from '../chat/server/test-cluster.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 import {copySet, deviceVariables, filesBelow, findFile} from './stored-files.ts';

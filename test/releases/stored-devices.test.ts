@@ -11,7 +11,7 @@ import {
 	RecordingEncoder,
 } from '../../source/chat/admin/monitor/recording.ts';
 import {decodeInvitation, encodeInvitation} from '../../source/chat/model/people/invitation.ts';
-import {annotatedText} from '../../source/chat/model/state/amendments.ts';
+import {annotatedText} from '../../source/chat/model/text/plain-text.ts';
 import {latestLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand, TestProcess, waitUntil} from '../cli/test-process.ts';

@@ -1,7 +1,7 @@
 import type {ClientSnapshot} from '../../chat/client/store/client-store.ts';
 import {includesName, labelOf, toConversationName} from '../../chat/model/people/names.ts';
 import type {Presence} from '../../chat/model/protocol/events.ts';
-import {annotatedText} from '../../chat/model/state/amendments.ts';
+import {annotatedText} from '../../chat/model/text/plain-text.ts';
 import {namesOf} from '../../chat/model/state/group-names.ts';
 import {foldName, mainRoom} from '../../chat/model/state/rooms.ts';
 import type {ChatMessage} from '../../chat/model/state/types.ts';

@@ -11,7 +11,7 @@ import type {Client} from '../../../source/chat/client/client.ts';
 import type {ClientOptions} from '../../../source/chat/client/client-options.ts';
 import {readMentions} from '../../../source/chat/client/reading/mentions.ts';
 import type {Session} from '../../../source/chat/client/session/session.ts';
-import {annotatedText} from '../../../source/chat/model/state/amendments.ts';
+import {annotatedText} from '../../../source/chat/model/text/plain-text.ts';
 import {targetOf} from '../../../source/chat/model/state/rooms.ts';
 import type {ChatMessage, EmojiName} from '../../../source/chat/model/state/types.ts';
 import {type LogFile, systemDisk} from '../../../source/replication/index.ts';

@@ -74,7 +74,7 @@ async function startChat(seed = 1, sessions = 100) {
 		// A replica that the client has only postponed counts as reached, but does not release the held messages.
 		const isSettled = () =>
 			client.wasReached &&
-			!client.outbox?.heldCount &&
+			!client.outbox?.unofferedCount &&
 			pending().every(({reason}) => reason && !reason.includes('checking'));
 		return {
 			client,
@@ -259,7 +259,7 @@ describe('the outbox', () => {
 			await closeWhileSending(false, {room: '#ops', ...(reference && {reference})});
 			files[0] = files[0]!.map(entry => ({...entry, cluster: 'another'}));
 			const window = open();
-			expect(window.client.outbox?.heldCount).toBe(reference ? 1 : 0);
+			expect(window.client.outbox?.unofferedCount).toBe(reference ? 1 : 0);
 			const [offer] = await window.settled();
 			expect(offer).toMatchObject({isUnknown: true, reason: expect.stringContaining('may have been sent')});
 			expect(offer!.target).toEqual({room: '#ops'});

@@ -84,7 +84,7 @@ export class Outbox {
 	}
 
 	/** The number of adopted messages that are offered only once a replica has been reached. */
-	get heldCount(): number {
+	get unofferedCount(): number {
 		return this.#unoffered.length;
 	}
 

@@ -12,7 +12,7 @@ export const emojiByName: Readonly<Record<EmojiName, string>> = {
 export const maxEditsPerMessage = 50;
 export const maxReactionsPerMessage = 100;
 
-type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
+export type Targeted = {readonly target?: Pick<Target, 'reference'> | undefined};
 
 /** Whether a message edits, deletes or reacts to another one. Readers see only its effect. */
 export const isAmendment = ({target}: Targeted): boolean =>
@@ -102,43 +102,3 @@ export const groupReactions = (
 		Map.groupBy(reactions, ({emoji}) => emoji),
 		([emoji, group]) => ({emoji, nicks: group.map(({nick}) => nick)}),
 	);
-
-/**
- * Describes an amendment for interfaces that cannot change a printed line, such as `edited #12: new text`.
- * `name` replaces the number of the original message.
- */
-export function describeAmendment({target, text}: Targeted & {readonly text: string}, name?: string): string {
-	const reference = target!.reference!;
-	const {kind, nick, position} = reference;
-	const subject = name ?? `#${position}`;
-	switch (kind) {
-		case 'reply':
-			return `replied to ${subject}: ${text}`;
-		case 'edit':
-			return `edited ${subject}: ${text || '(removed)'}`;
-		case 'delete':
-			return `deleted ${subject}`;
-		case 'react': {
-			const emoji = emojiByName[reference.emoji];
-			const original = nick === undefined ? subject : `${nick}'s ${subject}`;
-			return reference.undoes === undefined
-				? `reacted with ${emoji} to ${original}`
-				: `removed ${emoji} from ${original}`;
-		}
-	}
-}
-
-/**
- * Returns the text of a message with everything that the TUI shows around it, for plain-text output:
- * `(reply to ann's #12) text (edited) [👍 ann, bob]`.
- */
-export function annotatedText({isDeleted, lastEdit, reactions, target, text}: ChatMessage): string {
-	if (text === '') return isDeleted ? '(deleted)' : '(removed)';
-	const {kind, nick, position} = target?.reference ?? {};
-	return [
-		...(kind === 'reply' ? [`(reply to ${nick}'s #${position})`] : []),
-		text,
-		...(lastEdit === undefined ? [] : ['(edited)']),
-		...groupReactions(reactions).map(({emoji, nicks}) => `[${emojiByName[emoji]} ${nicks.join(', ')}]`),
-	].join(' ');
-}
