@@ -1,5 +1,7 @@
 import type {MonitorSnapshot} from '../chat/admin/monitor/monitor-store.ts';
 import type {ClientSnapshot} from '../chat/client/store/client-store.ts';
+import {isOmission} from '../chat/client/store/message-history.ts';
+import {loadRoom, roomOf} from '../chat/model/state/rooms.ts';
 import {beforeStart, type ScreenInput, type SessionInfo} from './cluster-view.ts';
 import type {Effect} from './effects.ts';
 import {drawScreen, type ScreenContent} from './screen-content.ts';
@@ -10,6 +12,9 @@ import {update} from './update/update.ts';
 /** After this many seconds without a change, the idle redraw slows to once every `quietDrawSeconds`. */
 const quietAfterSeconds = 15;
 const quietDrawSeconds = 5;
+/** If this many messages arrive between two refreshes, nobody can read along, so a frame stays for `rushFrameMs`. */
+const rushMessages = 8;
+const rushFrameMs = 500;
 
 type SnapshotSource<Snapshot> = {
 	readonly getSnapshot: () => Snapshot;
@@ -58,6 +63,9 @@ export class ScreenController {
 	#quietSeconds = 0;
 	#refreshTimer: NodeJS.Timeout | undefined;
 	#refreshedAt = Number.NEGATIVE_INFINITY;
+	#drawnAt = Number.NEGATIVE_INFINITY;
+	/** The position of the last message at the previous refresh. */
+	#refreshedThrough = 0;
 	#state: UiState;
 	#content: ScreenContent;
 	#info: SessionInfo;
@@ -151,6 +159,7 @@ export class ScreenController {
 	}
 
 	#redraw(): void {
+		this.#drawnAt = performance.now();
 		const content = reuseUnchanged(this.#draw(this.#state, this.input), this.#content);
 		if (content === this.#content) return;
 		this.#quietSeconds = 0;
@@ -175,9 +184,21 @@ export class ScreenController {
 		this.#refreshTimer = setTimeout(() => {
 			this.#refreshTimer = undefined;
 			this.#refreshedAt = performance.now();
-			this.dispatch({type: 'storeUpdate'});
+			this.#guard(() => this.#applyStores());
 		}, waitMs);
 	};
+
+	#applyStores(): void {
+		const {entries} = this.#options.client.getSnapshot();
+		// A load test does not count, because its viewers watch the monitor.
+		const isNewChat = (entry: (typeof entries)[number]) =>
+			entry.position > this.#refreshedThrough && !isOmission(entry) && roomOf(entry) !== loadRoom;
+		const isRush = entries.filter(isNewChat).length >= rushMessages;
+		this.#refreshedThrough = entries.at(-1)?.position ?? 0;
+		this.#apply({type: 'storeUpdate'});
+		if (isRush && this.#refreshedAt - this.#drawnAt < rushFrameMs) this.#scheduleRefresh();
+		else this.#redraw();
+	}
 
 	/** Redraws immediately for the user's own messages and the initial history; throttles other updates. */
 	readonly #onClientChange = (): void => {

@@ -1,7 +1,7 @@
 import {expect, jest, test} from '@jest/globals';
 import type {Effect} from '../../source/screen/effects.ts';
 import {drawScreen} from '../../source/screen/screen-content.ts';
-import {createScreen, news, noon, parseKeyScript, screenInputOf} from './fixtures.ts';
+import {chatMessageOf, createScreen, news, noon, parseKeyScript, screenInputOf} from './fixtures.ts';
 
 test('ScreenController redraws every second after a change, and less often when idle', () => {
 	jest.useFakeTimers();
@@ -28,6 +28,51 @@ test('ScreenController redraws every second after a change, and less often when 
 	screen.close();
 	jest.useRealTimers();
 });
+
+test.each([
+	[7, '#main', 10],
+	[8, '#main', 5],
+	[100, '#load', 10],
+])(
+	'at %i messages per refresh in %s, ScreenController draws %i of ten frames, and the last one',
+	(count, room, frames) => {
+		jest.useFakeTimers();
+		const input = screenInputOf();
+		let client = {...input.client, entries: [chatMessageOf(1)]};
+		let onChange = () => {};
+		const drawn: number[] = [];
+		const screen = createScreen(input, {
+			client: {
+				getSnapshot: () => client,
+				subscribe(listener) {
+					onChange = listener;
+					return () => {};
+				},
+			},
+			draw: (state, shown) => {
+				drawn.push(shown.client.entries.length);
+				return drawScreen(state, shown);
+			},
+		});
+		onChange();
+		jest.advanceTimersByTime(600);
+		drawn.length = 0;
+		for (let refresh = 0; refresh < 10; refresh++) {
+			const arrived = Array.from({length: count}, (_, index) =>
+				chatMessageOf(client.entries.length + index + 1, {target: {room}}),
+			);
+			client = {...client, entries: [...client.entries, ...arrived]};
+			onChange();
+			jest.advanceTimersByTime(200);
+		}
+
+		jest.advanceTimersByTime(200);
+		expect(new Set(drawn).size).toBe(frames);
+		expect(drawn.at(-1)).toBe(client.entries.length);
+		screen.close();
+		jest.useRealTimers();
+	},
+);
 
 test('ScreenController does not let type-ahead answer a dialog', () => {
 	const effects: Effect[] = [];
