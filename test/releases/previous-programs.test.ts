@@ -35,7 +35,7 @@ testWithTools(['git', 'tar'], obstacleTo('5e70627a'))(
 		expect(await runCommand(['send', 'main', 'too early'], bob)).toMatchObject({
 			stdout: '',
 			stderr: expect.stringMatching(
-				/^[^\n]*speaks protocol 20, but at least 21 is needed: update it[^\n]*\n$/,
+				/speaks protocol 20, but at least 21 is needed: update it\n$/,
 			),
 		});
 
