@@ -1,5 +1,6 @@
 import {expect, test} from '@jest/globals';
 import fc from 'fast-check';
+import type {ChatMessage} from '../../source/chat/model/state/types.ts';
 import {maxLineBytes, parseLine, splitText} from '../../source/irc/line.ts';
 import {invitationTo, roomEnvelopeOf, type TagOptions, toLines, toText} from '../../source/irc/messages.ts';
 import {SharedLines} from '../../source/irc/shared-lines.ts';

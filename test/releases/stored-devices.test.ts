@@ -12,7 +12,6 @@ import {
 } from '../../source/chat/admin/monitor/recording.ts';
 import {decodeInvitation, encodeInvitation} from '../../source/chat/model/people/invitation.ts';
 import {annotatedText} from '../../source/chat/model/text/plain-text.ts';
-import {latestLogVersion} from '../../source/chat/model/state/log-version.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
 import {runCommand, TestProcess, waitUntil} from '../cli/test-process.ts';
 import {TestIrcClient} from '../irc/irc-client.ts';
@@ -21,7 +20,7 @@ import {TestTerminal} from '../support/terminal.ts';
 import {parseValues, pathsMissingFrom} from './key-paths.ts';
 import {setClockBack} from './set-clock-back.ts';
 import {StoredChat} from './stored-chat.ts';
-import {chatLogOf, findFile, newestSet, setsFrom, storedDirectory, storedSets} from './stored-files.ts';
+import {chatLogOf, findFile, newestSet, storedDirectory, storedSets} from './stored-files.ts';
 
 /** Where each format is found, below a device's directory. */
 const patterns = {

@@ -73,7 +73,7 @@ describe('`found`', () => {
 
 describe('a restart', () => {
 	test.each([
-		[{phase: 'following'}, 'no longer the leader'],
+		[{phase: 'idle'}, 'no longer the leader'],
 		[{active: [0, 1]}, 'r2 does not vote'],
 		[{voters: [0, 1], active: [0, 1]}, 'both are needed'],
 	])('is refused if it could cost the majority: %j', (changes, reason) => {

@@ -1,7 +1,5 @@
-import {globSync, readFileSync, rmSync, writeFileSync} from 'node:fs';
-import {dirname, join} from 'node:path';
+
 import {expect, test} from '@jest/globals';
-import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
 import {TestDirectory} from '../test-process.ts';
 

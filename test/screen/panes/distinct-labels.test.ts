@@ -2,7 +2,7 @@ import {expect, jest, test} from '@jest/globals';
 import fc from 'fast-check';
 import {includesName, nicksOf} from '../../../source/chat/model/people/names.ts';
 import {nameKeyOf} from '../../../source/chat/model/protocol/names.ts';
-import type {Visitor} from '../../../source/chat/server/endpoint/admission.ts';
+import type {Principal} from '../../../source/chat/server/endpoint/admission.ts';
 import {PresenceTable} from '../../../source/chat/server/endpoint/presence-table.ts';
 import {conversationOf} from '../../../source/screen/conversations.ts';
 import {drawScreen} from '../../../source/screen/screen-content.ts';
@@ -31,7 +31,7 @@ function listedNicks({members}: ScreenInChat, person: string, nicks: readonly st
 	const table = new PresenceTable({now: () => 0, time: () => noon}, () => members, {
 		writeDenial: () => undefined,
 	});
-	const visitor: Visitor = {
+	const principal: Principal = {
 		role: 'client',
 		device: person,
 		person,
@@ -40,9 +40,9 @@ function listedNicks({members}: ScreenInChat, person: string, nicks: readonly st
 		proof: null,
 	};
 	const connection = {
-		visitor,
+		principal,
 		network: '',
-		findPerson: (other: string) => (other === person ? visitor : undefined),
+		findPerson: (other: string) => (other === person ? principal : undefined),
 	};
 	table.setClient(
 		connection,

@@ -8,8 +8,6 @@ import {decodeState, encodeState} from '../../../../source/chat/model/state/stat
 import type {ClientRequest, Destination, Request} from '../../../../source/chat/model/state/types.ts';
 import {completeRequest} from '../../../../source/chat/server/endpoint/request-completion.ts';
 import {personOf} from '../../../support/person-of.ts';
-import {startFakeCluster} from '../fake-replica.ts';
-import {createClient} from '../fixtures.ts';
 import {ManualChat} from '../manual-chat.ts';
 
 function startChat(others = ['bob', 'cyd', 'dee']) {

@@ -2,7 +2,7 @@
 import {beforeEach, describe, expect, test} from '@jest/globals';
 import {newCredentials} from '../../../../source/chat/model/people/credentials.ts';
 import {decodePeerPeople, serverDecoders} from '../../../../source/chat/model/protocol/client-codec.ts';
-import type {PeerPeople, Presence} from '../../../../source/chat/model/protocol/events.ts';
+import type {Presence} from '../../../../source/chat/model/protocol/events.ts';
 import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';
 import {nameKeyOf} from '../../../../source/chat/model/protocol/names.ts';
 import {Members} from '../../../../source/chat/model/state/members.ts';

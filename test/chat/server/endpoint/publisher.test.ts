@@ -1,5 +1,5 @@
 import {expect, test} from '@jest/globals';
-import {type Room, Rooms} from '../../../../source/chat/model/state/rooms.ts';
+import {Rooms} from '../../../../source/chat/model/state/rooms.ts';
 import type {ClientConnection} from '../../../../source/chat/server/endpoint/client-connection.ts';
 import {defaultEndpointLimits} from '../../../../source/chat/server/endpoint/limits.ts';
 import {Publisher} from '../../../../source/chat/server/endpoint/publisher.ts';

@@ -3,7 +3,6 @@ import {expect, jest, test} from '@jest/globals';
 import {newCredentials} from '../../../../source/chat/model/people/credentials.ts';
 import {
 	type DeviceReadMarks,
-	protocolVersion,
 	type ReadMarks,
 } from '../../../../source/chat/model/protocol/events.ts';
 import {deviceIdOf} from '../../../../source/chat/model/protocol/identity.ts';

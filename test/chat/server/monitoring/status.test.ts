@@ -28,7 +28,7 @@ function createReporter(hasMonitors = true) {
 		view: 1,
 		leader: 0,
 		skipHold: null as {slot: number; ticks: number} | null,
-		proposer: {phase: 'following'},
+		proposer: {phase: 'idle'},
 		acceptor: {accepted: new Map(), compactedThrough: 0, highestAcceptedSlot: 0},
 		learner: {decided: new Map(), highestDecidedSlot: 0, deliveredSlot: 0},
 		voters: {ids: [], epoch: 0},
