@@ -33,9 +33,11 @@ export type ParsedCommand =
 export function parseArguments(words: readonly string[]): ParsedCommand {
 	const argv = withProgramApart(words);
 	checkSpelling(argv);
-	const {input, flags, pkg} = meow({
+	const pkg = JSON.parse(readBundledFile('package.json'));
+	// Reading `pkg` from the result would make meow validate and normalize all of it.
+	const {input, flags} = meow({
 		importMeta: import.meta,
-		pkg: JSON.parse(readBundledFile('package.json')),
+		pkg,
 		argv: withoutSwitchValues(argv),
 		flags: switches,
 		booleanDefault: undefined,
