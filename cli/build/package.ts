@@ -6,7 +6,7 @@
 import {writeFileSync} from 'node:fs';
 import {resolve} from 'node:path';
 import type {Plugin} from 'esbuild';
-import {bundle, joinLicenses, root} from './bundle.ts';
+import {bundle, joinLicenses, readInRoot, root} from './bundle.ts';
 import {leanInk} from './lean-ink.ts';
 
 /** The only package in main.js. Every command needs it, and its many small modules are slow to load. */
@@ -80,4 +80,10 @@ const licenses = await Promise.all([
 		plugins: [leanInk],
 	}),
 ]);
+
+// esbuild leaves the characters of regular expressions as they are. A single one beyond ASCII makes Node decode the
+// whole file, and keep it with two bytes for each character.
+const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+const main = `${outdir}/main.js`;
+writeFileSync(resolve(root, main), readInRoot(main).replace(/[\u0080-\uffff]/g, escaped));
 writeFileSync(resolve(root, outdir, 'LICENSES.txt'), joinLicenses([...new Set(licenses.flat())]));
