@@ -44,7 +44,8 @@ export async function bundle({plugins = [], ...options}: BuildOptions): Promise<
 
 export function licenseOf(directory: string): string {
 	const {name, version, license, author} = JSON.parse(readInRoot(`${directory}/package.json`));
-	const files = globSync(`${directory}/{[Ll][Ii][Cc][Ee][Nn][CcSs][Ee],NOTICE}*`, {cwd: root});
+	// meow lists the packages that it contains in build/licenses.md.
+	const files = globSync(`${directory}/{[Ll][Ii][Cc][Ee][Nn][CcSs][Ee],NOTICE,build/licenses}*`, {cwd: root});
 	if (files.length === 0 && license === undefined) throw new Error(`${name} states no licence`);
 	// A few packages name their licence without including its text.
 	const texts =

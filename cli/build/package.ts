@@ -9,8 +9,11 @@ import type {Plugin} from 'esbuild';
 import {bundle, joinLicenses, readInRoot, root} from './bundle.ts';
 import {leanInk} from './lean-ink.ts';
 
-/** The only package in main.js. Every command needs it, and its many small modules are slow to load. */
-const included = '@exodus/bytes';
+/**
+ * The only packages in main.js. Every command needs them, and they are slow to load: one has many small modules, and
+ * the other imports whole parts of Node, which evaluates all of their getters.
+ */
+const included = /^(?:@exodus\/bytes\/|meow$)/;
 
 /** The source of ink.js. It includes React, which would otherwise choose its build by the user's NODE_ENV. */
 const inkWithReact = `
@@ -59,7 +62,7 @@ const lazyPackages: Plugin = {
 	setup({onResolve, onLoad}) {
 		onResolve({filter: /./, namespace: 'package'}, ({path}) => ({path, external: true}));
 		onResolve({filter: /^[^.]/}, ({path, kind}) => {
-			if (path.startsWith(`${included}/`)) return undefined;
+			if (included.test(path)) return undefined;
 			return kind === 'import-statement' ? {path, namespace: 'package'} : {path, external: true};
 		});
 		onLoad({filter: /./, namespace: 'package'}, async ({path}) => ({contents: await standInFor(path)}));
@@ -71,8 +74,10 @@ const outdir = 'dist/cli/bundle';
 const banner = {
 	js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);",
 };
+// Without the other packages, main.js must fail while bin.js loads it, which then says how to install them.
+const mainBanner = {js: `${banner.js}\nrequire.resolve('valibot');`};
 const licenses = await Promise.all([
-	bundle({entryPoints: ['./cli/main.ts'], outdir, banner, plugins: [lazyPackages]}),
+	bundle({entryPoints: ['./cli/main.ts'], outdir, banner: mainBanner, plugins: [lazyPackages]}),
 	bundle({
 		stdin: {contents: inkWithReact, resolveDir: root},
 		outfile: `${outdir}/ink.js`,
