@@ -1,7 +1,6 @@
 import {cpSync} from 'node:fs';
-import {resolve} from 'node:path';
-import {pathToFileURL} from 'node:url';
 import {type ExitResult, runCommand} from '../cli/test-process.ts';
+import {compilePreload} from './preload.ts';
 import {temporaryDirectory} from './temporary-directory.ts';
 
 export type KilledRun = {
@@ -22,7 +21,7 @@ export async function killAtEachStep(
 	{template, input = ''}: {readonly template: string; readonly input?: string},
 	check: (run: KilledRun) => Promise<void>,
 ): Promise<number> {
-	const preload = pathToFileURL(resolve('test/support/kill-preload.ts'));
+	const preload = compilePreload('test/support/kill-preload.ts');
 	for (let kills = 0; ; kills++) {
 		const cwd = temporaryDirectory();
 		cpSync(template, cwd, {recursive: true, verbatimSymlinks: true});

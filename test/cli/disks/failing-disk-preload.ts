@@ -39,9 +39,14 @@ function isInMarkedDirectory(path: string): boolean {
 	return parent !== path && (existsSync(join(parent, fault.path)) || isInMarkedDirectory(parent));
 }
 
+function matches(path: string): boolean {
+	const pattern = resolve(fault.path);
+	// `matchesGlob` compiles its pattern at each call, and most paths are those of modules.
+	return path.startsWith(/^[\w/-]*(?=\/)/.exec(pattern)![0]) && matchesGlob(path, pattern);
+}
+
 function isFailing(syscall: string, file: string | number): boolean {
-	if (fault.syscall === 'lookup')
-		return typeof file === 'string' && matchesGlob(resolve(file), resolve(fault.path));
+	if (fault.syscall === 'lookup') return typeof file === 'string' && matches(resolve(file));
 	if (fault.syscall === 'search') return typeof file === 'string' && isInMarkedDirectory(resolve(file));
 	if (syscall !== fault.syscall) return false;
 	const [path] = globSync(fault.path);

@@ -1,9 +1,9 @@
-import {join, resolve} from 'node:path';
-import {pathToFileURL} from 'node:url';
+import {join} from 'node:path';
+import {compilePreload} from '../../support/preload.ts';
 import {runCommand} from '../test-process.ts';
 import type {DiskFault} from './failing-disk-preload.ts';
 
-const preload = pathToFileURL(resolve('test/cli/disks/failing-disk-preload.ts'));
+const preload = compilePreload('test/cli/disks/failing-disk-preload.ts');
 
 /** Returns the variables that put the user's files into `share` below `cwd`, and inject the fault, if any. */
 export const environmentOf = (cwd: string, fault?: DiskFault) => ({
