@@ -27,6 +27,9 @@ import {pollUntil} from '../../support/wait.ts';
 /** Settings that take a snapshot about every 100 load messages, and discard the journal up to it. */
 export const frequentSnapshots = {segmentBytes: 32_768, checkpointBytes: 65_536, retainBytes: 0};
 
+/** Every start fills segments with zeros, so they have a tenth of their usual size. */
+const segmentBytes = 1_048_576;
+
 /**
  * A test cluster on free ports, whose replicas run in this process or as child processes. Each has its own
  * data directory, as if it were on its own machine.
@@ -50,7 +53,7 @@ export class InProcessCluster {
 		const ports = await freePorts(2 * f + 1);
 		const replicas = ports.map((port, id) => ({id, host: '127.0.0.1', port}));
 		const cluster = new InProcessCluster(
-			parseConfig(JSON.stringify({f, replicas, open: true, ...tunables}), 'cluster.json'),
+			parseConfig(JSON.stringify({f, replicas, open: true, segmentBytes, ...tunables}), 'cluster.json'),
 		);
 		writeFileSync(cluster.configPath, JSON.stringify(cluster.config));
 		await ensureDataDirectory(cluster.dataDirectory(0));
