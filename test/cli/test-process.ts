@@ -6,6 +6,7 @@ import {join, resolve} from 'node:path';
 import type {ClusterConfig} from '../../source/chat/model/configuration/cluster.ts';
 import {shellQuote} from '../../source/common/platform.ts';
 import {freePorts} from '../../source/demo/harness/cluster-files.ts';
+import {heapFlags} from '../../source/program/installation.ts';
 import {stopReplicas} from '../../source/supervisor/stop-replicas.ts';
 import {onCleanup} from '../support/cleanup.ts';
 import {pollUntil} from '../support/wait.ts';
@@ -15,6 +16,12 @@ const binScript = resolve('cli/bin.js');
 /** The shell command that runs the executable. */
 export const binCommand = `${shellQuote(process.execPath)} ${shellQuote(binScript)}`;
 export const mainScript = resolve('cli/main.ts');
+
+/** The commands that load the program twice, unless Node already has `heapFlags`. */
+const restartingCommands = ['backup', 'replica', 'restore', 'verify'];
+/** A shell script that runs the executable with its own arguments, and spares `restartingCommands` the restart. */
+export const quickBinScript = `case $1 in ${restartingCommands.join(' | ')}) flags='${heapFlags.join(' ')}' ;; *) flags= ;; esac
+exec ${shellQuote(process.execPath)} $flags ${shellQuote(binScript)} "$@"`;
 
 export type ExitResult = {readonly code: number | null; readonly stdout: string; readonly stderr: string};
 
@@ -31,16 +38,18 @@ export class TestProcess {
 			script = binScript,
 			environment = {},
 			prefix = [],
+			nodeFlags = [],
 		}: {
 			cwd: string;
 			script?: string;
 			environment?: NodeJS.ProcessEnv;
 			/** A wrapper command that the program is run under, such as one that enters a network namespace. */
 			prefix?: readonly string[];
+			nodeFlags?: readonly string[];
 		},
 	) {
 		const {NODE_OPTIONS: _, ...inherited} = process.env;
-		const [path = '', ...rest] = [...prefix, process.execPath, script, ...args];
+		const [path = '', ...rest] = [...prefix, process.execPath, ...nodeFlags, script, ...args];
 		this.process = spawn(path, rest, {cwd, env: {...inherited, ...environment}});
 		this.process.stdout!.setEncoding('utf8').on('data', (text: string) => {
 			this.stdout += text;
@@ -88,11 +97,16 @@ export const isListening = (port: number): Promise<boolean> =>
 		socket.once('connect', () => socket.destroy());
 	});
 
+/**
+ * Runs a command to its end. It is spared the restart with `heapFlags`, unless the test chooses the script or the
+ * environment.
+ */
 export function runCommand(
 	args: readonly string[],
 	options: {cwd: string; input?: string | Uint8Array; script?: string; environment?: NodeJS.ProcessEnv},
 ): Promise<ExitResult> {
-	const running = new TestProcess(args, options);
+	const isSpared = restartingCommands.includes(args[0] ?? '') && !options.script && !options.environment;
+	const running = new TestProcess(args, {...options, nodeFlags: isSpared ? heapFlags : []});
 	running.process.stdin!.end(options.input ?? '');
 	return running.exited;
 }

@@ -4,7 +4,7 @@ import {existsSync, mkdirSync, mkdtempSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {text} from 'node:stream/consumers';
 import {expect} from '@jest/globals';
-import {binCommand} from '../cli/test-process.ts';
+import {quickBinScript} from '../cli/test-process.ts';
 import {textOf} from '../source-files.ts';
 import {temporaryDirectory} from '../support/temporary-directory.ts';
 
@@ -46,7 +46,7 @@ export class Operator {
 
 	/** `programs` maps the names of stand-ins to their shell scripts. */
 	constructor(programs: Readonly<Record<string, string>> = {}) {
-		const scripts = {'paxos-chat': `exec ${binCommand} "$@"`, ...programs};
+		const scripts = {'paxos-chat': quickBinScript, ...programs};
 		for (const folder of ['wrappers', 'bin']) mkdirSync(join(this.#tools, folder));
 		for (const [name, script] of Object.entries(scripts))
 			writeFileSync(join(this.#tools, 'bin', name), `#!/bin/sh\n${script}\n`, {mode: 0o755});
