@@ -55,7 +55,8 @@ wait_until_ready() {
 	for replica; do
 		until (enter "$replica" curl -skf -o /dev/null "$(cat "$ENGINE/containers/$replica.url")"); do
 			for each; do is_running "$each" || fail "$each is not ready"; done
-			sleep 0.05
+			# Each attempt takes CPU time from the replicas that are starting.
+			sleep 0.25
 		done
 	done
 }
