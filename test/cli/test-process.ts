@@ -1,4 +1,4 @@
-import {type ChildProcess, spawn} from 'node:child_process';
+import {type ChildProcess, execFileSync, spawn} from 'node:child_process';
 import {mkdtempSync, rmSync, writeFileSync} from 'node:fs';
 import {createConnection} from 'node:net';
 import {tmpdir} from 'node:os';
@@ -127,6 +127,14 @@ export class TestDirectory {
 		const directory = new TestDirectory();
 		await directory.writeConfig(f, more);
 		return directory;
+	}
+
+	/** Returns a copy of a stopped chat. It has the same ports, so only one of the copies can run at a time. */
+	copy(): TestDirectory {
+		const copy = new TestDirectory();
+		copy.ports = this.ports;
+		execFileSync('cp', ['-Rp', `${this.path}/.`, copy.path]);
+		return copy;
 	}
 
 	async writeConfig(f: number, more: object = {}): Promise<void> {

@@ -10,7 +10,7 @@ import {
 	writeFileSync,
 } from 'node:fs';
 import {join} from 'node:path';
-import {beforeEach, describe, expect, test} from '@jest/globals';
+import {beforeAll, beforeEach, describe, expect, test} from '@jest/globals';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {untilNextSecond} from '../../support/wait.ts';
 import {runCommand, TestDirectory} from '../test-process.ts';
@@ -34,10 +34,15 @@ const uncounted = (former: string | undefined) =>
 
 const say = (text: string, flags = '') => succeed(`--nick ann${flags}`, `${text}\n`);
 
-beforeEach(async () => {
+let template: TestDirectory;
+beforeAll(async () => {
 	directory = await TestDirectory.create(0);
 	await say('january');
 	await succeed('backup monday');
+	template = directory;
+});
+beforeEach(() => {
+	directory = template.copy();
 });
 
 describe('restore --replace', () => {

@@ -19,12 +19,19 @@ const read = (...parts: readonly string[]) => readFileSync(join(...parts), 'utf8
 
 describe("one replica's unreadable directory", () => {
 	const fault = {syscall: 'search', path: 'bad-block', errno: 'EIO'} as const;
-	async function createChat(settings: object): Promise<string> {
-		const {path} = await TestDirectory.create(1, settings);
-		expect(await runIn(path, [], undefined, 'one\n')).toEqual(success(/one/));
-		writeFileSync(join(path, 'data/replica-0', fault.path), '');
-		return path;
+	async function writeChat(settings: object): Promise<TestDirectory> {
+		const chat = await TestDirectory.create(1, settings);
+		expect(await runIn(chat.path, [], undefined, 'one\n')).toEqual(success(/one/));
+		writeFileSync(join(chat.path, 'data/replica-0', fault.path), '');
+		return chat;
 	}
+
+	let closedChat: TestDirectory;
+	beforeAll(async () => {
+		closedChat = await writeChat({open: false});
+	});
+	const createChat = async (settings: {readonly open: boolean | undefined}): Promise<string> =>
+		(settings.open === false ? closedChat.copy() : await writeChat(settings)).path;
 
 	test.each([false, true, undefined])('stops no other replica and no repair with "open": %s', async open => {
 		const cwd = await createChat({open});
