@@ -1,37 +1,56 @@
-import {execFile} from 'node:child_process';
+import {execFile, spawn} from 'node:child_process';
+import {once} from 'node:events';
 import {cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync} from 'node:fs';
 import {dirname, join} from 'node:path';
 import {fileURLToPath} from 'node:url';
 import {promisify} from 'node:util';
 import {beforeAll, describe, expect, test} from '@jest/globals';
+import {attempt} from '../../../source/common/system-errors.ts';
 import {root, textOf} from '../../source-files.ts';
+import {onCleanup} from '../../support/cleanup.ts';
 import {temporaryDirectory} from '../../support/temporary-directory.ts';
 import {TestTerminal} from '../../support/terminal.ts';
-import {TestDirectory} from '../test-process.ts';
+import {TestDirectory, waitUntil} from '../test-process.ts';
 
 const execute = promisify(execFile);
 const buildScript = join(root, 'test/tools/executable.ts');
 const manifest = JSON.parse(textOf('package.json'));
 
 describe('the build of the executable', () => {
-	/** Builds with a copy of this Node in the layout of an archive from nodejs.org, which has this licence. */
-	async function buildWith(license: string | undefined) {
+	/** Copies this Node into the layout of an archive from nodejs.org, which has this licence. */
+	function installNode(license: string | undefined) {
 		const prefix = temporaryDirectory();
 		const node = join(prefix, 'bin/node');
 		cpSync(process.execPath, node);
 		if (license !== undefined) writeFileSync(join(prefix, 'LICENSE'), license);
-		const release = join(prefix, 'release');
-		await execute(node, [buildScript, release]);
-		return readFileSync(join(release, 'LICENSES.txt'), 'utf8');
+		return {prefix, node, release: join(prefix, 'release')};
 	}
 
 	test('takes the licence of the Node that runs it', async () => {
 		const license = 'Node.js is licensed for use in this test.\n';
-		expect(await buildWith(license)).toContain(`Node.js ${process.versions.node}\n\n${license}`);
+		const {prefix, node, release} = installNode(license);
+		// The injection that follows the licences takes long, and is tested below, so this build is killed.
+		const env = {...process.env, TMPDIR: prefix};
+		const build = spawn(node, [buildScript, release], {
+			env,
+			detached: true,
+			stdio: ['ignore', 'ignore', 'inherit'],
+		});
+		const exited = once(build, 'exit');
+		onCleanup(() => {
+			attempt(() => process.kill(-build.pid!, 'SIGKILL'));
+			return exited;
+		});
+		// The executable appears once the licences are complete.
+		await waitUntil(() => existsSync(join(release, 'paxos-chat')), 'the copy of Node');
+		expect(readFileSync(join(release, 'LICENSES.txt'), 'utf8')).toContain(
+			`Node.js ${process.versions.node}\n\n${license}`,
+		);
 	}, 180_000);
 
 	test.each([undefined, 'MIT License\n'])('says what it needs if the licence there is %j', async license => {
-		await expect(buildWith(license)).rejects.toMatchObject({
+		const {node, release} = installNode(license);
+		await expect(execute(node, [buildScript, release])).rejects.toMatchObject({
 			code: 1,
 			stderr: expect.stringMatching(/^[^\n]*must include Node's licence[^\n]*nodejs\.org[^\n]*\n$/),
 		});
