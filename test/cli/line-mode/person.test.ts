@@ -25,7 +25,7 @@ function createJoinedFolder(port: number, settings: object = {}): string {
 	return path;
 }
 
-describe('line mode that opens during an outage', () => {
+describe('line mode during an outage', () => {
 	const hint = 'even /quit waits for the connection; Ctrl+C exits';
 	const hintCount = ({text}: Person) => text.split(hint).length - 1;
 	const untilHint = (person: Person) => person.waitUntil(text => text.includes(hint));
@@ -43,7 +43,7 @@ describe('line mode that opens during an outage', () => {
 		return chat;
 	}
 
-	test.concurrent('waits for longer than a pipe or --read-only does, and says how to leave', async () => {
+	test.concurrent('opens, waits for longer than a pipe or --read-only does, and says how to leave', async () => {
 		const {cluster, directory, logThrough, hasShellRun} = await startJoinedChat();
 		const flags = ['', '--nick robert', '| cat'];
 		const people = flags.map(each => new Person(directory.path, each));
@@ -69,27 +69,8 @@ describe('line mode that opens during an outage', () => {
 		expect(hasShellRun()).toBe(false);
 	});
 
-	test.each(['', '--nick other'])('reports a changed certificate (%s)', async flags => {
-		const newKey = () => generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey;
-		const key = newKey();
-		const cert = new X509Certificate(Buffer.from(await createCertificate(key), 'base64')).toString();
-		const server = closeAfterTest(createServer({key: key.export({type: 'pkcs8', format: 'pem'}), cert}));
-		server.on('secureConnection', socket => socket.destroy());
-		const [port] = await freePorts(1);
-		await once(server.listen(port, '127.0.0.1'), 'listening');
-		const cwd = createJoinedFolder(port!, {tls: true, certificate: await createCertificate(newKey())});
-		const bob = new Person(cwd, flags);
-		await untilHint(bob);
-		bob.write(ctrlC);
-		expect(await bob.untilEnd()).toBe(130);
-		expect(bob.text.match(/.*certificate.*/g)).toEqual([
-			"the server's certificate has changed: ask whoever runs the chat",
-		]);
-	});
-});
-
-describe('an entered line', () => {
-	test.concurrent('waits for longer than a pipe does, and runs in its turn', async () => {
+	// Beside the previous test, because both wait for the default timeout of 30 s.
+	test.concurrent('keeps entered lines for longer than a pipe does, and runs them in turn', async () => {
 		const {cluster, directory, openAndWrite, logThrough, hasShellRun} = await startChat();
 		const bob = await openAndWrite();
 		const pipe = directory.start(['--nick', 'script']);
@@ -114,7 +95,27 @@ describe('an entered line', () => {
 		expect(hasShellRun()).toBe(false);
 	});
 
-	test.concurrent('outlasts a read that fails because only a lagging replica answers', async () => {
+	test.each(['', '--nick other'])('reports a changed certificate (%s)', async flags => {
+		const newKey = () => generateKeyPairSync('ec', {namedCurve: 'P-256'}).privateKey;
+		const key = newKey();
+		const cert = new X509Certificate(Buffer.from(await createCertificate(key), 'base64')).toString();
+		const server = closeAfterTest(createServer({key: key.export({type: 'pkcs8', format: 'pem'}), cert}));
+		server.on('secureConnection', socket => socket.destroy());
+		const [port] = await freePorts(1);
+		await once(server.listen(port, '127.0.0.1'), 'listening');
+		const cwd = createJoinedFolder(port!, {tls: true, certificate: await createCertificate(newKey())});
+		const bob = new Person(cwd, flags);
+		await untilHint(bob);
+		bob.write(ctrlC);
+		expect(await bob.untilEnd()).toBe(130);
+		expect(bob.text.match(/.*certificate.*/g)).toEqual([
+			"the server's certificate has changed: ask whoever runs the chat",
+		]);
+	});
+});
+
+describe('an entered line', () => {
+	test('outlasts a read that fails because only a lagging replica answers', async () => {
 		const {cluster, eve, open, logThrough} = await startChat(1);
 		await cluster.untilCaughtUp();
 		await cluster.stop(2);
